@@ -4,19 +4,12 @@
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-use base64::{Engine, engine::general_purpose::STANDARD};
 use futures::future::join_all;
-use kube::api::DynamicObject;
-use serde::Deserialize;
-use serde_json::{Value, json};
 
 use super::bundle::Bundle;
 use crate::{
-    k8s::{
-        apply::{FIELD_MANAGER, Kind},
-        collection::Collection,
-    },
-    stores::{Cache, Cached, Caches},
+    k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
+    stores::{Cache, Caches},
 };
 
 /// A webhook configuration of the operator.
@@ -47,10 +40,10 @@ impl Configuration {
     }
 
     /// Its kind.
-    pub const fn kind(self) -> Kind {
+    pub const fn kind(self) -> &'static Kind {
         match self {
-            Self::OperatorMutating | Self::Injector => Kind::MUTATING_WEBHOOK_CONFIGURATION,
-            Self::OperatorValidating => Kind::VALIDATING_WEBHOOK_CONFIGURATION,
+            Self::OperatorMutating | Self::Injector => &Kind::MUTATING_WEBHOOK_CONFIGURATION,
+            Self::OperatorValidating => &Kind::VALIDATING_WEBHOOK_CONFIGURATION,
         }
     }
 }
@@ -61,30 +54,11 @@ impl fmt::Display for Configuration {
     }
 }
 
-/// This annotation asks OpenShift's service CA to write the bundle.
-const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
-
 /// The live webhook configurations. Clones show the same objects.
 #[derive(Clone)]
-pub struct Published(BTreeMap<Configuration, Cache<Registered>>);
+pub struct Published(BTreeMap<Configuration, Cache<LiveObject>>);
 
-/// A live webhook configuration.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(from = "DynamicObject")]
-pub struct Registered {
-    /// The `caBundle` of its webhooks. `None` if one of them has no bundle.
-    pub ca_bundle: Option<Vec<u8>>,
-    /// If the operator has written every bundle, and nobody has changed one since.
-    pub is_own: bool,
-    /// The `resourceVersion`.
-    pub version: String,
-    /// If the API server ignores a failed call (`failurePolicy: Ignore`).
-    pub ignores_failures: bool,
-    /// If it asks OpenShift's service CA to write the bundles.
-    pub asks_service_ca: bool,
-}
-
-impl Registered {
+impl LiveWebhookConfiguration {
     /// The CAs that the API server uses. Empty if there is no bundle.
     pub fn bundle(&self) -> Bundle {
         let pem = self.ca_bundle.as_deref();
@@ -96,14 +70,15 @@ impl Published {
     /// Watches these configurations.
     pub fn new(caches: &Caches, configurations: impl IntoIterator<Item = Configuration>) -> Self {
         let watch = |configuration: Configuration| {
-            let all = Collection::new(configuration.kind().path(""));
-            (configuration, caches.get(all.named(configuration.name())))
+            let (kind, name) = (configuration.kind(), configuration.name());
+            let cache = LiveObject::watch_named(caches.reflectors(), kind, "", name);
+            (configuration, cache)
         };
         Self(configurations.into_iter().map(watch).collect())
     }
 
     /// The cache of each configuration.
-    pub fn caches(&self) -> impl Iterator<Item = &Cache<Registered>> {
+    pub fn caches(&self) -> impl Iterator<Item = &Cache<LiveObject>> {
         self.0.values()
     }
 
@@ -113,8 +88,9 @@ impl Published {
     }
 
     /// Returns a configuration, if it exists.
-    pub fn get(&self, configuration: Configuration) -> Option<Arc<Cached<Registered>>> {
-        self.0.get(&configuration)?.get("", configuration.name())
+    pub fn get(&self, configuration: Configuration) -> Option<Arc<LiveWebhookConfiguration>> {
+        let live = self.0.get(&configuration)?.get("", configuration.name())?;
+        live.as_webhook_configuration().cloned()
     }
 
     /// Returns the certificates that the bundles of all these configurations contain. Returns nothing if none of the
@@ -131,117 +107,9 @@ impl Published {
     /// Calls `on_change` when the API server has shown a configuration, and after each change, until dropped.
     pub async fn follow(&self, on_change: impl Fn()) {
         let follow = |(configuration, cache): (&Configuration, _)| {
-            let cache: &Cache<Registered> = cache;
+            let cache: &Cache<LiveObject> = cache;
             cache.follow("", configuration.name(), |_| on_change())
         };
         join_all(self.0.iter().map(follow)).await;
-    }
-}
-
-impl From<DynamicObject> for Registered {
-    fn from(object: DynamicObject) -> Self {
-        registered(&object)
-    }
-}
-
-fn registered(object: &DynamicObject) -> Registered {
-    let webhooks = object.data["webhooks"]
-        .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default();
-    let bundle = |webhook: &Value| {
-        let text = webhook.pointer("/clientConfig/caBundle")?.as_str()?;
-        STANDARD
-            .decode(text)
-            .ok()
-            .filter(|bundle| !bundle.is_empty())
-    };
-    let bundles: Option<Vec<Vec<u8>>> = webhooks.iter().map(bundle).collect();
-    Registered {
-        ca_bundle: bundles.and_then(|bundles| bundles.into_iter().next()),
-        is_own: webhooks
-            .iter()
-            .all(|webhook| owns_bundle(object, &webhook["name"])),
-        version: object.metadata.resource_version.clone().unwrap_or_default(),
-        ignores_failures: webhooks
-            .iter()
-            .any(|webhook| webhook["failurePolicy"] == "Ignore"),
-        asks_service_ca: object
-            .metadata
-            .annotations
-            .as_ref()
-            .and_then(|annotations| annotations.get(INJECT_SERVICE_CA))
-            .is_some_and(|value| value == "true"),
-    }
-}
-
-/// Returns whether the operator owns the `caBundle` of a webhook. Another field manager owns it after a change.
-fn owns_bundle(object: &DynamicObject, webhook: &Value) -> bool {
-    let key = format!("k:{}", json!({ "name": webhook }));
-    let entries = object.metadata.managed_fields.iter().flatten();
-    entries
-        .filter(|entry| {
-            entry.manager.as_deref() == Some(FIELD_MANAGER)
-                && entry.operation.as_deref() == Some("Apply")
-        })
-        .filter_map(|entry| entry.fields_v1.as_ref())
-        .any(|fields| !fields.0["f:webhooks"][&key]["f:clientConfig"]["f:caBundle"].is_null())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn configuration(webhooks: &Value, manager: &str, operation: &str) -> DynamicObject {
-        let fields = json!({ "f:webhooks": { "k:{\"name\":\"a\"}": {
-            "f:clientConfig": { "f:caBundle": {}, "f:service": {} },
-        } } });
-        serde_json::from_value(json!({
-            "metadata": { "resourceVersion": "7", "managedFields": [
-                { "manager": "kubectl", "operation": "Update" },
-                { "manager": manager, "operation": operation, "fieldsV1": fields },
-            ] },
-            "webhooks": webhooks,
-        }))
-        .unwrap()
-    }
-
-    #[test]
-    fn a_configuration_without_a_bundle_on_every_webhook_has_none() {
-        let with =
-            json!({"name": "a", "failurePolicy": "Ignore", "clientConfig": {"caBundle": "YQ=="}});
-        let without = json!({"name": "b", "clientConfig": {"caBundle": ""}});
-        let read = |webhooks| registered(&configuration(&webhooks, FIELD_MANAGER, "Apply"));
-        assert_eq!(
-            read(json!([with])),
-            Registered {
-                ca_bundle: Some(b"a".to_vec()),
-                is_own: true,
-                version: "7".into(),
-                ignores_failures: true,
-                asks_service_ca: false,
-            }
-        );
-        let mut asking = configuration(&json!([with]), FIELD_MANAGER, "Apply");
-        let annotations = asking.metadata.annotations.get_or_insert_default();
-        annotations.insert(INJECT_SERVICE_CA.into(), "true".into());
-        assert!(registered(&asking).asks_service_ca);
-        assert_eq!(read(json!([with, without])).ca_bundle, None);
-        assert_eq!(read(json!(null)).ca_bundle, None);
-    }
-
-    #[test]
-    fn a_bundle_is_own_if_the_operator_manages_the_field() {
-        let webhooks = json!([{"name": "a", "clientConfig": {"caBundle": "YQ=="}}]);
-        for (manager, operation, is_own) in [
-            (FIELD_MANAGER, "Apply", true),
-            (FIELD_MANAGER, "Update", false),
-            ("cainjector", "Apply", false),
-        ] {
-            let read = registered(&configuration(&webhooks, manager, operation));
-            assert_eq!(read.is_own, is_own, "{manager} {operation}");
-        }
-        let other = json!([{"name": "b", "clientConfig": {"caBundle": "YQ=="}}]);
-        assert!(!registered(&configuration(&other, FIELD_MANAGER, "Apply")).is_own);
     }
 }

@@ -51,7 +51,13 @@ use crate::{
     },
     cluster::{nics::NicPool, supported_nics},
     inject::{CONFIG_KEY, LoadedSwitches, Switches},
-    k8s::{cache::from_json, call::CallError, collection::Collection, reflectors::Reflectors},
+    k8s::{
+        apply::{Kind, LiveObject},
+        cache::from_json,
+        call::CallError,
+        collection::Collection,
+        reflectors::Reflectors,
+    },
     machine_config::MACHINES,
     network_definition::RESOURCE_ANNOTATION,
 };
@@ -188,10 +194,14 @@ impl Caches {
         self.get(Collection::of::<Secret>(Some(&self.namespace)).named(name))
     }
 
-    /// The `DaemonSet` of the config daemon.
-    pub fn config_daemon(&self) -> Cache<DaemonSet> {
-        let daemon_sets = Collection::of::<DaemonSet>(Some(&self.namespace));
-        self.get(daemon_sets.named(CONFIG_DAEMON))
+    /// The DaemonSets of the operator's namespace.
+    pub fn daemon_sets(&self) -> Cache<LiveObject> {
+        LiveObject::watch_all(&self.reflectors, &Kind::DAEMON_SET, &self.namespace)
+    }
+
+    /// The Services of the operator's namespace.
+    pub fn services(&self) -> Cache<LiveObject> {
+        LiveObject::watch_all(&self.reflectors, &Kind::SERVICE, &self.namespace)
     }
 
     /// OpenShift: the Infrastructure `cluster`.
@@ -247,5 +257,31 @@ impl Caches {
             .into_iter()
             .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")));
         texts.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::k8s::{
+        apply::{Applier, ObjectRef},
+        fake_api::FakeApi,
+    };
+
+    #[tokio::test]
+    async fn the_applier_shares_the_caches_of_the_other_readers() {
+        let client = FakeApi::default().client();
+        let (reflectors, _run) = Reflectors::new(client.clone());
+        let caches = Caches::new(reflectors.clone(), "sriov");
+        let webhooks = &Kind::MUTATING_WEBHOOK_CONFIGURATION;
+        caches.daemon_sets();
+        caches.services();
+        LiveObject::watch_named(&reflectors, webhooks, "", "a");
+        let objects = [&Kind::DAEMON_SET, &Kind::SERVICE, webhooks].map(|kind| ObjectRef {
+            kind,
+            name: "a".into(),
+        });
+        let _applier = Applier::watching(client, "sriov", &reflectors, &objects, || {});
+        assert_eq!(caches.status().len(), 3);
     }
 }

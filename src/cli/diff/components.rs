@@ -10,16 +10,13 @@ use crate::{
     api::{
         DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig, features::Features,
     },
-    certs::{
-        bundle::Bundle,
-        published::{Configuration, Registered},
-    },
+    certs::{bundle::Bundle, published::Configuration},
     cli::process::start_up_switches,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::config::{finalizer, teardown},
     inject::{self, CONFIG_KEY, LoadedSwitches},
     k8s::{
-        apply::{Applier, Error, ObjectRef, Preview, finalizers},
+        apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview, finalizers},
         call::call,
     },
     render::{self, Component, Desired, Facts, Owner, Owners, Registration, Renderer},
@@ -182,7 +179,7 @@ async fn registrations(cluster: &DiffCluster, settings: &Settings) -> Result<[Re
     for (registration, configuration) in registrations.iter_mut().zip(Configuration::ALL) {
         let api = configuration.kind().api(&cluster.client, "");
         let live = call("read", configuration, api.get_opt(configuration.name())).await?;
-        let live = live.map(Registered::from);
+        let live = live.map(LiveWebhookConfiguration::from);
         registration.ca_bundle = match &mode {
             CertificateMode::Provided(bundles) => {
                 let pem = match configuration {
@@ -200,7 +197,7 @@ async fn registrations(cluster: &DiffCluster, settings: &Settings) -> Result<[Re
     Ok(registrations)
 }
 
-fn published(live: Registered) -> Option<String> {
+fn published(live: LiveWebhookConfiguration) -> Option<String> {
     String::from_utf8(live.ca_bundle?).ok()
 }
 

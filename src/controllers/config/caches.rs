@@ -44,7 +44,7 @@ impl ConfigCaches {
         let namespace = caches.namespace();
         // The default nodes of the config daemon depend on both.
         inputs.read(caches.nodes());
-        inputs.read(caches.config_daemon());
+        inputs.read(caches.daemon_sets());
         for configuration in context.published.caches() {
             inputs.watch(configuration.clone(), |_, queue| add_all(queue));
         }

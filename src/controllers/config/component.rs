@@ -108,10 +108,10 @@ impl Deployer {
         let switches = switches.borrow().clone();
         let [mutating, validating, injector] =
             Configuration::ALL.map(|configuration| webhook.registration(configuration));
-        let daemon = caches
-            .config_daemon()
-            .get(caches.namespace(), CONFIG_DAEMON);
-        let deployed = daemon.as_ref().and_then(|daemon| node_selector(daemon));
+        let daemon = caches.daemon_sets().get(caches.namespace(), CONFIG_DAEMON);
+        let deployed = daemon
+            .as_ref()
+            .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
         let facts = Facts {
             default_nodes: &cluster.look(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
             config: &config.spec,

@@ -148,7 +148,7 @@ impl Controller for ConfigController {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 applier: Arc::clone(&applier),
-                webhooks: Webhooks::new(context, &applier, inputs),
+                webhooks: Webhooks::new(context, inputs),
                 events: Arc::clone(&events),
             },
             status: ConfigStatusWriter {

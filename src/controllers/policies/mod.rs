@@ -29,7 +29,7 @@ mod writer;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ObjectReference};
+use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
 use parking_lot::Mutex;
 use tracing::warn;
@@ -52,6 +52,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cluster::pool::Pool,
     k8s::{
+        apply::LiveObject,
         call::CallSlots,
         events::{Events, Reason},
     },
@@ -88,7 +89,7 @@ pub struct NodePolicies {
     deleted_states: DeletedStates,
     policies: Cache<StoredPolicy>,
     pools: Cache<StoredPool>,
-    daemon: Cache<DaemonSet>,
+    daemon_sets: Cache<LiveObject>,
     plugin: PluginConfig,
     writer: NodeWriter,
     gate: RolloutGate,
@@ -180,8 +181,10 @@ impl Controller for NodePolicies {
                 queue.add(PolicyKey::All);
             }
         });
-        let daemon = inputs.watch(caches.config_daemon(), |change, queue| {
-            if change.affects(node_selector) {
+        let daemon_sets = inputs.watch(caches.daemon_sets(), |change, queue| {
+            if *change.key.name == *CONFIG_DAEMON
+                && change.affects(|daemon| node_selector(daemon.as_daemon_set()?))
+            {
                 queue.add(PolicyKey::All);
             }
         });
@@ -196,7 +199,7 @@ impl Controller for NodePolicies {
             deleted_states,
             policies,
             pools,
-            daemon,
+            daemon_sets,
             plugin: PluginConfig::new(client, &slots, namespace, plugin_map),
             writer: NodeWriter::new(client, &slots, namespace),
             gate: RolloutGate::new(&context.held_nodes, &context.metrics),
@@ -356,7 +359,7 @@ impl NodePolicies {
     fn placement(&self, name: &str, state: Option<&NodeStateSummary>) -> DaemonPlacement {
         let (config, pools) = (self.config(), self.pools());
         let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());
-        let daemon = self.daemon.get(&self.namespace, CONFIG_DAEMON);
+        let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
         let mut placement = self.cluster.look(|cluster| {
             find_placement(
                 name,
@@ -364,7 +367,9 @@ impl NodePolicies {
                 config.as_ref().map(|config| &config.body),
                 &pools,
                 rdma_mode,
-                daemon.as_ref().and_then(|daemon| node_selector(daemon)),
+                daemon
+                    .as_ref()
+                    .and_then(|daemon| node_selector(daemon.as_daemon_set()?)),
             )
         });
         if let (DaemonPlacement::Selected(selected), Some(state)) = (&mut placement, state) {

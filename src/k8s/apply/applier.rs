@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
-use kube::{Api, Client, api::DynamicObject};
+use kube::{Client, api::DynamicObject};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tracing::{debug, info};
 
 use super::{
-    Error, FieldManagerConflict, Kind, ObjectRef, Repairs,
+    Error, FieldManagerConflict, ObjectRef, Repairs,
     calls::ApplierCalls,
     known::{KnownObject, KnownObjects},
     ownership::{
@@ -153,7 +153,7 @@ impl Applier {
             }
             (answer, _) => answer?,
         };
-        self.record_apply(object, rendering, &answer, live.as_ref(), is_repair)
+        Ok(self.record_apply(object, rendering, &answer, live.as_ref(), is_repair))
     }
 
     /// Creates an object if it does not exist. Later, this only applies the metadata, because the rest belongs to the users. An
@@ -192,7 +192,7 @@ impl Applier {
             self.calls.create(object, &rendering).await?;
         }
         let answer = self.calls.apply(object, metadata).await?;
-        self.record_apply(object, metadata, &answer, live.as_ref(), is_repair)
+        Ok(self.record_apply(object, metadata, &answer, live.as_ref(), is_repair))
     }
 
     /// Returns whether a write repairs the object. Fails if the write has to wait or would be in vain.
@@ -224,8 +224,8 @@ impl Applier {
         answer: &DynamicObject,
         live: Option<&DynamicObject>,
         is_repair: bool,
-    ) -> Result<Applied, Error> {
-        self.known.record_apply(object, rendering, answer)?;
+    ) -> Applied {
+        self.known.record_apply(object, rendering, answer);
         let applied = match (is_repair, live) {
             (false, None) => Applied::Created,
             (false, Some(_)) => Applied::Applied,
@@ -240,20 +240,20 @@ impl Applier {
             }
         };
         debug!(%object, ?applied, "applied");
-        Ok(applied)
+        applied
     }
 
     /// Returns the owner of a live object. If that is not the operator, this is known until the object changes.
-    fn owner_of(&self, object: &ObjectRef, live: &DynamicObject) -> Result<ObjectOwner, Error> {
+    fn owner_of(&self, object: &ObjectRef, live: &DynamicObject) -> ObjectOwner {
         let owner = self.installation.lock().owner_of(live);
         if owner != ObjectOwner::Operator {
-            let subscription = self.known.record_of_others(object, owner.clone(), live)?;
+            let subscription = self.known.record_of_others(object, owner.clone(), live);
             if let Some(subscription) = subscription {
                 let before = self.of_others.lock().insert(object.clone(), subscription);
                 drop(before);
             }
         }
-        Ok(owner)
+        owner
     }
 
     pub(super) fn require_owner(
@@ -261,17 +261,16 @@ impl Applier {
         object: &ObjectRef,
         live: &DynamicObject,
     ) -> Result<(), Error> {
-        require_operator(object, self.owner_of(object, live)?)
+        require_operator(object, self.owner_of(object, live))
     }
 
     /// Returns the error that names the other installation to which an object belongs, if it does.
     pub async fn other_installation(&self, object: &ObjectRef) -> Result<Option<Error>, Error> {
-        let owner = match self.known.get(object) {
-            Some(KnownObject::OfOthers { owner, .. }) => Some(owner),
-            _ => match self.find(object).await? {
-                Some(live) => Some(self.owner_of(object, &live)?),
-                None => None,
-            },
+        let owner = if let Some(KnownObject::OfOthers { owner, .. }) = self.known.get(object) {
+            Some(owner)
+        } else {
+            let live = self.find(object).await?;
+            live.map(|live| self.owner_of(object, &live))
         };
         let other = owner.filter(|owner| matches!(owner, ObjectOwner::OtherInstallation(_)));
         Ok(other.and_then(|owner| require_operator(object, owner).err()))
@@ -286,7 +285,7 @@ impl Applier {
             self.known.record_absent(object);
             return Ok(false);
         };
-        if self.owner_of(object, &live)? != ObjectOwner::Operator {
+        if self.owner_of(object, &live) != ObjectOwner::Operator {
             return Ok(false);
         }
         let is_terminating = live.metadata.deletion_timestamp.is_some();
@@ -308,17 +307,6 @@ impl Applier {
         let installation = self.installation.lock();
         let managed = live.filter(|live| installation.owner_of(live) == ObjectOwner::Operator);
         Ok(managed.and_then(|live| serde_json::to_value(live).ok()))
-    }
-
-    /// Returns whether the caches show a version of an object that is newer than `version`.
-    pub fn has_newer(&self, object: &ObjectRef, version: &str) -> bool {
-        let shown = self.known.shown_version(object);
-        shown.is_some_and(|shown| version.parse().is_ok_and(|version: u64| version < shown))
-    }
-
-    /// Returns the API of a kind. For a kind with a namespace, this is the API of the operator's namespace.
-    pub fn api(&self, kind: &Kind) -> Api<DynamicObject> {
-        kind.api(&self.calls.client, &self.calls.namespace)
     }
 
     /// Reads an object. No object of an unknown kind exists.

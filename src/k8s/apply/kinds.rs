@@ -24,6 +24,8 @@ pub struct Kind {
 /// How the operator watches the objects of a kind. This decides which rights it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KindWatch {
+    /// All objects of the namespace, because the operator also reads those of the upstream operator, which lack the label.
+    All,
     /// All objects with the operator's label.
     ByLabel,
     /// Each object by its name, because the rights have the names of the objects.
@@ -39,7 +41,7 @@ const MACHINES: &str = "machineconfiguration.openshift.io";
 
 /// The kinds of all objects that a component can have.
 pub(super) static KINDS: [Kind; 14] = [
-    Kind::in_namespace("", "Service", "services"),
+    Kind::SERVICE,
     Kind::in_namespace("", "ServiceAccount", "serviceaccounts"),
     Kind::in_namespace("", "ConfigMap", "configmaps"),
     Kind::in_namespace(RBAC, "Role", "roles"),
@@ -57,6 +59,7 @@ pub(super) static KINDS: [Kind; 14] = [
 
 impl Kind {
     pub const NODE: Self = Self::in_cluster("", "Node", "nodes");
+    pub const SERVICE: Self = Self::in_namespace("", "Service", "services");
     pub const DAEMON_SET: Self = Self::in_namespace("apps", "DaemonSet", "daemonsets");
     pub const MUTATING_WEBHOOK_CONFIGURATION: Self = Self::in_cluster(
         ADMISSION,
@@ -142,6 +145,7 @@ impl Kind {
     pub(super) fn watch(&self) -> KindWatch {
         match (self.kind, self.group) {
             ("Role" | "ClusterRole", _) => KindWatch::Never,
+            ("DaemonSet" | "Service", _) => KindWatch::All,
             (_, ADMISSION | MACHINES) => KindWatch::ByName,
             _ => KindWatch::ByLabel,
         }

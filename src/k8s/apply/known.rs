@@ -1,81 +1,28 @@
 //! Remembers what the last request about each object found. This holds until a cache shows that somebody has changed the
 //! object. So a reconcile without a change sends no request.
 
-use std::{
-    collections::BTreeMap,
-    hash::{DefaultHasher, Hash, Hasher},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::future::join_all;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::DynamicObject;
 use parking_lot::Mutex;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::time::timeout;
 
 use super::{
-    Error, ObjectRef,
+    ObjectRef,
     kinds::KindWatch,
-    ownership::{ObjectOwner, applied_entry},
+    live::{AppliedMetadata, LiveObject},
+    ownership::ObjectOwner,
 };
-use crate::{
-    k8s::{
-        cache::{Cache, Cached, Subscription},
-        collection::Collection,
-        object::Key,
-        reflectors::Reflectors,
-    },
-    render::{MANAGED_BY, MANAGED_BY_LABEL},
+use crate::k8s::{
+    cache::{Cache, Subscription},
+    object::Key,
+    reflectors::Reflectors,
 };
 
 /// How long to wait for the first list of a kind that the API server seems not to know.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The part of an object that shows if somebody has changed it.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(from = "ObjectBody")]
-pub(super) struct AppliedMetadata {
-    /// The fingerprint of the fields and the time of the operator's last apply. The time also changes if another process applies
-    /// other values with the same field manager.
-    entry: Option<u64>,
-    /// The fingerprint of everything that can decide about the owner of the object. The status is not a part of it.
-    owner: u64,
-}
-
-#[derive(Deserialize)]
-struct ObjectBody {
-    metadata: ObjectMeta,
-}
-
-impl From<ObjectBody> for AppliedMetadata {
-    fn from(ObjectBody { metadata }: ObjectBody) -> Self {
-        let entry = applied_entry(&metadata);
-        let entries = metadata.managed_fields.iter().flatten();
-        let managers: Vec<_> = entries
-            .filter(|entry| entry.subresource.is_none())
-            .map(|entry| &entry.manager)
-            .collect();
-        Self {
-            entry: entry.map(|entry| fingerprint(&json!([entry.fields_v1, entry.time]))),
-            owner: fingerprint(&json!([
-                metadata.generation,
-                metadata.labels,
-                metadata.annotations,
-                metadata.owner_references,
-                managers,
-            ])),
-        }
-    }
-}
-
-fn fingerprint(value: &Value) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
-}
 
 /// The result of the last request about an object.
 #[derive(Clone, Debug, PartialEq)]
@@ -83,15 +30,15 @@ pub(super) enum KnownObject {
     /// The object is as rendered.
     Applied {
         rendering: Value,
-        /// The object after the apply. `None` if it has changed although [`AppliedMetadata`] looks the same.
-        state: Option<Cached<AppliedMetadata>>,
+        /// The object after the apply.
+        state: AppliedMetadata,
     },
     /// The object does not exist.
     Absent,
     /// The object belongs to others.
     OfOthers {
         owner: ObjectOwner,
-        state: Cached<AppliedMetadata>,
+        state: AppliedMetadata,
     },
 }
 
@@ -99,7 +46,7 @@ pub(super) enum KnownObject {
 struct ObjectCaches {
     reflectors: Reflectors,
     /// The cache that shows each object as long as it belongs to the operator.
-    deployed: BTreeMap<ObjectRef, Cache<AppliedMetadata>>,
+    deployed: BTreeMap<ObjectRef, Cache<LiveObject>>,
     on_change: Box<dyn Fn() + Send + Sync>,
 }
 
@@ -129,8 +76,7 @@ impl KnownObjects {
         on_change: impl Fn() + Send + Sync + 'static,
     ) -> (Arc<Self>, Vec<Subscription>) {
         let cache = |object: &ObjectRef| {
-            let collection = deployed(object, namespace)?;
-            Some((object.clone(), reflectors.cache(collection)))
+            Some((object.clone(), watch(reflectors, object, namespace, false)?))
         };
         let known = Arc::new(Self {
             namespace: namespace.to_owned(),
@@ -148,11 +94,7 @@ impl KnownObjects {
         (known, subscriptions)
     }
 
-    fn subscribe(
-        self: &Arc<Self>,
-        object: &ObjectRef,
-        cache: &Cache<AppliedMetadata>,
-    ) -> Subscription {
+    fn subscribe(self: &Arc<Self>, object: &ObjectRef, cache: &Cache<LiveObject>) -> Subscription {
         let (known, object) = (Arc::clone(self), object.clone());
         cache.subscribe(move |change| {
             if *change.key.name == *object.name {
@@ -165,7 +107,7 @@ impl KnownObjects {
     fn changed(&self, object: &ObjectRef) {
         let known = self.known.lock().get(object).cloned();
         if let (Some(caches), Some(known)) = (&self.caches, known)
-            && !self.holds(object, &known)
+            && !self.is_unchanged(object, &known)
         {
             (caches.on_change)();
         }
@@ -174,7 +116,7 @@ impl KnownObjects {
     /// Returns what is known about an object, unless somebody has changed the object.
     pub(super) fn get(&self, object: &ObjectRef) -> Option<KnownObject> {
         let known = self.known.lock().get(object).cloned();
-        known.filter(|known| self.holds(object, known))
+        known.filter(|known| self.is_unchanged(object, known))
     }
 
     /// Returns whether the object is as rendered.
@@ -188,19 +130,19 @@ impl KnownObjects {
         let known = self.known.lock().get(object).cloned();
         known.is_some_and(|known| {
             matches!(&known, KnownObject::Applied { rendering: applied, .. } if applied == rendering)
-                && !self.holds(object, &known)
+                && !self.is_unchanged(object, &known)
         })
     }
 
-    fn holds(&self, object: &ObjectRef, known: &KnownObject) -> bool {
+    fn is_unchanged(&self, object: &ObjectRef, known: &KnownObject) -> bool {
         let Some(cache) = self.cache(object, known) else {
             return true;
         };
         let shown = cache.get(&self.key(object).namespace, &object.name);
-        match (known, shown) {
-            (KnownObject::Applied { state, .. }, Some(shown)) => state
-                .as_ref()
-                .is_some_and(|state| state.uid == shown.uid && state.entry == shown.entry),
+        match (known, shown.as_ref().map(|shown| &shown.metadata)) {
+            (KnownObject::Applied { state, .. }, Some(shown)) => {
+                state.uid == shown.uid && state.entry == shown.entry
+            }
             (KnownObject::OfOthers { state, .. }, Some(shown)) => {
                 state.uid == shown.uid && state.owner == shown.owner
             }
@@ -210,11 +152,10 @@ impl KnownObjects {
     }
 
     /// Returns the cache that shows changes of the object.
-    fn cache(&self, object: &ObjectRef, known: &KnownObject) -> Option<Cache<AppliedMetadata>> {
+    fn cache(&self, object: &ObjectRef, known: &KnownObject) -> Option<Cache<LiveObject>> {
         let caches = self.caches.as_ref()?;
         if matches!(known, KnownObject::OfOthers { .. }) {
-            let is_watched = object.kind.is_watched();
-            return is_watched.then(|| caches.reflectors.cache(named(object, &self.namespace)));
+            return watch(&caches.reflectors, object, &self.namespace, true);
         }
         caches.deployed.get(object).cloned()
     }
@@ -225,14 +166,12 @@ impl KnownObjects {
         object: &ObjectRef,
         rendering: &Value,
         answer: &DynamicObject,
-    ) -> Result<(), Error> {
-        let state: Cached<AppliedMetadata> = Cached::read(answer)?;
+    ) {
         let known = KnownObject::Applied {
             rendering: rendering.clone(),
-            state: Some(state.clone()),
+            state: (&answer.metadata).into(),
         };
-        self.record(object, known, Some(state));
-        Ok(())
+        self.record(object, known, Some(answer));
     }
 
     /// Remembers that the object belongs to others. Returns a subscription that lets the operator notice a change.
@@ -241,18 +180,15 @@ impl KnownObjects {
         object: &ObjectRef,
         owner: ObjectOwner,
         live: &DynamicObject,
-    ) -> Result<Option<Subscription>, Error> {
-        let state: Cached<AppliedMetadata> = Cached::read(live)?;
-        let known = KnownObject::OfOthers {
-            owner,
-            state: state.clone(),
-        };
+    ) -> Option<Subscription> {
+        let state = (&live.metadata).into();
+        let known = KnownObject::OfOthers { owner, state };
         let cache = self.cache(object, &known);
-        self.record(object, known, Some(state));
+        self.record(object, known, Some(live));
         let subscription = cache.map(|cache| self.subscribe(object, &cache));
         // The object can be deleted before the subscription.
         self.changed(object);
-        Ok(subscription)
+        subscription
     }
 
     /// Remembers that the object does not exist.
@@ -268,17 +204,12 @@ impl KnownObjects {
         }
     }
 
-    fn record(
-        &self,
-        object: &ObjectRef,
-        known: KnownObject,
-        state: Option<Cached<AppliedMetadata>>,
-    ) {
+    fn record(&self, object: &ObjectRef, known: KnownObject, answer: Option<&DynamicObject>) {
         let cache = self.cache(object, &known);
         // Before the cache, which would otherwise report a change.
         self.known.lock().insert(object.clone(), known);
-        if let Some((cache, state)) = cache.zip(state) {
-            cache.record(&self.key(object), state);
+        if let Some((cache, answer)) = cache.zip(answer) {
+            cache.record_write(answer);
         }
     }
 
@@ -290,13 +221,6 @@ impl KnownObjects {
     /// Forgets all objects.
     pub(super) fn forget_all(&self) {
         self.known.lock().clear();
-    }
-
-    /// Returns the version of the object that the cache shows.
-    pub(super) fn shown_version(&self, object: &ObjectRef) -> Option<u64> {
-        let cache = self.caches.as_ref()?.deployed.get(object)?;
-        let shown = cache.get(&self.key(object).namespace, &object.name)?;
-        Some(shown.version)
     }
 
     /// Returns whether the API server does not know the kind of the object, according to the cache.
@@ -341,75 +265,22 @@ impl KnownObjects {
     }
 }
 
-/// The collection that shows an object as long as it belongs to the operator.
-fn deployed(object: &ObjectRef, namespace: &str) -> Option<Collection> {
-    match object.kind.watch() {
-        KindWatch::ByLabel => {
-            let all = Collection::new(object.kind.path(namespace)).metadata_only();
-            Some(all.with_label(MANAGED_BY_LABEL, MANAGED_BY))
+/// Returns the cache that shows an object of the operator or, if `is_of_others` is true, an object without its label.
+fn watch(
+    reflectors: &Reflectors,
+    object: &ObjectRef,
+    namespace: &str,
+    is_of_others: bool,
+) -> Option<Cache<LiveObject>> {
+    let ObjectRef { kind, name } = object;
+    Some(match kind.watch() {
+        KindWatch::All => LiveObject::watch_all(reflectors, kind, namespace),
+        KindWatch::ByLabel if !is_of_others => {
+            LiveObject::watch_labeled(reflectors, kind, namespace)
         }
-        KindWatch::ByName => Some(named(object, namespace)),
-        KindWatch::Never => None,
-    }
-}
-
-fn named(object: &ObjectRef, namespace: &str) -> Collection {
-    let all = Collection::new(object.kind.path(namespace)).metadata_only();
-    all.named(&object.name)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    type Edit = fn(&mut Value);
-
-    fn metadata(change: impl FnOnce(&mut Value)) -> AppliedMetadata {
-        let mut object = json!({"metadata": {"generation": 1, "labels": {"a": "b"}, "managedFields": [
-            {"manager": "kubectl", "operation": "Update", "time": "2026-01-01T00:00:00Z"},
-            {"manager": "sriov-operator", "operation": "Apply", "time": "2026-01-01T00:00:00Z", "fieldsV1": {"f:a": {}}},
-        ]}});
-        change(&mut object["metadata"]);
-        serde_json::from_value(object).unwrap()
-    }
-
-    #[test]
-    fn a_change_of_the_operators_entry_or_of_the_owner_is_visible_and_others_are_not() {
-        let before = metadata(|_| {});
-        let status = metadata(|metadata| {
-            metadata["resourceVersion"] = "2".into();
-            metadata["managedFields"][0]["time"] = "2026-01-01T00:00:09Z".into();
-            let entry =
-                json!({"manager": "controller", "operation": "Update", "subresource": "status"});
-            metadata["managedFields"]
-                .as_array_mut()
-                .unwrap()
-                .push(entry);
-        });
-        assert_eq!(status, before);
-        let of_entry: [Edit; 3] = [
-            |metadata| metadata["managedFields"][1]["fieldsV1"] = json!({}),
-            |metadata| metadata["managedFields"][1]["time"] = "2026-01-01T00:00:07Z".into(),
-            |metadata| metadata["managedFields"][1]["operation"] = "Update".into(),
-        ];
-        for edit in of_entry {
-            let after = metadata(edit);
-            assert_ne!(after.entry, before.entry);
-            assert_eq!(after.owner, before.owner);
+        KindWatch::ByLabel | KindWatch::ByName => {
+            LiveObject::watch_named(reflectors, kind, namespace, name)
         }
-        let of_owner: [Edit; 4] = [
-            |metadata| metadata["generation"] = 2.into(),
-            |metadata| metadata["labels"] = json!({"a": "c"}),
-            |metadata| {
-                metadata["ownerReferences"] =
-                    json!([{"apiVersion": "v1", "kind": "K", "name": "n", "uid": "x"}]);
-            },
-            |metadata| metadata["managedFields"][0]["manager"] = "helm".into(),
-        ];
-        for edit in of_owner {
-            let after = metadata(edit);
-            assert_eq!(after.entry, before.entry);
-            assert_ne!(after.owner, before.owner);
-        }
-    }
+        KindWatch::Never => return None,
+    })
 }

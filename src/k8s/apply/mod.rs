@@ -5,7 +5,7 @@
 //!                   otherwise: read -> whose object is it? -> adopt the fields of the upstream operator -> apply
 //! ```
 //!
-//! [`Applier`] sends the requests, `known` remembers their results, and `ownership` decides which objects the operator can
+//! [`Applier`] sends the requests, `known` compares their results with the caches in `live`, and `ownership` decides which objects the operator can
 //! change. `preview` computes what the applier would change, with read requests only.
 
 mod applier;
@@ -16,6 +16,7 @@ mod field_set;
 pub mod finalizers;
 mod kinds;
 mod known;
+mod live;
 mod merge;
 mod object;
 mod ownership;
@@ -23,16 +24,19 @@ mod preview;
 mod repairs;
 #[cfg(test)]
 mod tests;
+mod webhook_configuration;
 
 pub use applier::{Applied, Applier, Repair};
 pub use error::Error;
 pub use kinds::Kind;
+pub use live::LiveObject;
 pub use object::{ObjectRef, UnmanagedKind};
 pub use ownership::{
     AdoptedFields, UPSTREAM_FIELD_MANAGER, adoption, is_controlled_by, is_created, is_managed,
 };
 pub use preview::Preview;
 pub use repairs::{FieldManagerConflict, Repairs};
+pub use webhook_configuration::LiveWebhookConfiguration;
 
 use kube::api::{PatchParams, PostParams};
 

@@ -64,9 +64,7 @@ impl Scene {
 
     fn apply(&self, rendering: &Value) {
         let answer = self.store("u", &json!({"f:a": {}}));
-        self.known
-            .record_apply(&self.service, rendering, &answer)
-            .unwrap();
+        self.known.record_apply(&self.service, rendering, &answer);
     }
 
     fn is_current(&self, rendering: &Value) -> bool {
@@ -127,10 +125,9 @@ async fn a_change_that_arrives_before_the_answer_to_an_apply_is_not_lost() {
     let answer = scene.store("u", &json!({"f:a": {}}));
     scene.store("u", &json!({}));
     scene.has_changed().await;
-    let recorded = scene
+    scene
         .known
         .record_apply(&scene.service, &rendering, &answer);
-    recorded.unwrap();
     assert!(!scene.is_current(&rendering));
     assert!(scene.known.has_drifted(&scene.service, &rendering));
 }

@@ -47,7 +47,7 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
-  # The watches for changes of deployed objects select a label, so they cannot have names.
+  # The watches for changes of deployed objects cover several objects, so they cannot have names.
   - apiGroups: [""]
     resources: [services, serviceaccounts, configmaps]
     verbs: [list, watch]

@@ -9,24 +9,22 @@ use k8s_openapi::{
     api::{apps::v1::DaemonSet, core::v1::Service},
     apimachinery::pkg::util::intstr::IntOrString,
 };
-use serde::Deserialize;
 
 use super::super::ConfigKey;
 use crate::{
     controllers::{Context, Inputs},
     health::HealthChecks,
-    k8s::{apply::is_managed, collection::Collection},
+    k8s::apply::{LiveObject, is_managed},
     render::Component,
     settings::AdmissionServing,
-    stores::{Cache, Cached},
+    stores::Cache,
 };
 
 /// The label in the selector of a Service that leads to the pods of the operator.
 const OPERATOR_LABEL: &str = "app.kubernetes.io/name";
 
 /// The parts of a Service that decide which pods answer.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "Service")]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct LiveService {
     pub(super) address: Option<IpAddr>,
     is_managed: bool,
@@ -36,9 +34,9 @@ pub(super) struct LiveService {
     has_port_name: bool,
 }
 
-impl From<Service> for LiveService {
-    fn from(service: Service) -> Self {
-        let spec = service.spec.unwrap_or_default();
+impl From<&Service> for LiveService {
+    fn from(service: &Service) -> Self {
+        let spec = service.spec.clone().unwrap_or_default();
         let port = spec.ports.iter().flatten().next();
         let port = port.and_then(|port| port.target_port.as_ref());
         Self {
@@ -56,20 +54,18 @@ impl From<Service> for LiveService {
 pub(super) struct Backends {
     namespace: String,
     readiness: Arc<HealthChecks>,
-    services: Cache<LiveService>,
+    services: Cache<LiveObject>,
     /// The DaemonSets that are wanted as backends. `None` if the operator answers.
-    daemon_sets: Option<Cache<DaemonSet>>,
+    daemon_sets: Option<Cache<LiveObject>>,
 }
 
 impl Backends {
     pub(super) fn new(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
         let (settings, caches) = (&context.settings, &context.caches);
         let namespace = &settings.process.namespace;
-        let services = caches.get(Collection::of::<Service>(Some(namespace)));
         let is_dedicated = settings.components.serving == AdmissionServing::Dedicated;
         let daemon_sets = is_dedicated.then(|| {
-            let daemon_sets = caches.get(Collection::of::<DaemonSet>(Some(namespace)));
-            inputs.watch(daemon_sets, |change, queue| {
+            inputs.watch(caches.daemon_sets(), |change, queue| {
                 for component in [Component::OperatorWebhook, Component::Injector] {
                     if component.daemon_set() == Some(&*change.key.name) {
                         queue.add(ConfigKey::Component(component));
@@ -80,8 +76,8 @@ impl Backends {
         Self {
             namespace: namespace.clone(),
             readiness: Arc::clone(&context.readiness),
-            services: inputs.watch(services, |change, queue| {
-                if change.affects(|service| service) {
+            services: inputs.watch(caches.services(), |change, queue| {
+                if change.affects(|live| live.as_service().map(LiveService::from)) {
                     queue.add(ConfigKey::Component(Component::OperatorWebhook));
                     queue.add(ConfigKey::Component(Component::Injector));
                 }
@@ -91,8 +87,9 @@ impl Backends {
     }
 
     /// Returns a Service, unless it belongs to others.
-    pub(super) fn service(&self, name: &str) -> Option<Arc<Cached<LiveService>>> {
-        let service = self.services.get(&self.namespace, name);
+    pub(super) fn service(&self, name: &str) -> Option<LiveService> {
+        let live = self.services.get(&self.namespace, name)?;
+        let service = live.as_service().map(LiveService::from);
         service.filter(|service| service.is_managed)
     }
 
@@ -116,8 +113,9 @@ impl Backends {
         // Then the old pods belong to the same DaemonSet. They do not have the port that the Service will use.
         let replaces_pods = old.is_some_and(|old| !old.is_in_process);
         let live = daemon_sets.get(&self.namespace, component.daemon_set()?);
+        let live = live.as_ref().and_then(|live| live.as_daemon_set());
         let is_ready = live.is_some_and(|live| {
-            is_managed(&live.metadata) && is_ready(&live) && (!replaces_pods || is_replaced(&live))
+            is_managed(&live.metadata) && is_ready(live) && (!replaces_pods || is_replaced(live))
         });
         (!is_ready).then(|| "the pods of its DaemonSet to be ready".to_owned())
     }

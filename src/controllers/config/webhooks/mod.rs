@@ -15,7 +15,6 @@ mod state;
 
 use std::{
     collections::BTreeMap,
-    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -41,7 +40,6 @@ use crate::{
         published::Configuration,
     },
     controllers::{Context, Inputs},
-    k8s::apply::{Applier, ObjectRef},
     render::Component,
 };
 
@@ -51,18 +49,13 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Plans the registration of the webhooks for one leadership.
 pub(crate) struct Webhooks {
     context: Context,
-    applier: Arc<Applier>,
     endpoints: [Endpoint; 2],
     backends: Backends,
     states: Mutex<BTreeMap<Component, WebhookState>>,
 }
 
 impl Webhooks {
-    pub(crate) fn new(
-        context: &Context,
-        applier: &Arc<Applier>,
-        inputs: &mut Inputs<ConfigKey>,
-    ) -> Self {
+    pub(crate) fn new(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
         let settings = &context.settings;
         Self {
             endpoints: names::endpoints(
@@ -72,13 +65,12 @@ impl Webhooks {
             ),
             backends: Backends::new(context, inputs),
             context: context.clone(),
-            applier: Arc::clone(applier),
             states: Mutex::default(),
         }
     }
 
-    /// Plans what can change now about the webhook of a component. Returns `None` while the serving Secrets are not read or
-    /// the cache of a configuration is outdated. The end of this triggers a reconcile.
+    /// Plans what can change now about the webhook of a component. Returns `None` while the serving Secrets are not read. Their
+    /// first list triggers a reconcile.
     pub(crate) async fn plan(&self, component: Component, issued: &Issued) -> Option<WebhookPlan> {
         if !self.context.serving.is_filled() {
             return None;
@@ -112,19 +104,11 @@ impl Webhooks {
             endpoint,
             ca_bundle,
             live: live
-                .map(|(configuration, live)| (*configuration, live.as_ref().map(|live| &live.body)))
+                .map(|(configuration, live)| (*configuration, live.as_deref()))
                 .collect(),
             certificate: self.context.serving.certificate(&endpoint.service),
             now: Timestamp::now(),
         };
-        // The applier can see a change before this cache does. Then the cache triggers another reconcile.
-        let is_outdated = webhook.registered().any(|(configuration, live)| {
-            let object = object_of(configuration);
-            object.is_some_and(|object| self.applier.has_newer(&object, &live.version))
-        });
-        if is_outdated {
-            return None;
-        }
         let state = self.states.lock().remove(&component);
         let mut state = state.unwrap_or_else(|| WebhookState::new(&webhook));
         let plan = self.plan_webhook(&webhook, &mut state).await;
@@ -150,7 +134,7 @@ impl Webhooks {
         let settles_in = state.settles_in(is_accepted, &inherited, settle_time);
 
         let service = self.backends.service(&webhook.endpoint.service.name);
-        let service = service.as_ref().map(|service| &service.body);
+        let service = service.as_ref();
         let old_backend = service.filter(|service| {
             webhook.registered().next().is_some() && self.backends.is_other(service)
         });
@@ -256,9 +240,4 @@ impl Webhooks {
 /// Returns whether a component is a webhook.
 pub(crate) fn is_webhook(component: Component) -> bool {
     matches!(component, Component::OperatorWebhook | Component::Injector)
-}
-
-fn object_of(configuration: Configuration) -> Option<ObjectRef> {
-    let version = "admissionregistration.k8s.io/v1";
-    ObjectRef::find(version, configuration.kind().kind, configuration.name())
 }

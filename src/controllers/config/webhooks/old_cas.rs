@@ -3,21 +3,15 @@
 use std::time::Duration;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use kube::{
-    Api,
-    api::{DynamicObject, Patch},
-};
+use kube::api::Patch;
 use serde_json::json;
 use tracing::{info, warn};
 
-use super::{Webhooks, object_of, plan::WebhookPlan, registration::DeployedWebhook};
+use super::{Webhooks, plan::WebhookPlan, registration::DeployedWebhook};
 use crate::{
-    certs::{
-        bundle::Bundle,
-        published::{Configuration, Registered},
-    },
+    certs::{bundle::Bundle, published::Configuration},
     k8s::{
-        apply::patch_params,
+        apply::{LiveWebhookConfiguration, patch_params},
         call::{CallError, call},
     },
 };
@@ -52,14 +46,14 @@ impl Webhooks {
     async fn remove_cas_of_others(
         &self,
         configuration: Configuration,
-        live: &Registered,
+        live: &LiveWebhookConfiguration,
         cas: &Bundle,
     ) -> Result<(), CallError> {
         let before = live.bundle();
         let after = before.without(cas);
-        let Some(object) = object_of(configuration).filter(|_| after != before) else {
+        if after == before {
             return Ok(());
-        };
+        }
         let patch = json!([
             { "op": "test", "path": "/metadata/resourceVersion", "value": live.version },
             { "op": "replace", "path": "/webhooks/0/clientConfig/caBundle",
@@ -68,11 +62,11 @@ impl Webhooks {
         let Ok(patch) = serde_json::from_value(patch) else {
             return Ok(());
         };
-        let api: Api<DynamicObject> = self.applier.api(object.kind);
+        let api = configuration.kind().everywhere(&self.context.client);
         let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
-        let request = api.patch(&object.name, &params, &patch);
-        call("remove an old CA from", &object, request).await?;
-        info!(%object, "removed an old CA from the bundle");
+        let request = api.patch(configuration.name(), &params, &patch);
+        call("remove an old CA from", configuration, request).await?;
+        info!(object = %configuration, "removed an old CA from the bundle");
         Ok(())
     }
 }

@@ -2,7 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::{certs::published::Configuration, k8s::apply::ObjectRef, render::Registration};
+use crate::{
+    certs::published::Configuration,
+    k8s::apply::{Kind, ObjectRef},
+    render::Registration,
+};
 
 /// The changes to the webhook of a component that are possible now.
 #[derive(Debug, Default)]
@@ -44,9 +48,9 @@ impl WebhookPlan {
     pub(crate) fn can_apply(&self, object: &ObjectRef) -> bool {
         match self.step {
             BackendStep::Blocked => false,
-            BackendStep::Preparing if object.kind.kind == "Service" => false,
+            BackendStep::Preparing if *object.kind == Kind::SERVICE => false,
             _ => !self.unregistered.iter().any(|configuration| {
-                configuration.name() == object.name && configuration.kind() == *object.kind
+                configuration.name() == object.name && configuration.kind() == object.kind
             }),
         }
     }

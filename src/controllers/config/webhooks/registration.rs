@@ -11,13 +11,10 @@ use jiff::Timestamp;
 use super::super::certificates::CaBundle;
 use crate::{
     certs::{
-        bundle::Bundle,
-        ca::CA_NAME,
-        certificate::Certificate,
-        key::CertificateWithKey,
-        names::Endpoint,
-        published::{Configuration, Registered},
+        bundle::Bundle, ca::CA_NAME, certificate::Certificate, key::CertificateWithKey,
+        names::Endpoint, published::Configuration,
     },
+    k8s::apply::LiveWebhookConfiguration,
     render::{Component, Registration},
     settings::FailurePolicy,
 };
@@ -27,14 +24,16 @@ pub(super) struct DeployedWebhook<'a> {
     pub(super) component: Component,
     pub(super) endpoint: &'a Endpoint,
     pub(super) ca_bundle: &'a CaBundle,
-    pub(super) live: Vec<(Configuration, Option<&'a Registered>)>,
+    pub(super) live: Vec<(Configuration, Option<&'a LiveWebhookConfiguration>)>,
     pub(super) certificate: Option<CertificateWithKey>,
     pub(super) now: Timestamp,
 }
 
 impl<'a> DeployedWebhook<'a> {
     /// The configurations that exist.
-    pub(super) fn registered(&self) -> impl Iterator<Item = (Configuration, &'a Registered)> {
+    pub(super) fn registered(
+        &self,
+    ) -> impl Iterator<Item = (Configuration, &'a LiveWebhookConfiguration)> {
         let live = self.live.iter();
         live.filter_map(|(configuration, live)| Some((*configuration, (*live)?)))
     }
@@ -111,7 +110,7 @@ impl<'a> DeployedWebhook<'a> {
     /// Returns how a configuration is registered. `is_working` is true if the webhook answers with an accepted certificate.
     pub(super) fn registration(
         &self,
-        live: Option<&Registered>,
+        live: Option<&LiveWebhookConfiguration>,
         inherited: &Bundle,
         is_working: bool,
     ) -> Registration {
@@ -148,8 +147,8 @@ mod tests {
         cas.map(|ca| ca.certificate().clone()).collect()
     }
 
-    fn live(bundle: &Bundle, is_own: bool, ignores_failures: bool) -> Registered {
-        Registered {
+    fn live(bundle: &Bundle, is_own: bool, ignores_failures: bool) -> LiveWebhookConfiguration {
+        LiveWebhookConfiguration {
             ca_bundle: (!bundle.is_empty()).then(|| bundle.to_pem().into_bytes()),
             is_own,
             version: "1".into(),
@@ -162,7 +161,7 @@ mod tests {
         endpoint: &'a Endpoint,
         ca_bundle: &'a CaBundle,
         issuer: &CertificateWithKey,
-        live: Option<&'a Registered>,
+        live: Option<&'a LiveWebhookConfiguration>,
     ) -> DeployedWebhook<'a> {
         DeployedWebhook {
             component: Component::OperatorWebhook,

@@ -1,0 +1,133 @@
+//! The parts of a live webhook configuration that the operator reads.
+
+use base64::{Engine, engine::general_purpose::STANDARD};
+use kube::api::DynamicObject;
+use serde_json::{Value, json};
+
+use super::FIELD_MANAGER;
+
+/// This annotation asks OpenShift's service CA to write the bundle.
+const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
+
+/// A live webhook configuration.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LiveWebhookConfiguration {
+    /// The `caBundle` of its webhooks. `None` if one of them has no bundle.
+    pub ca_bundle: Option<Vec<u8>>,
+    /// If the operator has written every bundle, and nobody has changed one since.
+    pub is_own: bool,
+    /// The `resourceVersion`.
+    pub version: String,
+    /// If the API server ignores a failed call (`failurePolicy: Ignore`).
+    pub ignores_failures: bool,
+    /// If it asks OpenShift's service CA to write the bundles.
+    pub asks_service_ca: bool,
+}
+
+impl From<DynamicObject> for LiveWebhookConfiguration {
+    fn from(object: DynamicObject) -> Self {
+        decode(&object)
+    }
+}
+
+fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
+    let webhooks = object.data["webhooks"]
+        .as_array()
+        .map(Vec::as_slice)
+        .unwrap_or_default();
+    let bundle = |webhook: &Value| {
+        let text = webhook.pointer("/clientConfig/caBundle")?.as_str()?;
+        STANDARD
+            .decode(text)
+            .ok()
+            .filter(|bundle| !bundle.is_empty())
+    };
+    let bundles: Option<Vec<Vec<u8>>> = webhooks.iter().map(bundle).collect();
+    LiveWebhookConfiguration {
+        ca_bundle: bundles.and_then(|bundles| bundles.into_iter().next()),
+        is_own: webhooks
+            .iter()
+            .all(|webhook| has_own_bundle(object, &webhook["name"])),
+        version: object.metadata.resource_version.clone().unwrap_or_default(),
+        ignores_failures: webhooks
+            .iter()
+            .any(|webhook| webhook["failurePolicy"] == "Ignore"),
+        asks_service_ca: object
+            .metadata
+            .annotations
+            .as_ref()
+            .and_then(|annotations| annotations.get(INJECT_SERVICE_CA))
+            .is_some_and(|value| value == "true"),
+    }
+}
+
+/// Returns whether the operator owns the `caBundle` of a webhook. Another field manager owns it after a change.
+fn has_own_bundle(object: &DynamicObject, webhook: &Value) -> bool {
+    let key = format!("k:{}", json!({ "name": webhook }));
+    let entries = object.metadata.managed_fields.iter().flatten();
+    entries
+        .filter(|entry| {
+            entry.manager.as_deref() == Some(FIELD_MANAGER)
+                && entry.operation.as_deref() == Some("Apply")
+        })
+        .filter_map(|entry| entry.fields_v1.as_ref())
+        .any(|fields| !fields.0["f:webhooks"][&key]["f:clientConfig"]["f:caBundle"].is_null())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn configuration(webhooks: &Value, manager: &str, operation: &str) -> DynamicObject {
+        let fields = json!({ "f:webhooks": { "k:{\"name\":\"a\"}": {
+            "f:clientConfig": { "f:caBundle": {}, "f:service": {} },
+        } } });
+        serde_json::from_value(json!({
+            "metadata": { "resourceVersion": "7", "managedFields": [
+                { "manager": "kubectl", "operation": "Update" },
+                { "manager": manager, "operation": operation, "fieldsV1": fields },
+            ] },
+            "webhooks": webhooks,
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn a_configuration_without_a_bundle_on_every_webhook_has_none() {
+        let with =
+            json!({"name": "a", "failurePolicy": "Ignore", "clientConfig": {"caBundle": "YQ=="}});
+        let without = json!({"name": "b", "clientConfig": {"caBundle": ""}});
+        let read = |webhooks| decode(&configuration(&webhooks, FIELD_MANAGER, "Apply"));
+        assert_eq!(
+            read(json!([with])),
+            LiveWebhookConfiguration {
+                ca_bundle: Some(b"a".to_vec()),
+                is_own: true,
+                version: "7".into(),
+                ignores_failures: true,
+                asks_service_ca: false,
+            }
+        );
+        let mut asking = configuration(&json!([with]), FIELD_MANAGER, "Apply");
+        let annotations = asking.metadata.annotations.get_or_insert_default();
+        annotations.insert(INJECT_SERVICE_CA.into(), "true".into());
+        assert!(decode(&asking).asks_service_ca);
+        assert_eq!(read(json!([with, without])).ca_bundle, None);
+        assert_eq!(read(json!(null)).ca_bundle, None);
+    }
+
+    #[test]
+    fn a_bundle_is_own_if_the_operator_manages_the_field() {
+        let webhooks = json!([{"name": "a", "clientConfig": {"caBundle": "YQ=="}}]);
+        for (manager, operation, is_own) in [
+            (FIELD_MANAGER, "Apply", true),
+            (FIELD_MANAGER, "Update", false),
+            ("cainjector", "Apply", false),
+        ] {
+            let read = decode(&configuration(&webhooks, manager, operation));
+            assert_eq!(read.is_own, is_own, "{manager} {operation}");
+        }
+        let other = json!([{"name": "b", "clientConfig": {"caBundle": "YQ=="}}]);
+        assert!(!decode(&configuration(&other, FIELD_MANAGER, "Apply")).is_own);
+    }
+}
