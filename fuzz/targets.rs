@@ -13,6 +13,7 @@ use sriov_operator::{
     admission::{self, AdmissionWebhook, DefaultingWebhook, ReviewLimits},
     api::{SriovOperatorConfigSpec, features::Features},
     cli::check::schema::Schema,
+    field_error::join_errors,
     inject::{Injection, PodReview, Switches, match_condition, selection},
     metrics::Metrics,
     render::{self, Desired, Facts, Owners, Registration, Renderer},
@@ -108,7 +109,7 @@ pub(crate) fn review(route: usize, body: &[u8]) {
 
 /// Parses any text as a network annotation. The selected names are safe in a path.
 pub(crate) fn selection(text: &str) {
-    match selection::parse(text) {
+    match selection::parse(selection::NETWORKS, text) {
         Ok(selections) => {
             for selected in selections.networks {
                 for name in selected.namespace.iter().chain([&selected.name]) {
@@ -151,7 +152,8 @@ pub(crate) fn injection(pod: &Value, [hugepages, honor_existing]: [bool; 2]) {
         Some(Injection::Unchanged { warnings }) => {
             assert_warnings(&warnings);
         }
-        Some(Injection::Denied { message, .. }) => {
+        Some(Injection::Denied { errors, .. }) => {
+            let message = join_errors(&errors, 0);
             assert!(!message.is_empty() && !message.contains(char::is_control));
         }
         Some(other) => panic!("{other:?}"),

@@ -4,8 +4,11 @@ use std::fmt;
 
 use crate::{
     names::{check_label_key, check_label_value},
-    text::{one_line, quote, quote_value},
+    text::{ShortList, one_line, quote, quote_value},
 };
+
+/// The most errors in the message of a denial.
+const MAX_IN_MESSAGE: usize = 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FieldErrorKind {
@@ -82,6 +85,16 @@ impl FieldError {
         )
     }
 
+    /// Creates an error about a value that cannot be decoded.
+    pub fn malformed(field: impl Into<String>) -> Self {
+        Self::new(
+            field,
+            FieldErrorKind::Invalid,
+            None,
+            "the value is malformed",
+        )
+    }
+
     /// Creates an error about a missing value.
     pub fn required(field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(field, FieldErrorKind::Required, None, detail)
@@ -133,6 +146,21 @@ impl fmt::Display for FieldError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.field, self.message())
     }
+}
+
+impl std::error::Error for FieldError {}
+
+/// Returns the first errors on one line, and the number of the rest. `unlisted` counts further errors that were not kept.
+pub fn join_errors(errors: &[FieldError], unlisted: usize) -> String {
+    let mut list = ShortList::new(MAX_IN_MESSAGE).with_plural("errors");
+    list.extend(errors);
+    list.add_unlisted(unlisted);
+    list.join("; ")
+}
+
+/// Returns the path of an annotation.
+pub(crate) fn annotation_path(key: &str) -> String {
+    entry_path("metadata.annotations", key)
 }
 
 /// Returns an error for each invalid key and value of the labels in the field `path`.

@@ -139,6 +139,7 @@ pub struct ShortList {
     max: usize,
     shown: Vec<String>,
     more: usize,
+    plural: Option<&'static str>,
 }
 
 impl ShortList {
@@ -148,6 +149,7 @@ impl ShortList {
             max,
             shown: Vec::new(),
             more: 0,
+            plural: None,
         }
     }
 
@@ -160,6 +162,18 @@ impl ShortList {
         }
     }
 
+    /// Counts items that the caller has left out.
+    pub fn add_unlisted(&mut self, items: usize) {
+        self.more += items;
+    }
+
+    /// Names the items that are not shown, as in `and 3 more nodes`.
+    #[must_use]
+    pub fn with_plural(mut self, plural: &'static str) -> Self {
+        self.plural = Some(plural);
+        self
+    }
+
     /// Returns true if the list has no items.
     pub fn is_empty(&self) -> bool {
         self.shown.is_empty() && self.more == 0
@@ -170,6 +184,9 @@ impl ShortList {
         let mut text = self.shown.join(separator);
         if self.more > 0 {
             let _ = write!(text, "{separator}and {} more", self.more);
+            if let Some(plural) = self.plural {
+                let _ = write!(text, " {plural}");
+            }
         }
         text
     }

@@ -11,7 +11,8 @@ use super::{
     webhook::{AdmissionWebhook, DecisionResult},
 };
 use crate::{
-    inject::{self, Injection, KnownNads, MalformedPod, Nads, PodReview},
+    field_error::{FieldError, join_errors},
+    inject::{self, Injection, KnownNads, Nads, PodReview},
     settings::FailurePolicy,
     stores::PodStores,
 };
@@ -59,8 +60,8 @@ impl PodWebhook {
         let pod = match new_pod(request) {
             Some(Ok(pod)) => pod,
             Some(Err(error)) => {
-                let message = error.to_string();
-                return Ok(Injection::Denied { message, warnings });
+                let errors = vec![error];
+                return Ok(Injection::Denied { errors, warnings });
             }
             None => return Ok(Injection::Unchanged { warnings }),
         };
@@ -91,9 +92,7 @@ impl AdmissionWebhook for PodWebhook {
 }
 
 /// Returns the pod of a request that creates a pod, and `None` for other requests.
-pub fn new_pod<'a>(
-    request: &'a AdmissionRequest<'_>,
-) -> Option<Result<PodReview<'a>, MalformedPod>> {
+pub fn new_pod<'a>(request: &'a AdmissionRequest<'_>) -> Option<Result<PodReview<'a>, FieldError>> {
     let is_pod = request.group.is_empty() && request.kind == "Pod";
     if !is_pod || request.operation != Operation::Create || !request.sub_resource.is_empty() {
         return None;
@@ -113,7 +112,8 @@ impl Decision {
         match injection {
             Injection::Unchanged { warnings } => Ok(Self::allow_with(None, warnings)),
             Injection::Patched { patch, warnings } => Ok(Self::allow_with(Some(patch), warnings)),
-            Injection::Denied { message, warnings } => {
+            Injection::Denied { errors, warnings } => {
+                let message = join_errors(&errors, 0);
                 Ok(Self::deny_with(Denial::bad_request(message), warnings))
             }
             Injection::Bug(message) => Err(Undecided::Bug(message)),

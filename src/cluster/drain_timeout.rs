@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::{
-    field_error::{FieldError, entry_path},
+    field_error::{FieldError, annotation_path},
     settings::duration,
 };
 
@@ -46,7 +46,7 @@ impl DrainTimeoutSettings {
     pub fn parse<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut errors = Vec::new();
         let mut invalid = |key: &str, value: &str, allowed: &str| {
-            let field = entry_path("metadata.annotations", key);
+            let field = annotation_path(key);
             errors.push(FieldError::invalid(field, value, allowed));
         };
         let after = annotation(DRAIN_TIMEOUT).and_then(|text| {

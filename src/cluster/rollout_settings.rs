@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::maintenance_window::MaintenanceWindow;
 use crate::{
-    field_error::{FieldError, entry_path},
+    field_error::{FieldError, annotation_path},
     settings::duration,
 };
 
@@ -133,8 +133,7 @@ impl<'a, F: Fn(&str) -> Option<&'a str>> RolloutAnnotations<'_, F> {
     fn parse<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
         let text = (self.get)(key)?;
         let parsed = parse(text.trim());
-        let error =
-            |allowed| FieldError::invalid(entry_path("metadata.annotations", key), text, allowed);
+        let error = |allowed| FieldError::invalid(annotation_path(key), text, allowed);
         parsed
             .map_err(|allowed| self.errors.push(error(allowed)))
             .ok()

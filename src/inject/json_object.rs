@@ -2,11 +2,6 @@
 
 use crate::json_scan::Scanner;
 
-/// A part of the pod has the wrong type. The API server never sends such a pod.
-#[derive(Debug, thiserror::Error)]
-#[error("the pod cannot be read: {0} is malformed")]
-pub struct MalformedPod(pub(super) String);
-
 /// The members of a JSON object: their names, and the JSON texts of their values.
 #[derive(Debug, Default)]
 pub(super) struct JsonObject<'a>(Vec<(&'a str, &'a str)>);

@@ -26,13 +26,13 @@ mod tests;
 use std::{borrow::Cow, collections::BTreeMap};
 
 use crate::{
+    field_error::{FieldError, annotation_path},
     json_scan::string,
     text::{ShortList, limit_warnings, quote},
 };
 
 pub use self::{
     condition::match_condition,
-    json_object::MalformedPod,
     nad::{KnownNads, NODE_SELECTOR, Nad, NadKey, Nads},
     pod::PodReview,
     resources::INJECTED_RESOURCES,
@@ -66,8 +66,7 @@ pub enum Injection {
     },
     /// The pod is denied.
     Denied {
-        /// All errors on one line, each with the annotation, the element and the reason.
-        message: String,
+        errors: Vec<FieldError>,
         warnings: Vec<String>,
     },
     /// The watch has not shown a network of the pod yet. List the NADs, and call [`decide`] again with [`KnownNads::listed`].
@@ -79,14 +78,14 @@ pub enum Injection {
 /// Why there is no patch.
 #[derive(Debug)]
 enum NoPatch {
-    Denied(String),
+    Denied(Vec<FieldError>),
     UnknownNetwork,
     Bug(String),
 }
 
-impl From<MalformedPod> for NoPatch {
-    fn from(error: MalformedPod) -> Self {
-        Self::Denied(error.to_string())
+impl From<FieldError> for NoPatch {
+    fn from(error: FieldError) -> Self {
+        Self::Denied(vec![error])
     }
 }
 
@@ -111,7 +110,7 @@ pub fn decide(
     match result {
         Ok(None) => Injection::Unchanged { warnings },
         Ok(Some(patch)) => Injection::Patched { patch, warnings },
-        Err(NoPatch::Denied(message)) => Injection::Denied { message, warnings },
+        Err(NoPatch::Denied(errors)) => Injection::Denied { errors, warnings },
         Err(NoPatch::UnknownNetwork) => Injection::UnknownNetwork,
         Err(NoPatch::Bug(message)) => Injection::Bug(message),
     }
@@ -192,27 +191,24 @@ fn inject_resources<'p>(
     spec: &PodSpecParts<'_>,
     attachments: &Attachments<'_>,
     switches: &Switches,
-    annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, MalformedPod>,
+    annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
     patch: &mut Patch,
-) -> Result<Option<String>, NoPatch> {
+) -> Result<Option<String>, FieldError> {
     if attachments.resources.is_empty() {
         return Ok(None);
     }
     let name = annotation(RESOURCES_CONTAINER)?;
-    let Some((index, container)) =
-        container_for_devices(spec, name.as_deref()).map_err(NoPatch::Denied)?
-    else {
+    let Some((index, container)) = container_for_devices(spec, name.as_deref())? else {
         return Ok(None);
     };
     let (additions, record) = if switches.honor_existing {
         let record = annotation(INJECTED_RESOURCES)?;
-        resources::missing_in_record(record.as_deref(), &attachments.resources)
-            .map_err(NoPatch::Denied)?
+        resources::missing_in_record(record.as_deref(), &attachments.resources)?
     } else {
         let additions = resources::missing(spec, &attachments.resources);
-        (additions.map_err(NoPatch::Denied)?, None)
+        (additions?, None)
     };
-    resources::add(&additions, index, container, patch).map_err(NoPatch::Denied)?;
+    resources::add(&additions, index, container, patch)?;
     Ok(record)
 }
 
@@ -220,7 +216,7 @@ fn inject_resources<'p>(
 fn container_for_devices<'s, 'a>(
     spec: &'s PodSpecParts<'a>,
     name: Option<&str>,
-) -> Result<Option<(ContainerIndex, &'s ContainerParts<'a>)>, String> {
+) -> Result<Option<(ContainerIndex, &'s ContainerParts<'a>)>, FieldError> {
     let first = spec.first_container();
     let Some(name) = name.filter(|name| !name.is_empty() && first.is_some()) else {
         return Ok(first);
@@ -233,10 +229,14 @@ fn container_for_devices<'s, 'a>(
     for (_, container) in spec.running() {
         names.add(|| quote(&container.name));
     }
-    Err(format!(
-        "annotation {RESOURCES_CONTAINER}: {} must be one of the containers and sidecars of the pod: {}",
-        quote(name),
+    let detail = format!(
+        "must be one of the containers and sidecars of the pod: {}",
         names.join(", ")
+    );
+    Err(FieldError::invalid(
+        annotation_path(RESOURCES_CONTAINER),
+        name,
+        detail,
     ))
 }
 

@@ -1,24 +1,20 @@
 //! Reads the two network annotations of a pod, and finds the resources and node labels that the networks need.
 
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{
     NoPatch,
-    json_object::MalformedPod,
     nad::{KnownNads, NadKey, NadLookup},
     selection::{self, DEFAULT_NETWORK, NETWORKS, SelectedNetwork},
     selector::NodeLabels,
 };
-use crate::text::{ShortList, quote};
+use crate::{
+    field_error::{FieldError, annotation_path},
+    text::ShortList,
+};
 
 /// Ends the error about a missing default network without a namespace.
 const MULTUS_NAMESPACE_HINT: &str = " (without a namespace, Multus searches the default network only in the namespace that --multus-namespace sets)";
-
-/// The most errors in a denial.
-const MAX_ERRORS: usize = 20;
 
 /// The networks that a pod selects.
 #[derive(Debug)]
@@ -39,7 +35,7 @@ pub(super) struct Attachments<'v> {
 impl SelectedNetworks {
     /// Reads the annotations that `annotation` returns. Returns `None` if they select no network.
     pub(super) fn read<'p>(
-        annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, MalformedPod>,
+        annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
         warnings: &mut Vec<String>,
     ) -> Result<Option<Self>, NoPatch> {
         let networks = annotation(NETWORKS)?.unwrap_or_default();
@@ -47,20 +43,22 @@ impl SelectedNetworks {
         if networks.is_empty() && default.is_empty() {
             return Ok(None);
         }
-        let mut errors = ShortList::new(MAX_ERRORS);
+        let mut errors = Vec::new();
         let selected = read_one(NETWORKS, &networks, &mut errors, warnings);
         let mut defaults = read_one(DEFAULT_NETWORK, &default, &mut errors, warnings).into_iter();
         let network = defaults.next();
         let more = defaults.len();
         if errors.is_empty() && !default.is_empty() && (network.is_none() || more > 0) {
             let named = usize::from(network.is_some()) + more;
-            errors.add(|| format!(
-                "annotation {DEFAULT_NETWORK}: {} selects {named} networks, but a pod has one default network",
-                quote(&default)
+            let detail = format!("selects {named} networks, but a pod has one default network");
+            errors.push(FieldError::invalid(
+                annotation_path(DEFAULT_NETWORK),
+                &default,
+                detail,
             ));
         }
         if !errors.is_empty() {
-            return Err(NoPatch::Denied(errors.join("; ")));
+            return Err(NoPatch::Denied(errors));
         }
         let networks = Self {
             selected,
@@ -80,8 +78,7 @@ impl SelectedNetworks {
         let mut lookup = Lookup {
             nads,
             attachments: Attachments::default(),
-            errors: ShortList::new(MAX_ERRORS),
-            missing: BTreeSet::new(),
+            errors: Vec::new(),
             is_unknown: false,
         };
         for selected in &self.selected {
@@ -103,10 +100,10 @@ impl SelectedNetworks {
 fn read_one(
     annotation: &str,
     text: &str,
-    errors: &mut ShortList,
+    errors: &mut Vec<FieldError>,
     warnings: &mut Vec<String>,
 ) -> Vec<SelectedNetwork> {
-    match selection::parse(text) {
+    match selection::parse(annotation, text) {
         Ok(selections) => {
             if selections.blanks > 0 {
                 warnings.push(format!(
@@ -116,9 +113,7 @@ fn read_one(
             selections.networks
         }
         Err(found) => {
-            for error in found {
-                errors.add(|| format!("annotation {annotation}: {error}"));
-            }
+            errors.extend(found);
             Vec::new()
         }
     }
@@ -128,13 +123,20 @@ fn read_one(
 struct Lookup<'v> {
     nads: KnownNads<'v>,
     attachments: Attachments<'v>,
-    errors: ShortList,
-    missing: BTreeSet<String>,
+    errors: Vec<FieldError>,
     /// The watch has not shown one of the NADs.
     is_unknown: bool,
 }
 
 impl<'v> Lookup<'v> {
+    /// Adds an error only once, although a pod can select a network several times.
+    fn add_error(&mut self, annotation: &str, name: &str, reason: String) {
+        let error = FieldError::invalid(annotation_path(annotation), name, reason);
+        if !self.errors.contains(&error) {
+            self.errors.push(error);
+        }
+    }
+
     /// Adds the resources and node labels of a network. `hint` ends the error if the network does not exist.
     fn attach(&mut self, annotation: &str, namespace: &str, name: &str, hint: &str) {
         match self.nads.find(namespace, name) {
@@ -144,19 +146,18 @@ impl<'v> Lookup<'v> {
                 }
                 if let Some(selector) = nad.node_selector() {
                     let labels = &mut self.attachments.node_labels;
-                    for error in labels.add(selector, &key(namespace, name)) {
-                        self.errors.add(|| error);
+                    let reasons = ShortList::from_iter(labels.add(selector, &key(namespace, name)));
+                    if !reasons.is_empty() {
+                        self.add_error(annotation, name, reasons.join("; "));
                     }
                 }
             }
             NadLookup::Unknown => self.is_unknown = true,
             NadLookup::Missing => {
-                let error = format!(
-                    "annotation {annotation}: network attachment definition {namespace}/{name} does not exist{hint}"
+                let reason = format!(
+                    "network attachment definition {namespace}/{name} does not exist{hint}"
                 );
-                if self.missing.insert(error.clone()) {
-                    self.errors.add(|| error);
-                }
+                self.add_error(annotation, name, reason);
             }
         }
     }
@@ -167,7 +168,7 @@ impl<'v> Lookup<'v> {
         } else if self.errors.is_empty() {
             Ok(self.attachments)
         } else {
-            Err(NoPatch::Denied(self.errors.join("; ")))
+            Err(NoPatch::Denied(self.errors))
         }
     }
 }

@@ -4,11 +4,9 @@
 
 use std::borrow::Cow;
 
-use super::{
-    json_object::{JsonObject, MalformedPod},
-    spec::PodSpecParts,
-};
+use super::{json_object::JsonObject, spec::PodSpecParts};
 use crate::{
+    field_error::{FieldError, annotation_path},
     json_scan::{Scanner, once, string},
     names::MAX_LABEL,
 };
@@ -25,14 +23,14 @@ pub struct PodReview<'a> {
 
 impl<'a> PodReview<'a> {
     /// Reads the metadata of a whole pod.
-    pub fn new(namespace: &'a str, pod: &'a str) -> Result<Self, MalformedPod> {
+    pub fn new(namespace: &'a str, pod: &'a str) -> Result<Self, FieldError> {
         let (mut metadata, mut spec) = (None, None);
         let read = Scanner::new(pod).members(|key, scanner| match key {
             "metadata" => once(&mut metadata, scanner.value()?),
             "spec" => once(&mut spec, scanner.value()?),
             _ => scanner.value().map(drop),
         });
-        read.ok_or_else(|| MalformedPod("the object".to_owned()))?;
+        read.ok_or_else(|| FieldError::malformed("object"))?;
         let given = |part: Option<&'a str>| part.filter(|text| *text != "null");
         Self::from_parts(namespace, given(metadata), given(spec))
     }
@@ -43,7 +41,7 @@ impl<'a> PodReview<'a> {
         namespace: &'a str,
         metadata: Option<&'a str>,
         spec: Option<&'a str>,
-    ) -> Result<Self, MalformedPod> {
+    ) -> Result<Self, FieldError> {
         let (mut own_namespace, mut labels, mut annotations) = (None, None, None);
         if let Some(metadata) = metadata {
             let read = Scanner::new(metadata).members(|key, scanner| match key {
@@ -52,7 +50,7 @@ impl<'a> PodReview<'a> {
                 "annotations" => once(&mut annotations, JsonObject::read(scanner)?),
                 _ => scanner.value().map(drop),
             });
-            read.ok_or_else(|| MalformedPod("metadata".to_owned()))?;
+            read.ok_or_else(|| FieldError::malformed("metadata"))?;
         }
         let namespace = match own_namespace {
             _ if !namespace.is_empty() => Cow::Borrowed(namespace),
@@ -61,7 +59,7 @@ impl<'a> PodReview<'a> {
         };
         // A denial can contain the namespace once for each network.
         if namespace.len() > MAX_LABEL {
-            return Err(MalformedPod("metadata.namespace".to_owned()));
+            return Err(FieldError::too_long("metadata.namespace", MAX_LABEL));
         }
         Ok(Self {
             namespace,
@@ -73,14 +71,14 @@ impl<'a> PodReview<'a> {
     }
 
     /// Returns the value of an annotation.
-    pub(super) fn annotation(&self, key: &str) -> Result<Option<Cow<'a, str>>, MalformedPod> {
+    pub(super) fn annotation(&self, key: &str) -> Result<Option<Cow<'a, str>>, FieldError> {
         let value = self.annotations.as_ref().and_then(|all| all.get(key));
         let text = value.map(|value| string(value).ok_or(value)).transpose();
-        text.map_err(|_| MalformedPod(format!("metadata.annotations[{key}]")))
+        text.map_err(|_| FieldError::malformed(annotation_path(key)))
     }
 
     /// Returns the spec, if the pod has one.
-    pub(super) fn spec(&self) -> Result<Option<PodSpecParts<'a>>, MalformedPod> {
+    pub(super) fn spec(&self) -> Result<Option<PodSpecParts<'a>>, FieldError> {
         self.spec.map(PodSpecParts::read).transpose()
     }
 
@@ -103,7 +101,7 @@ mod tests {
             (r#"{"annotations":{},"annotations":{}}"#, "metadata"),
         ] {
             let error = PodReview::from_parts("ns", Some(metadata), None).unwrap_err();
-            let expected = format!("the pod cannot be read: {part} is malformed");
+            let expected = format!("{part}: Invalid value: the value is malformed");
             assert_eq!(error.to_string(), expected, "{metadata}");
         }
         for (spec, part) in [
@@ -117,7 +115,7 @@ mod tests {
             (r#"{"volumes":null,"volumes":null}"#, "spec.volumes"),
         ] {
             let pod = PodReview::from_parts("ns", None, Some(spec)).unwrap();
-            let expected = format!("the pod cannot be read: {part} is malformed");
+            let expected = format!("{part}: Invalid value: the value is malformed");
             assert_eq!(pod.spec().unwrap_err().to_string(), expected, "{spec}");
         }
     }

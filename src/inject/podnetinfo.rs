@@ -6,11 +6,11 @@ use std::borrow::Cow;
 use serde::Serialize;
 
 use super::{
-    json_object::{JsonObject, MalformedPod},
+    json_object::JsonObject,
     patch::{Patch, PodPart},
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
-use crate::names::MAX_LABEL;
+use crate::{field_error::FieldError, names::MAX_LABEL};
 
 /// The name of the volume and of its mounts.
 const VOLUME: &str = "podnetinfo";
@@ -85,7 +85,7 @@ pub(super) fn inject(
     spec: &PodSpecParts<'_>,
     shown: VolumeContent,
     patch: &mut Patch,
-) -> Result<(), MalformedPod> {
+) -> Result<(), FieldError> {
     let mut items = Vec::new();
     for (path, field_path, is_shown) in [
         ("labels", "metadata.labels", shown.labels),
@@ -233,7 +233,7 @@ fn add_name_variable(
     index: ContainerIndex,
     container: &ContainerParts<'_>,
     patch: &mut Patch,
-) -> Result<(), MalformedPod> {
+) -> Result<(), FieldError> {
     let variables = container.variables()?;
     if !variables.iter().any(|variable| *variable == CONTAINER_NAME) {
         let variable = EnvVar {

@@ -9,7 +9,10 @@ use super::{
     patch::{Patch, PodPart},
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
-use crate::{json_scan::string, text::quote};
+use crate::{
+    field_error::{FieldError, annotation_path, entry_path},
+    json_scan::string,
+};
 
 /// The annotation that records the added devices if the feature `enableHonorExistingResources` is on: a JSON object of counts.
 pub const INJECTED_RESOURCES: &str = "sriovnetwork.openshift.io/injected-resources";
@@ -22,7 +25,7 @@ pub(super) type Additions<'v> = BTreeMap<&'v str, u64>;
 pub(super) fn missing<'v>(
     spec: &PodSpecParts<'_>,
     attachments: &BTreeMap<&'v str, u64>,
-) -> Result<Additions<'v>, String> {
+) -> Result<Additions<'v>, FieldError> {
     let mut additions = Additions::new();
     for (&resource, &needed) in attachments {
         let mut requested = 0_u64;
@@ -42,14 +45,12 @@ pub(super) fn missing<'v>(
 pub(super) fn missing_in_record<'v>(
     record: Option<&str>,
     attachments: &BTreeMap<&'v str, u64>,
-) -> Result<(Additions<'v>, Option<String>), String> {
+) -> Result<(Additions<'v>, Option<String>), FieldError> {
     let mut recorded: BTreeMap<String, u64> = match record {
         None | Some("") => BTreeMap::new(),
         Some(record) => serde_json::from_str(record).map_err(|_| {
-            format!(
-                "annotation {INJECTED_RESOURCES}: {} is not a JSON object of counts such as {{\"example.com/nic\":1}}",
-                quote(record)
-            )
+            let detail = r#"must be a JSON object of counts such as {"example.com/nic":1}"#;
+            FieldError::invalid(annotation_path(INJECTED_RESOURCES), record, detail)
         })?,
     };
     let mut additions = Additions::new();
@@ -76,7 +77,7 @@ pub(super) fn add(
     index: ContainerIndex,
     container: &ContainerParts<'_>,
     patch: &mut Patch,
-) -> Result<(), String> {
+) -> Result<(), FieldError> {
     if additions.is_empty() {
         return Ok(());
     }
@@ -122,16 +123,13 @@ impl Requested {
         index: ContainerIndex,
         container: &ContainerParts<'_>,
         resource: &str,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, FieldError> {
         let read = |amounts: &Option<JsonObject<'_>>, field| {
             let amount = amounts.as_ref().and_then(|amounts| amounts.get(resource));
             let count = amount.map(|amount| count(amount).ok_or(amount)).transpose();
             count.map_err(|amount| {
-                format!(
-                    "{index}.resources.{field}[{}]: {} is not a whole number",
-                    quote(resource),
-                    quote(amount.trim_matches('"'))
-                )
+                let path = entry_path(&format!("{index}.resources.{field}"), resource);
+                FieldError::invalid(path, amount.trim_matches('"'), "must be a whole number")
             })
         };
         let Some(resources) = &container.resources else {

@@ -16,19 +16,8 @@ use crate::{
 /// The most items in the node selectors of all networks of a pod. The selector of one network can have more than a thousand.
 const MAX_ITEMS: usize = 4096;
 
-/// Why an item of a node selector is invalid. The fields contain quoted texts.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum SelectorItemError {
-    #[error("{0} has more than one '='; the format is key=value or key, separated by commas")]
-    Repeated(String),
-    #[error("{0} is not a valid label key")]
-    Key(String),
-    #[error("{0} is not a valid label value")]
-    Value(String),
-}
-
 /// Parses a selector such as `key=value,key`. A key without a value has an empty value. White space and empty items are ignored.
-fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), SelectorItemError>> {
+fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), String>> {
     let items = text
         .split(',')
         .map(str::trim)
@@ -37,11 +26,14 @@ fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), SelectorItemEr
         let (key, value) = item.split_once('=').unwrap_or((item, ""));
         let (key, value) = (key.trim(), value.trim());
         if value.contains('=') {
-            Err(SelectorItemError::Repeated(quote(item)))
+            Err(format!(
+                "{} has more than one '='; the format is key=value or key, separated by commas",
+                quote(item)
+            ))
         } else if check_label_key(key).is_err() {
-            Err(SelectorItemError::Key(quote(key)))
+            Err(format!("{} is not a valid label key", quote(key)))
         } else if check_label_value(value).is_err() {
-            Err(SelectorItemError::Value(quote(value)))
+            Err(format!("{} is not a valid label value", quote(value)))
         } else {
             Ok((key, value))
         }
@@ -134,7 +126,7 @@ impl<'v> NodeLabels<'v> {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Vec<(&str, &str)>, SelectorItemError> {
+    fn read(text: &str) -> Result<Vec<(&str, &str)>, String> {
         parse(text).collect()
     }
 
@@ -156,19 +148,16 @@ mod tests {
 
     #[test]
     fn invalid_items_are_errors() {
-        let quoted = |text: &str| quote(text);
-        assert_eq!(
-            read("rack=a=b"),
-            Err(SelectorItemError::Repeated(quoted("rack=a=b")))
-        );
-        assert_eq!(
-            read("a==b"),
-            Err(SelectorItemError::Repeated(quoted("a==b")))
-        );
-        assert_eq!(read("=b"), Err(SelectorItemError::Key(quoted(""))));
-        assert_eq!(read("a b"), Err(SelectorItemError::Key(quoted("a b"))));
-        assert_eq!(read("a=b c"), Err(SelectorItemError::Value(quoted("b c"))));
-        assert_eq!(read("a=b/c"), Err(SelectorItemError::Value(quoted("b/c"))));
+        for (text, error) in [
+            ("rack=a=b", r#""rack=a=b" has more than one '='"#),
+            ("a==b", r#""a==b" has more than one '='"#),
+            ("=b", r#""" is not a valid label key"#),
+            ("a b", r#""a b" is not a valid label key"#),
+            ("a=b c", r#""b c" is not a valid label value"#),
+            ("a=b/c", r#""b/c" is not a valid label value"#),
+        ] {
+            assert!(read(text).unwrap_err().starts_with(error), "{text}");
+        }
     }
 
     #[test]

@@ -2,8 +2,11 @@
 
 use std::{borrow::Cow, fmt};
 
-use super::json_object::{JsonObject, MalformedPod};
-use crate::json_scan::{Scanner, once, string};
+use super::json_object::JsonObject;
+use crate::{
+    field_error::FieldError,
+    json_scan::{Scanner, once, string},
+};
 
 /// The most entries of `containers` and of `initContainers`. No node can run more, and each container makes the patch longer.
 const MAX_CONTAINERS: usize = 1000;
@@ -19,7 +22,7 @@ pub(super) struct PodSpecParts<'a> {
 }
 
 impl<'a> PodSpecParts<'a> {
-    pub(super) fn read(text: &'a str) -> Result<Self, MalformedPod> {
+    pub(super) fn read(text: &'a str) -> Result<Self, FieldError> {
         let (mut node_selector, mut volumes) = (None, None);
         let (mut containers, mut init_containers) = (None, None);
         let mut field = "";
@@ -35,7 +38,7 @@ impl<'a> PodSpecParts<'a> {
         });
         if read.is_none() {
             let dot = if field.is_empty() { "" } else { "." };
-            return Err(MalformedPod(format!("spec{dot}{field}")));
+            return Err(FieldError::malformed(format!("spec{dot}{field}")));
         }
         Ok(Self {
             node_selector: node_selector.flatten(),
@@ -117,12 +120,12 @@ impl<'a> ContainerParts<'a> {
     }
 
     /// Returns the names of the variables.
-    pub(super) fn variables(&self) -> Result<Vec<Cow<'a, str>>, MalformedPod> {
+    pub(super) fn variables(&self) -> Result<Vec<Cow<'a, str>>, FieldError> {
         let Some(env) = self.env else {
             return Ok(Vec::new());
         };
         let names = list(&mut Scanner::new(env), name).flatten();
-        names.ok_or_else(|| MalformedPod("env".to_owned()))
+        names.ok_or_else(|| FieldError::malformed("env"))
     }
 }
 

@@ -1,16 +1,14 @@
 //! The result of a validation: errors and warnings, and their text within the limits of the API server.
 
-use std::{fmt::Write as _, sync::Arc};
+use std::sync::Arc;
 
 use crate::{
     cluster::ParsedPolicy,
-    field_error::{FieldError, FieldErrorKind},
+    field_error::{FieldError, FieldErrorKind, join_errors},
     rollout_plan::AffectedNodes,
     text::limit_warnings,
 };
 
-/// The most errors in `status.message`.
-const MAX_IN_MESSAGE: usize = 20;
 /// The most errors in a response.
 const MAX_ERRORS: usize = 100;
 
@@ -33,6 +31,16 @@ pub struct StatusCause {
     pub reason: &'static str,
     /// The error on one line, without the field.
     pub message: String,
+}
+
+impl From<&FieldError> for StatusCause {
+    fn from(error: &FieldError) -> Self {
+        Self {
+            field: error.field().to_owned(),
+            reason: error.kind().reason(),
+            message: error.message(),
+        }
+    }
 }
 
 impl Validation {
@@ -108,31 +116,12 @@ impl Validation {
 
     /// Returns `status.message` of a denial: about 20 errors on one line, and the number of the rest.
     pub fn status_message(&self) -> String {
-        let mut text = self
-            .errors
-            .iter()
-            .take(MAX_IN_MESSAGE)
-            .map(ToString::to_string)
-            .collect::<Vec<_>>()
-            .join("; ");
-        let rest = self.errors.len().saturating_sub(MAX_IN_MESSAGE) + self.more_errors;
-        if rest > 0 {
-            let _ = write!(text, "; and {rest} more errors");
-        }
-        text
+        join_errors(&self.errors, self.more_errors)
     }
 
     /// Returns `status.details.causes` of a denial: one per error, and one with the number of the errors beyond 100.
     pub fn causes(&self) -> Vec<StatusCause> {
-        let mut causes: Vec<StatusCause> = self
-            .errors
-            .iter()
-            .map(|error| StatusCause {
-                field: error.field().to_owned(),
-                reason: error.kind().reason(),
-                message: error.message(),
-            })
-            .collect();
+        let mut causes: Vec<StatusCause> = self.errors.iter().map(StatusCause::from).collect();
         if self.more_errors > 0 {
             causes.push(StatusCause {
                 field: "spec".into(),

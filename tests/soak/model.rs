@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use sriov_operator::cli::check::schema::Schema;
+use sriov_operator::field_error::join_errors;
 use sriov_operator::inject::{
     self, CONFIG_KEY, Injection, KnownNads, LoadedSwitches, Nad, Nads, PodReview, Switches,
 };
@@ -318,8 +319,8 @@ impl Model {
                         warnings: sorted(warnings),
                     }
                 }
-                Injection::Denied { message, warnings } => Outcome::Denied {
-                    messages: vec![message],
+                Injection::Denied { errors, warnings } => Outcome::Denied {
+                    messages: vec![join_errors(&errors, 0)],
                     warnings: sorted(warnings),
                 },
                 Injection::UnknownNetwork => anyhow::bail!("a network is unknown"),

@@ -38,7 +38,7 @@ pub(crate) struct CheckedObject {
     /// Empty if the API server generates the name.
     pub(crate) name: String,
     pub(crate) allowed: bool,
-    pub(crate) errors: Vec<CheckError>,
+    pub(crate) errors: Vec<StatusCause>,
     pub(crate) warnings: Vec<String>,
     /// The NICs and virtual functions that a policy uses.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,35 +49,6 @@ pub(crate) struct CheckedObject {
     /// The JSON patch of a pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) patch: Option<Vec<Value>>,
-}
-
-/// An error, as in `status.details.causes`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct CheckError {
-    /// Field path. Empty if the message names the annotation instead.
-    pub(crate) field: String,
-    pub(crate) reason: &'static str,
-    pub(crate) message: String,
-}
-
-impl From<StatusCause> for CheckError {
-    fn from(cause: StatusCause) -> Self {
-        Self {
-            field: cause.field,
-            reason: cause.reason,
-            message: cause.message,
-        }
-    }
-}
-
-impl From<FieldError> for CheckError {
-    fn from(error: FieldError) -> Self {
-        Self {
-            field: error.field().to_owned(),
-            reason: error.kind().reason(),
-            message: error.message(),
-        }
-    }
 }
 
 impl Checker {
@@ -173,12 +144,12 @@ impl Checker {
         if object["apiVersion"] != api::API_VERSION {
             let version = object["apiVersion"].as_str().unwrap_or_default();
             let error = FieldError::not_supported("apiVersion", version, &[api::API_VERSION]);
-            return checked.errors.push(error.into());
+            return checked.errors.push((&error).into());
         }
         let schema = Schema::of(kind);
         schema.complete(object);
-        let errors = schema.errors(object).into_iter();
-        checked.errors.extend(errors.map(CheckError::from));
+        let errors = schema.errors(object);
+        checked.errors.extend(errors.iter().map(StatusCause::from));
         for field in schema.unknown_fields(object) {
             let warning = format!("{field}: unknown, and has no effect");
             checked.warnings.push(warning);
@@ -202,7 +173,7 @@ impl Checker {
         let known: Vec<String> = checked.errors.iter().map(|it| it.field.clone()).collect();
         let causes = validation.causes().into_iter();
         let causes = causes.filter(|cause| !known.contains(&cause.field));
-        checked.errors.extend(causes.map(CheckError::from));
+        checked.errors.extend(causes);
         let warnings = validation.warnings().into_iter();
         let is_known = |warning: &String| self.state.has_nodes || !warning.contains(ANY_NODE);
         checked.warnings.extend(warnings.filter(is_known));
@@ -249,29 +220,28 @@ impl Checker {
         };
         let text = object.to_string();
         let injection = PodReview::new(&checked.namespace, &text)
-            .map(|pod| inject::decide(&pod, nads, switches, MULTUS_NAMESPACE))
-            .map_err(|error| error.to_string());
-        let error = match injection {
-            Ok(Injection::Unchanged { warnings }) => return checked.warnings = warnings,
+            .map(|pod| inject::decide(&pod, nads, switches, MULTUS_NAMESPACE));
+        match injection {
+            Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
             Ok(Injection::Patched { patch, warnings }) => {
                 checked.patch = serde_json::from_slice(&patch).ok();
-                return checked.warnings = warnings;
+                checked.warnings = warnings;
             }
             Ok(Injection::UnknownNetwork) => {
                 let warning = "the files do not contain all networks of the pod";
-                return checked.warnings.push(warning.to_owned());
+                checked.warnings.push(warning.to_owned());
             }
-            Ok(Injection::Denied { message, warnings }) => {
+            Ok(Injection::Denied { errors, warnings }) => {
                 checked.warnings = warnings;
-                message
+                checked.errors.extend(errors.iter().map(StatusCause::from));
             }
-            Ok(Injection::Bug(message)) | Err(message) => message,
-        };
-        checked.errors.push(CheckError {
-            field: String::new(),
-            reason: "BadRequest",
-            message: error,
-        });
+            Ok(Injection::Bug(message)) => checked.errors.push(StatusCause {
+                field: "object".into(),
+                reason: "InternalError",
+                message,
+            }),
+            Err(error) => checked.errors.push((&error).into()),
+        }
     }
 }
 
@@ -282,7 +252,7 @@ fn is_reviewed(object: &Value) -> bool {
 }
 
 /// Checks the name as the API server does for each object.
-fn check_name(object: &Value) -> Result<(), CheckError> {
+fn check_name(object: &Value) -> Result<(), StatusCause> {
     let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
     let name = text("name");
     let error = match check_dns_subdomain(name) {
@@ -293,5 +263,5 @@ fn check_name(object: &Value) -> Result<(), CheckError> {
         }
         Err(error) => FieldError::invalid("metadata.name", name, error),
     };
-    Err(error.into())
+    Err((&error).into())
 }

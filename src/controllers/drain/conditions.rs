@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::stalled::StalledNodes;
-use crate::api::{Condition, SriovOperatorConfig};
+use crate::{
+    api::{Condition, SriovOperatorConfig},
+    text::ShortList,
+};
 
 /// Type of the condition that says if nodes are draining.
 const DRAINING: &str = "Draining";
@@ -34,13 +37,9 @@ pub(crate) fn changed_conditions(
             .then(|| Condition::new(before, type_, status, reason, message, generation, now))
     };
     let draining = if !blocked.is_empty() {
-        let mut reasons: Vec<String> = blocked
-            .iter()
-            .take(LISTED_NODES)
-            .map(|(node, reason)| format!("{node}: {reason}"))
-            .collect();
-        if blocked.len() > LISTED_NODES {
-            reasons.push(format!("and {} more nodes", blocked.len() - LISTED_NODES));
+        let mut reasons = ShortList::new(LISTED_NODES).with_plural("nodes");
+        for (node, reason) in blocked {
+            reasons.add(|| format!("{node}: {reason}"));
         }
         condition(DRAINING, true, "DrainBlocked", &reasons.join("; "))
     } else if is_draining {

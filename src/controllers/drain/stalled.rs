@@ -53,15 +53,11 @@ pub(crate) struct StalledNode {
 impl StalledNodes {
     /// Describes the nodes in one line.
     pub(crate) fn message(&self) -> String {
-        let mut nodes: Vec<String> = self
-            .listed
-            .iter()
-            .map(|node| format!("{}: {}", node.name, node.description))
-            .collect();
-        let more = self.count.saturating_sub(self.listed.len());
-        if more > 0 {
-            nodes.push(format!("and {more} more nodes"));
+        let mut nodes = ShortList::new(self.listed.len()).with_plural("nodes");
+        for node in &self.listed {
+            nodes.add(|| format!("{}: {}", node.name, node.description));
         }
+        nodes.add_unlisted(self.count.saturating_sub(self.listed.len()));
         nodes.join("; ")
     }
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::json_object::JsonObject;
 use crate::{
+    field_error::{FieldError, annotation_path},
     json_scan::{self, Scanner},
     names::{NameError, check_dns_label, check_dns_subdomain},
     text::{json_error, quote},
@@ -42,87 +43,50 @@ pub struct Selections {
     pub blanks: usize,
 }
 
-/// An error of an annotation, or of one of its elements. The texts of the user are quoted.
-#[derive(Debug, thiserror::Error)]
-pub enum SelectionError {
-    #[error("the text has {0} bytes, and at most {MAX_BYTES} are allowed")]
-    TooLong(usize),
-    #[error("{0} networks are selected, and at most {MAX_NETWORKS} are allowed")]
-    TooMany(usize),
-    /// Contains the text and the error of the JSON parser.
-    #[error("{0} is not a JSON array of network selections: {1}")]
-    NoArray(String, String),
-    #[error("element {number} {text}: {reason}")]
-    Element {
-        /// The first element has number 1.
-        number: usize,
-        text: String,
-        reason: ElementError,
-    },
-}
-
-/// An error of an element. The texts of the user are quoted.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ElementError {
-    #[error("more than one '{0}'; the format is [namespace/]name[@interface]")]
-    Repeated(char),
-    #[error("not a JSON object")]
-    NoObject,
-    #[error("the name is missing")]
-    NoName,
-    #[error("{field} {value} {reason}")]
-    Name {
-        field: &'static str,
-        value: String,
-        reason: NameError,
-    },
-    #[error("interface {0} must have 1 to 15 bytes without '/', ':' and white space")]
-    Interface(String),
-    #[error("{field}: {value} is not {expected}")]
-    Field {
-        field: &'static str,
-        value: String,
-        expected: &'static str,
-    },
-}
-
-impl ElementError {
-    fn field(field: &'static str, value: &str, expected: &'static str) -> Self {
-        Self::Field {
-            field,
-            value: quote(value),
-            expected,
-        }
-    }
-}
-
-/// Parses the value of one of the two annotations.
+/// Parses the text of one of the two annotations.
 ///
 /// # Errors
 /// One error for each invalid element.
-pub fn parse(text: &str) -> Result<Selections, Vec<SelectionError>> {
+pub fn parse(annotation: &str, text: &str) -> Result<Selections, Vec<FieldError>> {
     if text.len() > MAX_BYTES {
-        return Err(vec![SelectionError::TooLong(text.len())]);
+        return Err(vec![FieldError::too_long(
+            annotation_path(annotation),
+            MAX_BYTES,
+        )]);
     }
+    let invalid =
+        |value: &str, detail| FieldError::invalid(annotation_path(annotation), value, detail);
+    let is_json = text.contains(['[', '{', '"']);
+    let elements = if is_json {
+        json_scan::elements(text).map_err(|error| {
+            let error = json_error(&error);
+            vec![invalid(
+                text,
+                format!("the text is not a JSON array of networks: {error}"),
+            )]
+        })?
+    } else if text.is_empty() {
+        Vec::new()
+    } else {
+        text.split(',').take(MAX_NETWORKS + 1).collect()
+    };
+    if elements.len() > MAX_NETWORKS {
+        return Err(vec![invalid(
+            text,
+            format!("must select at most {MAX_NETWORKS} networks"),
+        )]);
+    }
+    let parse_element = if is_json { json_element } else { text_element };
     let mut selections = Selections::default();
     let mut errors = Vec::new();
-    if text.contains(['[', '{', '"']) {
-        let elements = json_scan::elements(text)
-            .map_err(|error| vec![SelectionError::NoArray(quote(text), json_error(&error))])?;
-        check_count(elements.len())?;
-        for (index, element) in elements.into_iter().enumerate() {
-            let selected = json_element(element);
-            collect(index, element, selected, &mut selections, &mut errors);
+    for (number, element) in (1..).zip(elements.into_iter().map(str::trim)) {
+        if element.is_empty() {
+            selections.blanks += 1;
+            continue;
         }
-    } else if !text.is_empty() {
-        check_count(text.split(',').count())?;
-        for (index, element) in text.split(',').map(str::trim).enumerate() {
-            if element.is_empty() {
-                selections.blanks += 1;
-            } else {
-                let selected = text_element(element);
-                collect(index, element, selected, &mut selections, &mut errors);
-            }
+        match parse_element(element) {
+            Ok(selected) => selections.networks.push(selected),
+            Err(reason) => errors.push(invalid(element, format!("element {number}: {reason}"))),
         }
     }
     if errors.is_empty() {
@@ -132,37 +96,15 @@ pub fn parse(text: &str) -> Result<Selections, Vec<SelectionError>> {
     }
 }
 
-fn check_count(networks: usize) -> Result<(), Vec<SelectionError>> {
-    if networks > MAX_NETWORKS {
-        return Err(vec![SelectionError::TooMany(networks)]);
-    }
-    Ok(())
-}
-
-fn collect(
-    index: usize,
-    text: &str,
-    selected: Result<SelectedNetwork, ElementError>,
-    selections: &mut Selections,
-    errors: &mut Vec<SelectionError>,
-) {
-    match selected {
-        Ok(selected) => selections.networks.push(selected),
-        Err(reason) => errors.push(SelectionError::Element {
-            number: index + 1,
-            text: quote(text),
-            reason,
-        }),
-    }
-}
-
 /// Parses `[namespace/]name[@interface]`.
-fn text_element(element: &str) -> Result<SelectedNetwork, ElementError> {
+fn text_element(element: &str) -> Result<SelectedNetwork, String> {
     let (namespace, rest) = element.split_once('/').unwrap_or(("", element));
     let (name, interface) = rest.split_once('@').unwrap_or((rest, ""));
     for repeated in ['/', '@'] {
         if element.matches(repeated).nth(1).is_some() {
-            return Err(ElementError::Repeated(repeated));
+            return Err(format!(
+                "more than one '{repeated}'; the format is [namespace/]name[@interface]"
+            ));
         }
     }
     check_interface(interface)?;
@@ -174,12 +116,12 @@ fn text_element(element: &str) -> Result<SelectedNetwork, ElementError> {
 
 /// Parses an object of the JSON format. As in Go, field names match in any letter case, null means absent, and the last of two
 /// equal fields counts. The fields of Multus must have the right type, because Multus would not start the pod otherwise.
-fn json_element(element: &str) -> Result<SelectedNetwork, ElementError> {
+fn json_element(element: &str) -> Result<SelectedNetwork, String> {
     const PORTS: &str = "a list of {hostPort, containerPort, protocol, hostIP}";
     const BANDWIDTH: &str =
         "an object of whole numbers {ingressRate, ingressBurst, egressRate, egressBurst}";
     let fields = JsonObject::read(&mut Scanner::new(element)).flatten();
-    let fields = fields.ok_or(ElementError::NoObject)?;
+    let fields = fields.ok_or("not a JSON object")?;
     let mut name = Cow::Borrowed("");
     let mut namespace = Cow::Borrowed("");
     for (key, value) in fields.iter().filter(|(_, value)| *value != "null") {
@@ -240,9 +182,9 @@ fn has_right_type((name, value): (&String, &Value)) -> bool {
         }
 }
 
-fn selected(namespace: &str, name: &str) -> Result<SelectedNetwork, ElementError> {
+fn selected(namespace: &str, name: &str) -> Result<SelectedNetwork, String> {
     if name.is_empty() {
-        return Err(ElementError::NoName);
+        return Err("the name is missing".to_owned());
     }
     check_name("namespace", namespace, check_dns_label)?;
     check_name("name", name, check_dns_subdomain)?;
@@ -257,29 +199,28 @@ fn check_name(
     field: &'static str,
     text: &str,
     check: fn(&str) -> Result<(), NameError>,
-) -> Result<(), ElementError> {
+) -> Result<(), String> {
     if text.is_empty() {
         return Ok(());
     }
-    check(text).map_err(|reason| ElementError::Name {
-        field,
-        value: quote(text),
-        reason,
-    })
+    check(text).map_err(|reason| format!("{field} {} {reason}", quote(text)))
 }
 
 /// Checks that a text is empty or a valid name of a network device in Linux.
-fn check_interface(name: &str) -> Result<(), ElementError> {
+fn check_interface(name: &str) -> Result<(), String> {
     let is_invalid = |character: char| matches!(character, '/' | ':') || character.is_whitespace();
     if name.len() > 15 || name == "." || name == ".." || name.contains(is_invalid) {
-        return Err(ElementError::Interface(quote(name)));
+        return Err(format!(
+            "interface {} must have 1 to 15 bytes without '/', ':' and white space",
+            quote(name)
+        ));
     }
     Ok(())
 }
 
 /// Decodes a string, which is borrowed if it has no escapes.
-fn string<'a>(field: &'static str, value: &'a str) -> Result<Cow<'a, str>, ElementError> {
-    json_scan::string(value).ok_or_else(|| ElementError::field(field, value, "a string"))
+fn string<'a>(field: &'static str, value: &'a str) -> Result<Cow<'a, str>, String> {
+    json_scan::string(value).ok_or_else(|| format!("{field}: {} is not a string", quote(value)))
 }
 
 /// Checks that a value has the type `T` and is valid.
@@ -288,11 +229,11 @@ fn check<T: DeserializeOwned>(
     value: &str,
     expected: &'static str,
     is_valid: impl FnOnce(T) -> bool,
-) -> Result<(), ElementError> {
+) -> Result<(), String> {
     if serde_json::from_str(value).is_ok_and(is_valid) {
         Ok(())
     } else {
-        Err(ElementError::field(field, value, expected))
+        Err(format!("{field}: {} is not {expected}", quote(value)))
     }
 }
 

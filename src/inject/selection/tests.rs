@@ -6,7 +6,7 @@ use super::*;
 
 /// Returns the selected networks as `namespace/name` or `name`.
 fn names(text: &str) -> Vec<String> {
-    let selections = parse(text).unwrap_or_else(|errors| panic!("{text}: {errors:?}"));
+    let selections = parse(NETWORKS, text).unwrap_or_else(|errors| panic!("{text}: {errors:?}"));
     let networks = selections.networks.into_iter();
     networks
         .map(|selected| match selected.namespace {
@@ -18,7 +18,7 @@ fn names(text: &str) -> Vec<String> {
 
 /// Returns all errors on one line.
 fn errors(text: &str) -> String {
-    let errors = parse(text).expect_err(text);
+    let errors = parse(NETWORKS, text).expect_err(text);
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     lines.join("; ")
 }
@@ -52,7 +52,7 @@ fn empty_elements_are_counted() {
         (",", 0, 2),
         ("[]", 0, 0),
     ] {
-        let selections = parse(text).unwrap();
+        let selections = parse(NETWORKS, text).unwrap();
         assert_eq!(
             (selections.networks.len(), selections.blanks),
             (networks, blanks),
@@ -64,8 +64,8 @@ fn empty_elements_are_counted() {
 #[test]
 fn an_error_contains_the_element_and_the_reason() {
     for (text, error) in [
-        ("a/b/c", "element 1 \"a/b/c\": more than one '/'"),
-        ("foo,a@b@c", "element 2 \"a@b@c\": more than one '@'"),
+        ("a/b/c", "\"a/b/c\": element 1: more than one '/'"),
+        ("foo,a@b@c", "\"a@b@c\": element 2: more than one '@'"),
         ("Net_A", "name \"Net_A\" must have 1 to 63"),
         ("a.b", "name \"a.b\" must"),
         ("Ns/a", "namespace \"Ns\" must"),
@@ -239,14 +239,14 @@ fn invalid_json_is_an_error() {
         ("[{\"name\":\"foo\"}", "is not a JSON array"),
         ("[{\"name\":\"foo\"}] x", "is not a JSON array"),
         ("foo,[bar]", "is not a JSON array"),
-        ("[\"foo\"]", "element 1 \"\\\"foo\\\"\": not a JSON object"),
-        ("[null]", "element 1 \"null\": not a JSON object"),
+        ("[\"foo\"]", "\"\\\"foo\\\"\": element 1: not a JSON object"),
+        ("[null]", "\"null\": element 1: not a JSON object"),
         ("[{}]", "the name is missing"),
         (r#"[{"namespace":"default"}]"#, "the name is missing"),
         (r#"[{"name":""}]"#, "the name is missing"),
         (
             r#"[{"name":"foo"},{"name":5}]"#,
-            "element 2 \"{\\\"name\\\":5}\": name: \"5\" is not a string",
+            "\"{\\\"name\\\":5}\": element 2: name: \"5\" is not a string",
         ),
         (r#"[{"name":"Foo"}]"#, "name \"Foo\" must have 1 to 253"),
         (r#"[{"name":"a..b"}]"#, "name \"a..b\" must"),
@@ -261,12 +261,12 @@ fn invalid_json_is_an_error() {
 proptest! {
     #[test]
     fn any_text_is_parsed_without_panic(text in any::<String>()) {
-        let _ = parse(&text);
+        let _ = parse(NETWORKS, &text);
     }
 
     #[test]
     fn parsed_names_are_valid(text in r#"[\[\]{}",:@/a-c. 0-9A-Z]{0,40}"#) {
-        if let Ok(selections) = parse(&text) {
+        if let Ok(selections) = parse(NETWORKS, &text) {
             for selected in selections.networks {
                 prop_assert!(check_dns_subdomain(&selected.name).is_ok());
                 prop_assert!(selected.namespace.is_none_or(|namespace| check_dns_label(&namespace).is_ok()));
@@ -276,8 +276,8 @@ proptest! {
 
     #[test]
     fn deeply_nested_json_is_parsed_without_panic(depth in 0usize..20_000) {
-        let _ = parse(&"[".repeat(depth));
-        let _ = parse(&format!(r#"[{{"name":"a","x":{}{}}}]"#, "[".repeat(depth), "]".repeat(depth)));
+        let _ = parse(NETWORKS, &"[".repeat(depth));
+        let _ = parse(NETWORKS, &format!(r#"[{{"name":"a","x":{}{}}}]"#, "[".repeat(depth), "]".repeat(depth)));
     }
 }
 
@@ -286,10 +286,10 @@ fn the_size_of_an_annotation_is_limited() {
     let many = vec!["a"; 257].join(",");
     let json = format!("[{}]", vec![r#"{"name":"a"}"#; 257].join(","));
     for text in [many, json] {
-        let error = "257 networks are selected, and at most 256 are allowed";
-        assert_eq!(errors(&text), error);
+        let error = "must select at most 256 networks";
+        assert!(errors(&text).ends_with(error));
     }
     assert_eq!(names(&vec!["a"; 256].join(",")).len(), 256);
     let error = errors(&"a".repeat(300_000));
-    assert!(error.contains("at most 262144 are allowed"), "{error}");
+    assert!(error.contains("more than 262144 bytes"), "{error}");
 }

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::field_error::join_errors;
 
 /// The NADs and switches of a small cluster, and the namespace of new pods.
 struct World {
@@ -116,7 +117,7 @@ impl World {
     /// Returns the message of a denial.
     fn denied(&self, pod: &Value) -> String {
         match self.decide(pod) {
-            Injection::Denied { message, .. } => message,
+            Injection::Denied { errors, .. } => join_errors(&errors, 0),
             other => panic!("{pod} is not denied: {other:?}"),
         }
     }
@@ -183,7 +184,7 @@ fn a_list_instead_of_an_object_is_an_error() {
             "{pod}"
         );
         if has_valid_metadata {
-            assert!(world.denied(&pod).contains("cannot be read"), "{pod}");
+            assert!(world.denied(&pod).contains("is malformed"), "{pod}");
         }
     }
 }

@@ -28,7 +28,7 @@ fn a_malformed_pod_is_an_error() {
     for text in ["5", "[]", r#"{"metadata":5}"#] {
         let error = PodReview::new("default", text).unwrap_err();
         assert!(
-            error.to_string().starts_with("the pod cannot be read: "),
+            error.to_string().ends_with("the value is malformed"),
             "{error}"
         );
     }
@@ -38,7 +38,7 @@ fn a_malformed_pod_is_an_error() {
         pod_with("foo", &json!({"containers": 5})),
         pod_with("foo", &json!({"containers": [null]})),
     ] {
-        assert!(world.denied(&pod).starts_with("the pod cannot be read: "));
+        assert!(world.denied(&pod).ends_with("the value is malformed"));
     }
 }
 
@@ -50,7 +50,7 @@ fn a_pod_with_too_many_containers_is_denied() {
     let denied = world.denied(&pod_with("foo", &containers(1001)));
     assert_eq!(
         denied,
-        "the pod cannot be read: spec.containers is malformed"
+        "spec.containers: Invalid value: the value is malformed"
     );
 }
 
@@ -81,7 +81,7 @@ fn a_network_without_a_namespace_is_in_the_namespace_of_the_request() {
     );
     assert_eq!(
         world.denied(&pod("bar")),
-        "annotation k8s.v1.cni.cncf.io/networks: network attachment definition tenant/bar does not exist"
+        "metadata.annotations[k8s.v1.cni.cncf.io/networks]: Invalid value: \"bar\": network attachment definition tenant/bar does not exist"
     );
     // `sriov-operator check` has no request. There, the metadata can contain the namespace.
     world.namespace = "";
@@ -134,7 +134,7 @@ fn a_default_network_without_a_namespace_is_in_the_namespace_of_multus() {
     );
     assert_eq!(
         world.denied(&default("nope")),
-        "annotation v1.multus-cni.io/default-network: network attachment definition kube-system/nope does not exist (without a namespace, Multus searches the default network only in the namespace that --multus-namespace sets)"
+        "metadata.annotations[v1.multus-cni.io/default-network]: Invalid value: \"nope\": network attachment definition kube-system/nope does not exist (without a namespace, Multus searches the default network only in the namespace that --multus-namespace sets)"
     );
     assert!(
         world
@@ -161,7 +161,9 @@ fn a_pod_has_one_default_network() {
         pod["metadata"]["annotations"][DEFAULT_NETWORK] = json!(network);
         let message = world.denied(&pod);
         assert!(
-            message.starts_with("annotation v1.multus-cni.io/default-network: "),
+            message.starts_with(
+                "metadata.annotations[v1.multus-cni.io/default-network]: Invalid value: "
+            ),
             "{message}"
         );
         assert!(
@@ -189,9 +191,9 @@ fn a_denial_contains_all_errors() {
     faulty["metadata"]["annotations"][DEFAULT_NETWORK] = json!("{\"name\":\"foo\"}");
     let message = world.denied(&faulty);
     for part in [
-        "annotation k8s.v1.cni.cncf.io/networks: element 1 \"a/b/c\": more than one '/'",
-        "annotation k8s.v1.cni.cncf.io/networks: element 3 \"Net_A\": name \"Net_A\" must",
-        "annotation v1.multus-cni.io/default-network: \"{\\\"name\\\":\\\"foo\\\"}\" is not a JSON array",
+        "metadata.annotations[k8s.v1.cni.cncf.io/networks]: Invalid value: \"a/b/c\": element 1: more than one '/'",
+        "metadata.annotations[k8s.v1.cni.cncf.io/networks]: Invalid value: \"Net_A\": element 3: name \"Net_A\" must",
+        "metadata.annotations[v1.multus-cni.io/default-network]: Invalid value: \"{\\\"name\\\":\\\"foo\\\"}\": the text is not a JSON array",
     ] {
         assert!(message.contains(part), "{message}");
     }
@@ -199,7 +201,7 @@ fn a_denial_contains_all_errors() {
     assert_eq!(message.matches("does not exist").count(), 2, "{message}");
     let message = world.denied(&pod(&"X,".repeat(200)));
     assert!(
-        message.len() < 10_000 && message.ends_with("; and 180 more"),
+        message.len() < 10_000 && message.ends_with("; and 180 more errors"),
         "{message}"
     );
 }

@@ -305,7 +305,8 @@ proptest! {
         pod["metadata"]["annotations"][DEFAULT_NETWORK] = json!(default);
         pod["metadata"]["annotations"][INJECTED_RESOURCES] = json!(record);
         for world in [world(false), world(true)] {
-            if let Injection::Denied { message, .. } = world.decide(&pod) {
+            if let Injection::Denied { errors, .. } = world.decide(&pod) {
+                let message = join_errors(&errors, 0);
                 prop_assert!(!message.contains(char::is_control), "{:?}", message);
                 prop_assert!(message.len() < 20_000);
             }

@@ -130,7 +130,7 @@ fn an_annotation_chooses_the_container() {
         assert_eq!(
             world.denied(&pod(name)),
             format!(
-                "annotation sriovnetwork.openshift.io/network-resources-container: \"{name}\" must be one of the \
+                "metadata.annotations[sriovnetwork.openshift.io/network-resources-container]: Invalid value: \"{name}\": must be one of the \
                  containers and sidecars of the pod: \"a\", \"b\", \"s\""
             )
         );
@@ -171,13 +171,13 @@ fn fractions_of_devices_are_denied() {
     for (amount, message) in [
         (
             json!("x"),
-            "spec.containers[1].resources.limits[\"example.com/foo\"]: \"x\" is not a whole number",
+            "spec.containers[1].resources.limits[example.com/foo]: Invalid value: \"x\": must be a whole number",
         ),
         (
             json!("1e30"),
-            "spec.containers[1].resources.limits[\"example.com/foo\"]: \"1e30\" is not a whole number",
+            "spec.containers[1].resources.limits[example.com/foo]: Invalid value: \"1e30\": must be a whole number",
         ),
-        (json!([]), "\"[]\" is not a whole number"),
+        (json!([]), "\"[]\": must be a whole number"),
     ] {
         let found = world.denied(&pod_with_resources(&[
             json!({}),
@@ -247,7 +247,7 @@ fn the_record_grows_with_the_networks() {
         let mut pod = pod_with_resources(&[both("10")]);
         pod["metadata"]["annotations"][INJECTED_RESOURCES] = json!(record);
         let found = world.denied(&pod);
-        assert!(found.contains("injected-resources: "), "{found}");
+        assert!(found.contains("injected-resources]: "), "{found}");
         // Without the feature, the injector ignores the record.
         World::new().admitted(&pod);
     }

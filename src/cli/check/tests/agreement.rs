@@ -79,14 +79,14 @@ proptest! {
             cluster.insert_object(object, NAMESPACE);
         }
         let subject = Subject::new(ResourceKind::NodePolicy, &object, None);
-        let verdict = validate::validate(&subject, (&cluster).into(), &Rules {
+        let validation = validate::validate(&subject, (&cluster).into(), &Rules {
             namespace: NAMESPACE.to_owned(),
             dev_mode: false,
         });
-        prop_assert_eq!(checked.allowed, verdict.is_allowed());
-        let served: Vec<CheckError> = verdict.causes().into_iter().map(CheckError::from).collect();
+        prop_assert_eq!(checked.allowed, validation.is_allowed());
+        let served = validation.causes();
         prop_assert_eq!(checked.errors, served);
-        prop_assert_eq!(checked.warnings, verdict.warnings());
+        prop_assert_eq!(checked.warnings, validation.warnings());
     }
 }
 

@@ -7,7 +7,7 @@ use proptest::{collection::vec, option, prelude::*, sample::select};
 use serde_json::{Value, json};
 
 use super::{
-    checker::{CheckError, CheckedObject, Checker},
+    checker::{CheckedObject, Checker},
     *,
 };
 use crate::{

@@ -24,6 +24,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig},
     cli::part::Part,
+    field_error::join_errors,
     inject::{DEFAULT_NETWORK, MULTUS_NAMESPACE, NETWORKS, selection},
 };
 
@@ -143,10 +144,8 @@ fn selected_networks(pod: &Pod) -> Result<Vec<(String, String)>, String> {
     let own = pod.metadata.namespace.as_deref().unwrap_or_default();
     let mut selected = Vec::new();
     for (key, namespace) in [(NETWORKS, own), (DEFAULT_NETWORK, MULTUS_NAMESPACE)] {
-        let selections = selection::parse(annotation(pod, key)).map_err(|errors| {
-            let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
-            format!("{key}: {}", errors.join("; "))
-        })?;
+        let selections = selection::parse(key, annotation(pod, key))
+            .map_err(|errors| join_errors(&errors, 0))?;
         let networks = selections.networks.into_iter();
         selected.extend(networks.map(|network| {
             let namespace = network.namespace.unwrap_or_else(|| namespace.to_owned());
