@@ -1,19 +1,22 @@
 //! Reads the state of a running cluster: the objects that admission watches, in pages.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
 
 use anyhow::Result;
-use kube::{Client, api::ListParams, core::Request};
+use kube::Client;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{cluster_state::ClusterState, schema::plural};
 use crate::{
-    api::API_VERSION, cli::client::ConnectedCluster, cluster::supported_nics,
-    k8s::call::call_within, stores::SWITCHES, validate::ResourceKind,
+    api::API_VERSION,
+    cli::{client::ConnectedCluster, output::complain},
+    cluster::supported_nics,
+    k8s::collection::Collection,
+    stores::SWITCHES,
+    text::json_error,
+    validate::ResourceKind,
 };
-
-const PAGE_SIZE: u32 = 250;
-const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reads what objects of these kinds are checked against.
 pub(crate) async fn read(
@@ -35,16 +38,16 @@ pub(crate) async fn read_each(
     let has = |kind: &str| kinds.contains(kind);
     let config_map = |name: &str| {
         let path = format!("/api/v1/namespaces/{namespace}/configmaps");
-        ("ConfigMap", path, Some(format!("metadata.name={name}")))
+        ("ConfigMap", Collection::new(path).named(name))
     };
     let own = |kind: &'static str, plural: &str| {
         let path = format!("/apis/{API_VERSION}/namespaces/{namespace}/{plural}");
-        (kind, path, None)
+        (kind, Collection::new(path))
     };
     let policy = ResourceKind::NodePolicy.as_str();
     let mut collections = vec![
         config_map(supported_nics::CONFIG_MAP),
-        ("Node", "/api/v1/nodes".to_owned(), None),
+        ("Node", Collection::new("/api/v1/nodes")),
         own("SriovNetworkNodeState", "sriovnetworknodestates"),
         own(policy, &plural(ResourceKind::NodePolicy)),
     ];
@@ -57,54 +60,49 @@ pub(crate) async fn read_each(
         };
         if kind != ResourceKind::NodePolicy && (has(kind.as_str()) || has_effect) {
             let path = format!("/apis/{API_VERSION}/{}", plural(kind));
-            collections.push((kind.as_str(), path, None));
+            collections.push((kind.as_str(), Collection::new(path)));
         }
     }
     if has("Pod") {
-        let path = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions".to_owned();
-        collections.push(("NetworkAttachmentDefinition", path, None));
+        let path = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
+        collections.push(("NetworkAttachmentDefinition", Collection::new(path)));
         collections.push(config_map(SWITCHES));
     }
-    for (kind, path, field_selector) in collections {
-        let params = ListParams {
-            field_selector,
-            ..ListParams::default()
-        };
-        let add = |mut item: Value, version: &Value| {
-            item["kind"] = kind.into();
-            item["apiVersion"] = version.clone();
+    for (kind, collection) in collections {
+        list(client, &collection, |mut item: Value| {
+            // The items of a list have a kind only if they are custom resources.
+            if item["kind"].is_null() {
+                item["kind"] = kind.into();
+                item["apiVersion"] = "v1".into();
+            }
             add(item);
-        };
-        list(client, &path, params, add).await?;
+        })
+        .await?;
     }
     Ok(())
 }
 
-/// Passes each object of a collection to `add`, with the `apiVersion` of the list. If the API server does not know the kind, there
-/// are none.
-pub(crate) async fn list(
+/// Passes each object of a collection to `add`. If the API server does not know the kind, there are none.
+pub(crate) async fn list<T: DeserializeOwned>(
     client: &Client,
-    path: &str,
-    mut params: ListParams,
-    mut add: impl FnMut(Value, &Value),
+    collection: &Collection,
+    mut add: impl FnMut(T),
 ) -> Result<()> {
-    params.limit = Some(PAGE_SIZE);
-    loop {
-        let request = client.request::<Value>(Request::new(path).list(&params)?);
-        let mut page = match call_within(PAGE_TIMEOUT, "list", path, request).await {
-            Err(error) if error.is_unknown_kind() || error.is_not_found() => return Ok(()),
-            page => page?,
-        };
-        let version = page["apiVersion"].take();
-        if let Value::Array(items) = page["items"].take() {
-            for item in items {
-                add(item, &version);
+    let listed = collection.list(client, |page| {
+        for object in page {
+            match serde_json::from_str(&object.text) {
+                Ok(object) => add(object),
+                Err(error) => complain(format!(
+                    "ignoring malformed object {} of {}: {}",
+                    object.key,
+                    collection.name(),
+                    json_error(&error)
+                )),
             }
         }
-        let next = page["metadata"]["continue"].as_str();
-        params.continue_token = next.filter(|token| !token.is_empty()).map(str::to_owned);
-        if params.continue_token.is_none() {
-            return Ok(());
-        }
+    });
+    match listed.await {
+        Err(error) if !(error.is_unknown_kind() || error.is_not_found()) => Err(error.into()),
+        _ => Ok(()),
     }
 }

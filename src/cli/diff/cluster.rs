@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt::Debug};
 
 use anyhow::Result;
-use kube::{Api, Client, Resource, api::ListParams, core::NamespaceResourceScope};
+use kube::{Api, Client, Resource, core::NamespaceResourceScope};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ use crate::{
         },
         client::ConnectedCluster,
     },
-    k8s::call::call,
+    k8s::{call::call, collection::Collection},
     settings::{ClusterType, Settings},
     stores::{ApiServerConfig, Infrastructure, Platform},
     validate::ResourceKind,
@@ -60,11 +60,11 @@ impl DiffCluster {
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
         let kinds = kinds.into_iter().chain(["Pod"]).collect();
         read_each(connected, &kinds, |object| cluster.insert(object)).await?;
-        let add = |mut namespace: Value, _: &Value| {
+        let add = |mut namespace: Value| {
             namespace["kind"] = "Namespace".into();
             cluster.insert(namespace);
         };
-        list(client, "/api/v1/namespaces", ListParams::default(), add).await?;
+        list(client, &Collection::new("/api/v1/namespaces"), add).await?;
         if settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(client).await?;
         }
@@ -165,9 +165,9 @@ impl DiffCluster {
 async fn read_platform(client: &Client) -> Result<Platform> {
     let read = async |plural: &str| -> Result<Option<Value>> {
         let path = format!("/apis/config.openshift.io/v1/{plural}");
-        let only = ListParams::default().fields("metadata.name=cluster");
+        let only = Collection::new(path).named("cluster");
         let mut found = None;
-        list(client, &path, only, |object, _| found = Some(object)).await?;
+        list(client, &only, |object| found = Some(object)).await?;
         Ok(found)
     };
     let infrastructure = read("infrastructures").await?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use kube::{Client, api::ListParams, core::Selector};
+use kube::{Client, core::Selector};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -13,6 +13,7 @@ use crate::{
     cli::check::live::list,
     controllers::drain::pod::DrainedPod,
     drain::{Request, pods::is_evicted},
+    k8s::collection::Collection,
 };
 
 /// How many budgets are compared with their pods at the same time.
@@ -42,9 +43,8 @@ pub(crate) async fn find(
         return Ok(pods);
     }
     let mut budgets: Vec<PodDisruptionBudget> = Vec::new();
-    let path = "/apis/policy/v1/poddisruptionbudgets";
-    let add = |item, _: &Value| budgets.extend(serde_json::from_value(item).ok());
-    list(client, path, ListParams::default(), add).await?;
+    let all = Collection::of::<PodDisruptionBudget>(None);
+    list(client, &all, |budget| budgets.push(budget)).await?;
     for budgets in budgets.chunks(CONCURRENT) {
         let found = budgets
             .iter()
@@ -75,8 +75,8 @@ async fn pods_of(
     let status = budget.status.as_ref();
     let allowed_evictions = status.map_or(0, |status| status.disruptions_allowed);
     let path = format!("/api/v1/namespaces/{namespace}/pods");
-    let params = ListParams::default().labels_from(&selector);
-    list(client, &path, params, |item, _| {
+    let selected = Collection::new(path).selected_by(selector.to_string());
+    list(client, &selected, |item: Value| {
         let node = item["spec"]["nodeName"].as_str().unwrap_or_default();
         let Some((node, request)) = evictions.get_key_value(node) else {
             return;
