@@ -49,10 +49,13 @@ const LISTED_PODS: usize = 3;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum EvictionProgress {
     /// The operator does not know the pods yet.
-    Listing,
+    Listing {
+        /// The time until the next check if the list has failed.
+        again: Duration,
+    },
     /// All pods have stopped.
     Done,
-    /// Some pods are left.
+    /// Some pods are left, or the pods cannot be listed.
     Waiting {
         /// Why pods do not stop, if a user may have to do something.
         reason: Option<String>,
@@ -121,7 +124,13 @@ impl Evictions {
         exceeded: Option<TimeoutAction>,
     ) -> EvictionProgress {
         if !self.pods.health().filled() {
-            return EvictionProgress::Listing;
+            return match self.pods.health().error() {
+                None => EvictionProgress::Listing { again: RETRY_PAUSE },
+                Some(error) => EvictionProgress::Waiting {
+                    reason: Some(error.to_string()),
+                    again: RETRY_PAUSE,
+                },
+            };
         }
         let mut pods = Vec::new();
         for pod in self.pods.list() {
@@ -336,6 +345,18 @@ mod tests {
         assert_eq!(api.requests("daemonsets").len(), 1);
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_list_of_the_pods_is_reported() {
+        let api = FakeApi::default();
+        api.fail("pods", Some(http::StatusCode::FORBIDDEN));
+        let (calls, mut evictions) = started(&api).await;
+        let progress = evictions.advance(&calls, Request::Drain, "openshift.io", None);
+        let EvictionProgress::Waiting { reason, .. } = progress.await else {
+            panic!("the drain reports no reason");
+        };
+        assert!(reason.unwrap().starts_with("failed to list pods"));
+    }
+
     async fn started(api: &FakeApi) -> (PodCalls, Evictions) {
         let client = api.client();
         let calls = PodCalls {
@@ -345,7 +366,7 @@ mod tests {
         };
         let queue = Queue::new(Duration::from_secs(30));
         let evictions = Evictions::start(&client, "a", &queue);
-        evictions.pods.health().wait_filled().await;
+        sleep(Duration::from_secs(1)).await;
         (calls, evictions)
     }
 

@@ -326,7 +326,7 @@ impl Drains {
             .await;
         self.evictions.lock().insert(name.into(), evictions);
         match progress {
-            EvictionProgress::Listing => Ok(Outcome::Done),
+            EvictionProgress::Listing { again } => Ok(Outcome::Again(again)),
             EvictionProgress::Done => self.complete(name, state, "the node is drained").await,
             EvictionProgress::Waiting { reason, again } => {
                 let reason = match exceeded {

@@ -1,13 +1,17 @@
 //! The pods of a draining node, cut down to the parts that decide about an eviction.
 
-use k8s_openapi::api::core::v1::Pod;
-use serde::Deserialize;
+use std::collections::BTreeMap;
+
+use k8s_openapi::{
+    api::core::v1::ResourceRequirements, apimachinery::pkg::apis::meta::v1::OwnerReference,
+};
+use serde::{Deserialize, de::IgnoredAny};
 
 use crate::{drain::pods::PodView, names::check_dns_subdomain};
 
 /// A pod of a draining node.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(from = "Pod")]
+#[serde(from = "PodFields")]
 pub(crate) struct DrainedPod {
     pub(crate) namespace: Box<str>,
     pub(crate) name: Box<str>,
@@ -32,9 +36,46 @@ pub(crate) enum PodDeletion {
     Interrupted,
 }
 
-impl From<Pod> for DrainedPod {
-    fn from(pod: Pod) -> Self {
-        let Pod {
+/// The decoded fields of a pod. An error in another field would hide the pod from the drain.
+#[derive(Deserialize)]
+struct PodFields {
+    metadata: PodMetadataFields,
+    spec: Option<PodSpecFields>,
+    status: Option<PodStatusFields>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct PodMetadataFields {
+    namespace: Option<String>,
+    name: Option<String>,
+    annotations: Option<BTreeMap<String, String>>,
+    owner_references: Option<Vec<OwnerReference>>,
+    finalizers: Option<Vec<IgnoredAny>>,
+    deletion_timestamp: Option<IgnoredAny>,
+    deletion_grace_period_seconds: Option<i64>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PodSpecFields {
+    containers: Vec<ContainerFields>,
+    init_containers: Option<Vec<ContainerFields>>,
+}
+
+#[derive(Deserialize)]
+struct ContainerFields {
+    resources: Option<ResourceRequirements>,
+}
+
+#[derive(Deserialize)]
+struct PodStatusFields {
+    phase: Option<String>,
+}
+
+impl From<PodFields> for DrainedPod {
+    fn from(pod: PodFields) -> Self {
+        let PodFields {
             metadata,
             spec,
             status,
@@ -98,6 +139,15 @@ mod tests {
     fn pod(metadata: &Value) -> DrainedPod {
         let pod = json!({"metadata": metadata, "spec": {"containers": []}});
         serde_json::from_value(pod).unwrap()
+    }
+
+    /// The API server accepts later times than the library for times.
+    #[test]
+    fn a_time_that_cannot_be_decoded_does_not_hide_a_pod() {
+        let late = "9999-12-31T23:59:59Z";
+        let pod = json!({"metadata": {"deletionTimestamp": late}, "status": {"startTime": late}});
+        let pod: DrainedPod = serde_json::from_value(pod).unwrap();
+        assert_eq!(pod.deletion, PodDeletion::Running);
     }
 
     #[test]
