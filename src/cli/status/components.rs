@@ -33,6 +33,8 @@ pub(crate) struct WorkloadStatus {
     pub(crate) name: String,
     pub(crate) desired: i32,
     pub(crate) ready: i32,
+    /// The number of pods that an update has not replaced yet.
+    pub(crate) outdated: i32,
     /// The node selector, if it selects no node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) selects_no_node: Option<String>,
@@ -106,11 +108,13 @@ fn is_operator(deployment: &Deployment) -> bool {
 
 fn deployment(live: &Deployment, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
     let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
-    let ready = live.status.as_ref().and_then(|it| it.ready_replicas);
+    let status = live.status.clone().unwrap_or_default();
+    let updated = status.updated_replicas.unwrap_or_default();
     WorkloadStatus {
         name: format!("Deployment {}", live.name_any()),
         desired: replicas.unwrap_or(1),
-        ready: ready.unwrap_or_default(),
+        ready: status.ready_replicas.unwrap_or_default(),
+        outdated: (status.replicas.unwrap_or_default() - updated).max(0),
         selects_no_node: None,
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
     }
@@ -127,6 +131,9 @@ fn daemon_set(live: &DaemonSet, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
         name: format!("DaemonSet {}", live.name_any()),
         desired: status.desired_number_scheduled,
         ready: status.number_ready,
+        outdated: (status.current_number_scheduled
+            - status.updated_number_scheduled.unwrap_or_default())
+        .max(0),
         selects_no_node: selects_none.then(|| labels.join(",")),
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
     }

@@ -20,6 +20,16 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         kubectl: format!("kubectl -n {}", report.namespace),
         found: Vec::new(),
     };
+    if !is_installed(report) {
+        problems.add(
+            format!(
+                "the operator is not installed in namespace {}",
+                report.namespace
+            ),
+            "install the Helm chart, or choose another cluster with --context",
+        );
+        return problems.found;
+    }
     problems.check_config();
     problems.check_leader();
     for webhook in &report.webhooks {
@@ -32,6 +42,14 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
     problems.check_networks();
     problems.check_nodes();
     problems.found
+}
+
+/// Returns false if the cluster has no CRDs, no workload and no webhook of the operator.
+fn is_installed(report: &StatusReport) -> bool {
+    let (mut components, mut webhooks) = (report.components.iter(), report.webhooks.iter());
+    !matches!(&report.config, Part::Unreadable { unreadable } if unreadable == UNKNOWN_KIND)
+        || components.any(|component| component.workload != Part::Read(None))
+        || webhooks.any(|webhook| webhook.registered != Part::Read(None))
 }
 
 struct Problems<'a> {
@@ -254,8 +272,14 @@ impl Problems<'_> {
                     "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
                 );
             }
-            if component.enabled != Some(false) && ready < desired {
-                let mut what = format!("{name}: {ready} of {desired} pods are ready");
+            // The old pods stay ready if a new pod cannot start.
+            let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
+            if component.enabled != Some(false) && (ready < desired || is_update_waiting) {
+                let mut what = if ready < desired {
+                    format!("{name}: {ready} of {desired} pods are ready")
+                } else {
+                    format!("{name}: the update waits for pods that are not ready")
+                };
                 let mut object = name.to_lowercase();
                 if let Some(pod) = &workload.failing_pod {
                     object = format!("pod {}", pod.name);

@@ -174,7 +174,7 @@ fn daemon_set<T: DeserializeOwned>(name: &str) -> T {
     object(json!({
         "metadata": {"name": name},
         "status": {
-            "desiredNumberScheduled": 3, "numberReady": 3,
+            "desiredNumberScheduled": 3, "numberReady": 3, "updatedNumberScheduled": 3,
             "currentNumberScheduled": 3, "numberMisscheduled": 0,
         },
     }))

@@ -195,3 +195,34 @@ fn workloads_and_nodes() {
         }
     });
 }
+
+#[test]
+fn an_empty_cluster_needs_the_chart() {
+    one_problem(&["is not installed", "install the Helm chart"], |world| {
+        world.config = unreadable(UNKNOWN_KIND);
+        world.lease = Part::Read(None);
+        world.deployments = Part::Read(Vec::new());
+        world.daemon_sets = Part::Read(Vec::new());
+        for part in world.configurations.values_mut() {
+            *part = Part::Read(None);
+        }
+    });
+}
+
+#[test]
+fn an_upgrade_whose_new_pod_cannot_start() {
+    one_problem(
+        &["the update waits", "ErrImagePull", "describe pod new"],
+        |world| {
+            let mut deployments = world.deployments.read().unwrap().clone();
+            let status = json!({"replicas": 3, "readyReplicas": 2, "updatedReplicas": 1});
+            deployments[0].status = Some(object(status));
+            world.deployments = Part::Read(deployments);
+            let mut new = operator_pod();
+            new["metadata"]["name"] = json!("new");
+            new["status"] =
+                json!({"containerStatuses": [{"state": {"waiting": {"reason": "ErrImagePull"}}}]});
+            world.pods = Part::Read(vec![object(operator_pod()), object(new)]);
+        },
+    );
+}
