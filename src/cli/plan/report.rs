@@ -18,6 +18,7 @@ use crate::{
     drain::{Request, queue::drain_queues},
     node_state::hash_spec,
     rollout_plan::{NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, rollout},
+    text::ShortList,
 };
 
 /// The effects of a change on the nodes.
@@ -80,6 +81,8 @@ impl RolloutReport {
         let planner = NodeStatePlanner::new(state);
         let mut names: Vec<&str> = state.cluster.nodes().names().collect();
         names.sort_unstable();
+        let mut notes = state.ignored.clone();
+        notes.extend(describe_running_drains(state, &names));
         let mut nodes = Vec::new();
         let mut summary = EffectCounts::default();
         for name in names {
@@ -112,7 +115,7 @@ impl RolloutReport {
             nodes,
             held: held_nodes::find(state, Timestamp::now()),
             protected_pods: Vec::new(),
-            notes: state.ignored.clone(),
+            notes,
         }
     }
 
@@ -137,6 +140,16 @@ impl RolloutReport {
             self,
         )
     }
+}
+
+/// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
+fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
+    let is_busy = |node: &&&str| state.daemon(node).is_some_and(|daemon| daemon.is_busy);
+    let busy: ShortList = nodes.iter().filter(is_busy).collect();
+    (!busy.is_empty()).then(|| {
+        let nodes = busy.join(", ");
+        format!("the drain of {nodes} has begun, and continues after a pause or a revert")
+    })
 }
 
 /// Returns the changes of a node. `None` if no config daemon runs there.

@@ -164,3 +164,15 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         "without a drain, nothing is read"
     );
 }
+
+#[test]
+fn the_plan_names_a_drain_that_has_begun() {
+    let mut state = ClusterState::new("sriov");
+    state.insert(&json!({"kind": "Node", "metadata": {"name": "a"}}));
+    let annotations = json!({"sriovnetwork.openshift.io/current-state": "Draining"});
+    let metadata = json!({"name": "a", "namespace": "sriov", "annotations": annotations});
+    state.insert(&json!({"kind": "SriovNetworkNodeState", "metadata": metadata}));
+    let report = RolloutReport::new(&state, state.cluster.daemon_settings());
+    let text = report.text(false).unwrap();
+    assert!(text.contains("note: the drain of a has begun"), "{text}");
+}
