@@ -119,7 +119,7 @@ async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Resu
     let scene = Scene::registered().await?;
     both_answer(&scene).await?;
     let before = everything(&scene).await?;
-    let untrusted = STANDARD.encode(Issuer::new("stranger")?.bundle());
+    let untrusted = STANDARD.encode(Issuer::new("untrusted")?.bundle());
 
     let mut delays = Delays::default();
     for (index, (kind, name)) in CONFIGURATIONS.into_iter().enumerate() {
@@ -279,20 +279,20 @@ async fn a_secret_of_others_is_not_changed_and_the_condition_names_it() -> Resul
     let scene = Scene::running().await?;
     let (service, name) = ENDPOINTS[0];
     let issuer = Issuer::new("somebody")?;
-    let theirs = secret(
+    let unmanaged = secret(
         name,
         "kubernetes.io/tls",
         &issuer.issue(service)?,
         &issuer.bundle(),
     );
-    let theirs = scene.admin().create(&theirs).await?;
+    let unmanaged = scene.admin().create(&unmanaged).await?;
     scene.configure(&both_webhooks()).await?;
     says(&scene, "Ready", &["False", name, CA_CRT[0], "delete it"]).await?;
     // The other webhook is registered anyway.
     scene.has_webhooks(INJECTOR_WEBHOOK).await?;
     let now = scene.admin().must_get(SECRET, name).await?;
     ensure!(
-        now["metadata"] == theirs["metadata"],
+        now["metadata"] == unmanaged["metadata"],
         "Secret {name} was changed"
     );
 
@@ -508,7 +508,7 @@ async fn provided_certificates_are_used_if_the_given_bundles_verify_them() -> Re
     says(&scene, "Ready", &["False", ENDPOINTS[0].1]).await?;
     scene.has_webhooks(&[]).await?;
 
-    let untrusted = Issuer::new("stranger")?;
+    let untrusted = Issuer::new("untrusted")?;
     let ((operator, first), (injector, second)) = (ENDPOINTS[0], ENDPOINTS[1]);
     for (name, pair) in [
         (first, untrusted.issue(operator)?),
@@ -672,15 +672,15 @@ async fn delete_pairs(scene: &Scene) -> Result<()> {
 /// only the CA of the operator.
 async fn other_modes_left_nothing(scene: &Scene, mode: Mode, expected: Option<&str>) -> Result<()> {
     let admin = scene.admin();
-    let ours = admin.get(SECRET, CA_SECRET).await?;
+    let managed = admin.get(SECRET, CA_SECRET).await?;
     ensure!(
-        ours.is_some() == (mode == Mode::SelfSigned),
-        "there is {}CA of ours",
-        if ours.is_some() { "a " } else { "no " }
+        managed.is_some() == (mode == Mode::SelfSigned),
+        "there is {}CA of the operator",
+        if managed.is_some() { "a " } else { "no " }
     );
-    let bundle = match (expected, &ours) {
+    let bundle = match (expected, &managed) {
         (Some(expected), _) => STANDARD.encode(expected),
-        (None, Some(ours)) => text(ours, "/data/ca.crt").to_owned(),
+        (None, Some(managed)) => text(managed, "/data/ca.crt").to_owned(),
         (None, None) => String::new(),
     };
     for (kind, name) in CONFIGURATIONS {

@@ -65,11 +65,11 @@ async fn the_cleanup_works_without_an_operator() -> Result<()> {
     scene.operator.stop().await?;
     // The operator had started a drain, and an administrator had cordoned another node.
     scene.admin().delete(NODE_STATE, "worker-0").await?;
-    let ours = json!({ "metadata": { "annotations": { CORDONED_BY: "sriov-operator", DRAIN_STATE: "Idle" } },
+    let managed = json!({ "metadata": { "annotations": { CORDONED_BY: "sriov-operator", DRAIN_STATE: "Idle" } },
         "spec": { "unschedulable": true } });
-    scene.admin().merge(NODE, "worker-0", &ours).await?;
-    let theirs = json!({ "spec": { "unschedulable": true } });
-    scene.admin().merge(NODE, "worker-1", &theirs).await?;
+    scene.admin().merge(NODE, "worker-0", &managed).await?;
+    let unmanaged = json!({ "spec": { "unschedulable": true } });
+    scene.admin().merge(NODE, "worker-1", &unmanaged).await?;
 
     // A dry run changes nothing.
     let registered = scene.objects().await?;

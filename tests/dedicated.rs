@@ -53,13 +53,13 @@ async fn separate_workloads_serve_the_webhooks() -> Result<()> {
         .await?
         .object()?;
     ensure!(defaulted["spec"]["priority"] == 99, "{defaulted}");
-    let refused = scene
+    let denied = scene
         .admin()
         .ask_create(&world::custom(POLICY, "nics", &spec(500)))
         .await?;
     ensure!(
-        refused.message().contains("spec.numVfs"),
-        "the answer is {refused:?}"
+        denied.message().contains("spec.numVfs"),
+        "the answer is {denied:?}"
     );
     let pod = scene
         .admin()

@@ -7,6 +7,7 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 use sriov_operator::k8s::apply::{AdoptedFields, Preview};
 
+use crate::adoption::create_upstream_objects;
 use crate::migration::upstream_installation;
 use crate::support::cli::{self, Outcome};
 use crate::support::kinds::{DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, text};
@@ -14,7 +15,6 @@ use crate::support::operator::account_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, manifests, world};
-use crate::takeover::create_upstream_objects;
 
 /// The name of the account that runs the command.
 const READER: &str = "reader";

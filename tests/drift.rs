@@ -220,10 +220,10 @@ async fn fields_of_others_stay(scene: &Scene) -> Result<()> {
         DAEMON_SET.collection(None)
     );
     let addition = json!([
-        { "op": "add", "path": "/spec/template/spec/containers/0/env/-", "value": { "name": "THEIRS", "value": "1" } },
-        { "op": "add", "path": "/metadata/labels/theirs", "value": "yes" },
+        { "op": "add", "path": "/spec/template/spec/containers/0/env/-", "value": { "name": "UNMANAGED", "value": "1" } },
+        { "op": "add", "path": "/metadata/labels/unmanaged", "value": "yes" },
     ]);
-    let theirs = scene
+    let unmanaged = scene
         .admin()
         .call(
             Method::PATCH,
@@ -239,7 +239,7 @@ async fn fields_of_others_stay(scene: &Scene) -> Result<()> {
             .must_get(DAEMON_SET, "sriov-device-plugin")
             .await?;
         ensure!(
-            now["metadata"]["resourceVersion"] == theirs["metadata"]["resourceVersion"],
+            now["metadata"]["resourceVersion"] == unmanaged["metadata"]["resourceVersion"],
             "the object was changed"
         );
         Ok(())
@@ -254,12 +254,12 @@ async fn an_idle_operator_sends_no_requests_and_backs_off_from_a_conflict() -> R
 
     // Changes of the status or of other fields do not trigger a reconcile.
     let mark = scene.mark()?;
-    let status = json!({ "injector": "theirs" });
+    let status = json!({ "injector": "unmanaged" });
     scene
         .admin()
         .merge_status(CONFIG, "default", &status)
         .await?;
-    let note = json!({ "metadata": { "annotations": { "note": "theirs" } } });
+    let note = json!({ "metadata": { "annotations": { "note": "unmanaged" } } });
     scene.admin().merge(CONFIG, "default", &note).await?;
     scene
         .stays_quiet(&mark, "after a change of the status")
@@ -277,7 +277,7 @@ async fn an_idle_operator_sends_no_requests_and_backs_off_from_a_conflict() -> R
 
     // The operator names a field manager that continues, and repairs the object less and less often.
     let name = "network-resources-injector-service";
-    let evil = json!({ "spec": { "selector": { "app": "theirs" } } });
+    let evil = json!({ "spec": { "selector": { "app": "unmanaged" } } });
     let path = format!("{}/{name}?fieldManager=insister", SERVICE.collection(None));
     let before = scene.writes()?.len();
     let keep_changing = async || -> Result<()> {

@@ -56,14 +56,14 @@ fn unanswered_webhook() -> Value {
 async fn a_failure_affects_one_component_is_named_and_recovers_without_a_restart() -> Result<()> {
     let mut scene = Scene::installed().await?;
     // Objects of others with the names of the operator's objects.
-    let foreign = [
+    let unmanaged = [
         json!({ "apiVersion": "v1", "kind": "Service",
             "metadata": { "name": "network-resources-injector-service", "namespace": NAMESPACE },
-            "spec": { "ports": [{ "port": 80 }], "selector": { "app": "theirs" } } }),
+            "spec": { "ports": [{ "port": 80 }], "selector": { "app": "unmanaged" } } }),
         of_a_user(ACCOUNT, DEVICE_PLUGIN, &json!({})),
     ];
     let mut stored = Vec::new();
-    for object in &foreign {
+    for object in &unmanaged {
         stored.push(scene.admin().create(object).await?);
     }
     scene.admin().create(&unanswered_webhook()).await?;
@@ -442,11 +442,11 @@ async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change()
         .partition(|object| object["kind"] == NAD.name || text(object, "/metadata/name") == NADS);
     world::load(scene.admin(), &others).await?;
     wants_prometheus(&mut scene);
-    let theirs = [
+    let unmanaged = [
         of_a_user(
             SERVICE,
             "network-resources-injector-service",
-            &json!({ "spec": { "ports": [{ "port": 80 }], "selector": { "app": "theirs" } } }),
+            &json!({ "spec": { "ports": [{ "port": 80 }], "selector": { "app": "unmanaged" } } }),
         ),
         of_a_user(ACCOUNT, DEVICE_PLUGIN, &json!({})),
         of_a_user(
@@ -455,7 +455,7 @@ async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change()
             &json!({ "data": { "config.json": "{}" } }),
         ),
     ];
-    for object in &theirs {
+    for object in &unmanaged {
         scene.admin().create(object).await?;
     }
     let mut spec = both_webhooks();
@@ -492,7 +492,7 @@ async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change()
     );
 
     // The operator creates each object as soon as the name is free.
-    for object in &theirs {
+    for object in &unmanaged {
         let (kind, name) = (Kind::of(object)?, text(object, "/metadata/name"));
         scene.admin().delete(kind, name).await?;
         eventually(NOTICED, &format!("our {} {name}", kind.name), async || {

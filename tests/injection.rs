@@ -334,7 +334,7 @@ async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result
     .await?;
 
     switch(admin, &switches(&json!({}), &[])).await?;
-    becomes("an injection that is gone", by_label(), "").await?;
+    becomes("an injection that is deleted", by_label(), "").await?;
 
     let mut asking = world::pod("asking", "fast");
     let one = json!({ "openshift.io/fast_nics": "1" });
@@ -346,7 +346,7 @@ async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result
     // If the ConfigMap is deleted, its content no longer applies, although the operator creates it again.
     admin.delete(CONFIG_MAP, SWITCHES).await?;
     becomes("the start-up value", asking, "1").await?;
-    becomes("an injection that is gone", by_label(), "").await?;
+    becomes("an injection that is deleted", by_label(), "").await?;
     eventually(PATIENCE, "the ConfigMap to exist again", async || {
         admin
             .must_get(CONFIG_MAP, &format!("{NAMESPACE}/{SWITCHES}"))

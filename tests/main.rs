@@ -1,5 +1,6 @@
 //! All tests that need a cluster, in one test binary. Each file tests one capability.
 
+mod adoption;
 mod argocd;
 mod basics;
 mod certificates;
@@ -32,5 +33,4 @@ mod settings;
 mod status;
 mod structure;
 mod support;
-mod takeover;
 mod validation;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
+use crate::adoption::create_like_upstream;
 use crate::networks::migration::{create_as_upstream, provisioned_definition};
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
@@ -16,7 +17,6 @@ use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
 use crate::support::wait::{eventually, throughout};
 use crate::support::{manifests, world};
-use crate::takeover::create_like_upstream;
 
 const STATE: &str = "sriovnetwork.openshift.io/state";
 const CURRENT: &str = "sriovnetwork.openshift.io/current-state";

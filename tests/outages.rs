@@ -397,13 +397,13 @@ async fn with_a_client_ca_only_the_api_server_can_call() -> Result<()> {
         .with_identity(&pki.admin_certificate, &pki.admin_key);
     let reply = known.review(VALIDATE, &review).await?;
     ensure!(reply.body["response"]["allowed"] == true, "{reply:?}");
-    let untrusted = crate::support::issuer::Issuer::new("stranger")?.issue_for("admin")?;
+    let untrusted = crate::support::issuer::Issuer::new("untrusted")?.issue_for("admin")?;
     let untrusted = caller
         .clone()
         .with_identity(&untrusted.certificate, &untrusted.key);
-    for refused in [&caller, &untrusted] {
+    for denied in [&caller, &untrusted] {
         ensure!(
-            refused.review(VALIDATE, &review).await.is_err(),
+            denied.review(VALIDATE, &review).await.is_err(),
             "a client without a certificate of the CA gets an answer"
         );
     }

@@ -52,7 +52,7 @@ fn arguments(operator: &mut Operator, pace: &Pace) {
     operator.argument("--rotation-settle-time=2s");
 }
 
-async fn authority(scene: &Scene) -> Result<Value> {
+async fn ca_data(scene: &Scene) -> Result<Value> {
     let secret = scene.admin().must_get(SECRET, CA_SECRET).await?;
     Ok(secret["data"].clone())
 }
@@ -196,13 +196,13 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;
     scene.is_ready().await?;
-    let first = authority(&scene).await?["ca.crt"].clone();
+    let first = ca_data(&scene).await?["ca.crt"].clone();
 
     let mut successor = Value::Null;
     for phase in [Phase::Publishing, Phase::Settling, Phase::Retiring] {
         let rotation = Duration::from_secs(pace.ca);
         let data = eventually(rotation, &format!("phase {phase:?}"), async || {
-            let data = authority(&scene).await?;
+            let data = ca_data(&scene).await?;
             // The first phase is short, so that the test may only see the next one.
             let seen = is_in(phase, &data)
                 || (phase == Phase::Publishing && is_in(Phase::Settling, &data));
@@ -226,7 +226,7 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
         scene.operator.ready().await?;
     }
     eventually(PATIENCE, "the removal of the first CA", async || {
-        let data = authority(&scene).await?;
+        let data = ca_data(&scene).await?;
         ensure!(
             !data["retired.crt"].is_string(),
             "the Secret still has the old CA"
@@ -234,7 +234,7 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
         Ok(())
     })
     .await?;
-    let data = authority(&scene).await?;
+    let data = ca_data(&scene).await?;
     ensure!(
         data["ca.crt"] == successor || data["next.crt"].is_string(),
         "the successor is not in force"
@@ -270,7 +270,7 @@ async fn expired_certificates_are_replaced_immediately() -> Result<()> {
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;
     scene.is_ready().await?;
-    let first = authority(&scene).await?["ca.crt"].clone();
+    let first = ca_data(&scene).await?["ca.crt"].clone();
     scene.operator.stop().await?;
     tokio::time::sleep(Duration::from_secs(pace.ca + 1)).await;
 
@@ -278,7 +278,7 @@ async fn expired_certificates_are_replaced_immediately() -> Result<()> {
     scene.operator.start()?;
     scene.operator.ready().await?;
     scene.is_ready().await?;
-    let now = authority(&scene).await?["ca.crt"].clone();
+    let now = ca_data(&scene).await?["ca.crt"].clone();
     ensure!(now != first, "the expired CA is still in force");
     let load = Load::start(scene.admin(), 20).await?;
     tokio::time::sleep(Duration::from_secs(2)).await;

@@ -115,7 +115,7 @@ impl LineLimit {
     }
 
     /// Returns true if the log can have another line now.
-    fn allows_line(&self) -> bool {
+    fn can_log(&self) -> bool {
         let now = self.started.elapsed().as_secs();
         let count = {
             let mut current = self.current.lock();
@@ -189,7 +189,7 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
         Err(error) => {
             let code = error.code().as_u16();
             let is_warning = error.code().is_server_error() || error == HttpError::Overloaded;
-            if (is_warning || enabled!(Level::DEBUG)) && route.shared.lines.allows_line() {
+            if (is_warning || enabled!(Level::DEBUG)) && route.shared.lines.can_log() {
                 if is_warning {
                     warn!(webhook, code, %error, "failed to answer a request");
                 } else {
@@ -335,7 +335,7 @@ impl WebhookRoute {
 
     /// Denies an invalid review without a call of the webhook.
     fn deny(&self, uid: &str, denial: Denial) -> Result<Vec<u8>, HttpError> {
-        if self.shared.lines.allows_line() {
+        if self.shared.lines.can_log() {
             info!(
                 uid,
                 webhook = self.webhook.path(),
@@ -359,7 +359,7 @@ impl WebhookRoute {
         };
         self.metrics.record_decision(operation, outcome);
         let is_denied = matches!(decision, Decision::Deny { .. });
-        if !((is_denied || enabled!(Level::DEBUG)) && self.shared.lines.allows_line()) {
+        if !((is_denied || enabled!(Level::DEBUG)) && self.shared.lines.can_log()) {
             return;
         }
         let duration_us = u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX);
@@ -447,7 +447,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_number_of_log_lines_is_limited() {
         let limit = LineLimit::new();
-        let lines = || (0..1000).filter(|_| limit.allows_line()).count();
+        let lines = || (0..1000).filter(|_| limit.can_log()).count();
         assert_eq!((lines(), lines()), (200, 0));
         tokio::time::advance(Duration::from_secs(1)).await;
         assert_eq!(lines(), 200);

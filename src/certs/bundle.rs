@@ -115,7 +115,7 @@ impl Bundle {
     }
 
     /// Returns whether the bundle contains every certificate of `other`.
-    pub fn holds(&self, other: &Self) -> bool {
+    pub fn has_all(&self, other: &Self) -> bool {
         other.0.iter().all(|certificate| self.contains(certificate))
     }
 

@@ -84,7 +84,7 @@ impl Published {
 
     /// Returns whether the API server has shown all configurations.
     pub fn is_complete(&self) -> bool {
-        self.caches().all(|cache| cache.health().filled())
+        self.caches().all(|cache| cache.health().is_filled())
     }
 
     /// Returns a configuration, if it exists.

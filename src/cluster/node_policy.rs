@@ -100,7 +100,7 @@ impl ParsedPolicy {
     }
 
     /// Returns true if the device plugin does not report the NUMA topology.
-    pub fn excludes_topology(&self) -> bool {
+    pub fn is_topology_excluded(&self) -> bool {
         self.spec.exclude_topology.unwrap_or_default()
     }
 }

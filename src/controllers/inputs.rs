@@ -30,7 +30,10 @@ pub struct Lists(Vec<(String, Arc<dyn AnyCache>)>);
 impl Lists {
     /// Names the objects that the API server has not shown yet, with its error if there is one.
     pub(crate) fn missing(&self) -> Vec<String> {
-        let missing = self.0.iter().filter(|(_, cache)| !cache.health().filled());
+        let missing = self
+            .0
+            .iter()
+            .filter(|(_, cache)| !cache.health().is_filled());
         let names = missing.map(|(name, cache)| match cache.health().error() {
             Some(error) => format!("{name} ({error})"),
             None => name.clone(),

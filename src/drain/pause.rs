@@ -47,7 +47,7 @@ pub fn before(pool: PoolView<'_>) -> Before {
 }
 
 /// Returns whether to resume a pool. `asking` means that the config daemon of one of its nodes still has a request.
-pub fn resumes(pool: PoolView<'_>, asking: bool) -> bool {
+pub fn can_resume(pool: PoolView<'_>, asking: bool) -> bool {
     pool.record == Some(PAUSED) && !asking
 }
 
@@ -108,7 +108,7 @@ mod tests {
                 paused: true,
                 ..PoolView::default()
             };
-            assert_eq!(resumes(pool, asking), expected, "{record:?} {asking}");
+            assert_eq!(can_resume(pool, asking), expected, "{record:?} {asking}");
         }
     }
 }

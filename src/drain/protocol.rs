@@ -190,7 +190,7 @@ mod tests {
         }
     }
 
-    fn theirs(wanted: &str) -> DrainNodeView<'_> {
+    fn cordoned_by_others(wanted: &str) -> DrainNodeView<'_> {
         DrainNodeView {
             unschedulable: true,
             ..node(wanted)
@@ -232,8 +232,8 @@ mod tests {
             (cordoned_by_operator(IDLE), "Paused", end(Lift, true)),
             (lifted(IDLE), DRAIN_COMPLETE, end(Forget, true)),
             (lifted(IDLE), IDLE, end(Forget, false)),
-            (theirs(IDLE), IDLE, DrainStep::Rest),
-            (theirs(IDLE), DRAIN_COMPLETE, end(Keep, true)),
+            (cordoned_by_others(IDLE), IDLE, DrainStep::Rest),
+            (cordoned_by_others(IDLE), DRAIN_COMPLETE, end(Keep, true)),
             (node(DRAIN_REQUIRED), IDLE, DrainStep::Begin(Request::Drain)),
             (node(DRAIN_REQUIRED), "", DrainStep::Begin(Request::Drain)),
             (
@@ -372,7 +372,7 @@ mod tests {
                 end(Cordon::Lift, false)
             );
             assert_eq!(next(lifted(wanted), None), end(Cordon::Forget, false));
-            assert_eq!(next(theirs(wanted), None), DrainStep::Rest);
+            assert_eq!(next(cordoned_by_others(wanted), None), DrainStep::Rest);
             assert_eq!(next(node(wanted), None), DrainStep::Rest);
         }
     }
@@ -384,7 +384,10 @@ mod tests {
                 started_by_us: false,
                 ..state(current)
             };
-            assert_eq!(next(theirs(IDLE), Some(upstream)), end(Cordon::Lift, true));
+            assert_eq!(
+                next(cordoned_by_others(IDLE), Some(upstream)),
+                end(Cordon::Lift, true)
+            );
             assert_eq!(next(node(IDLE), Some(upstream)), end(Cordon::Keep, true));
         }
     }

@@ -81,7 +81,7 @@ mod tests {
             cluster.insert_node(&format!("n{number}"), [("rack", rack)], "");
         }
         cluster.insert_node("free", [], "");
-        let drained = BTreeSet::from(["n4", "n1", "n2", "free", "gone"]);
+        let drained = BTreeSet::from(["n4", "n1", "n2", "free", "deleted"]);
         let queues = |pools: &[Pool]| {
             let queues = drain_queues(pools, cluster.nodes(), &drained).into_iter();
             let queue = |it: DrainQueue<'_>| {

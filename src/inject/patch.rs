@@ -125,13 +125,13 @@ impl Patch {
         }
         let mut text = self.text;
         text.push(b']');
-        debug_assert!(applies(&text, pod), "a patch applies to its pod");
+        debug_assert!(can_apply(&text, pod), "a patch applies to its pod");
         Ok(text)
     }
 }
 
 /// Returns true if a library can apply the patch to the pod, or cannot decode the pod. This is too slow for a release build.
-fn applies(patch: &[u8], pod: &PodReview<'_>) -> bool {
+fn can_apply(patch: &[u8], pod: &PodReview<'_>) -> bool {
     let Ok(mut pod) = serde_json::from_str::<Value>(&pod.text()) else {
         return true;
     };

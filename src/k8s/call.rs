@@ -136,46 +136,46 @@ impl CallError {
     /// The object does not exist. This says nothing if the API server does not know the kind, see
     /// [`Self::is_unknown_kind`].
     pub fn is_not_found(&self) -> bool {
-        self.has(|status| status.code == 404 && status.reason == "NotFound")
+        self.has_status(|status| status.code == 404 && status.reason == "NotFound")
     }
 
     /// The API server does not know the kind, for example because its CRD is not installed.
     pub fn is_unknown_kind(&self) -> bool {
         // A missing object is a `Status` with the reason `NotFound`. A missing kind is a 404 in plain text.
-        self.has(|status| status.code == 404 && status.reason != "NotFound")
+        self.has_status(|status| status.code == 404 && status.reason != "NotFound")
     }
 
     /// The object exists already, or it is not the version or the uid that the caller read.
     pub fn is_conflict(&self) -> bool {
-        self.has(|status| status.code == 409 || is_failed_test(status))
+        self.has_status(|status| status.code == 409 || is_failed_test(status))
     }
 
     /// An object of that name exists.
     pub fn is_already_exists(&self) -> bool {
-        self.has(Status::is_already_exists)
+        self.has_status(Status::is_already_exists)
     }
 
     /// The ServiceAccount lacks a right, or something denies the request.
     pub fn is_forbidden(&self) -> bool {
-        self.has(|status| status.code == 403 && !is_namespace_terminating(status))
+        self.has_status(|status| status.code == 403 && !is_namespace_terminating(status))
     }
 
     /// A list or a watch asked for a version that the API server no longer has.
     pub fn is_expired(&self) -> bool {
-        self.has(|status| status.code == 410)
+        self.has_status(|status| status.code == 410)
     }
 
     /// The cluster has changed since the caller read it. The watches show the change, and the next reconcile succeeds.
     pub fn is_outdated(&self) -> bool {
-        self.is_not_found() || self.is_conflict() || self.has(is_namespace_terminating)
+        self.is_not_found() || self.is_conflict() || self.has_status(is_namespace_terminating)
     }
 
     /// The API server may have written the object although the call failed.
-    pub fn may_have_written(&self) -> bool {
+    pub fn is_result_unknown(&self) -> bool {
         self.status.as_ref().is_none_or(|status| status.code >= 500)
     }
 
-    fn has(&self, condition: impl FnOnce(&Status) -> bool) -> bool {
+    fn has_status(&self, condition: impl FnOnce(&Status) -> bool) -> bool {
         self.status.as_deref().is_some_and(condition)
     }
 }
@@ -251,7 +251,7 @@ mod tests {
             "failed to evict Pod ns/a: Cannot evict pod as it would violate the budget. \
              The budget web needs 3 healthy pods"
         );
-        assert!(!error.may_have_written() && !error.is_outdated());
+        assert!(!error.is_result_unknown() && !error.is_outdated());
     }
 
     #[tokio::test]
@@ -265,7 +265,7 @@ mod tests {
             ("forbidden", CallError::is_forbidden),
             ("expired", CallError::is_expired),
             ("outdated", CallError::is_outdated),
-            ("may have written", CallError::may_have_written),
+            ("may have written", CallError::is_result_unknown),
         ];
         let terminating = json!({"causes": [{"reason": "NamespaceTerminating", "message": "x"}]});
         let rejected = "the server rejected our request due to an error in our request";
@@ -324,7 +324,7 @@ mod tests {
             error.to_string(),
             "failed to apply Node a: no answer within 20s"
         );
-        assert!(error.may_have_written());
+        assert!(error.is_result_unknown());
     }
 
     #[tokio::test(start_paused = true)]

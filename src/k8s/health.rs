@@ -98,7 +98,7 @@ impl Health {
     }
 
     /// A list or a watch has failed. Returns whether the error is another one than before.
-    pub(crate) fn interrupted(&self, now: Instant, error: &CallError) -> bool {
+    pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> bool {
         self.disconnected(now);
         let mut state = self.state.lock();
         let before = state.error.replace(error.clone());
@@ -112,7 +112,7 @@ impl Health {
     }
 
     /// The first list has ended.
-    pub fn filled(&self) -> bool {
+    pub fn is_filled(&self) -> bool {
         *self.filled.borrow()
     }
 
@@ -142,16 +142,16 @@ impl Health {
     }
 
     /// The API server has sent something lately.
-    pub fn fresh(&self, now: Instant) -> bool {
+    pub fn is_fresh(&self, now: Instant) -> bool {
         let last_sign = self.state.lock().last_sign;
-        self.filled() && last_sign.is_some_and(|sign| now.duration_since(sign) < FRESH_FOR)
+        self.is_filled() && last_sign.is_some_and(|sign| now.duration_since(sign) < FRESH_FOR)
     }
 
     /// Every change is seen as soon as it is made.
-    pub fn live(&self, now: Instant) -> bool {
+    pub fn is_live(&self, now: Instant) -> bool {
         let connection = self.state.lock().connection;
         let caught_up = matches!(connection, Connection::Up { caught_up } if now >= caught_up);
-        caught_up && self.fresh(now)
+        caught_up && self.is_fresh(now)
     }
 
     /// The time since the last sign of life. None if there was none.
@@ -232,7 +232,7 @@ mod tests {
     async fn a_cache_without_a_first_list_is_neither_fresh_nor_live() {
         let health = Health::new();
         health.sign_of_life(Instant::now());
-        assert!(!health.fresh(Instant::now()) && !health.live(Instant::now()));
+        assert!(!health.is_fresh(Instant::now()) && !health.is_live(Instant::now()));
     }
 
     #[tokio::test(start_paused = true)]
@@ -240,10 +240,10 @@ mod tests {
         let (health, start) = (Health::new(), Instant::now());
         health.sign_of_life(start);
         health.fill();
-        assert!(health.live(after(start, 89_999)));
-        assert!(!health.fresh(start + FRESH_FOR));
+        assert!(health.is_live(after(start, 89_999)));
+        assert!(!health.is_fresh(start + FRESH_FOR));
         health.sign_of_life(start + FRESH_FOR);
-        assert!(health.live(start + FRESH_FOR));
+        assert!(health.is_live(start + FRESH_FOR));
     }
 
     #[tokio::test(start_paused = true)]
@@ -253,16 +253,16 @@ mod tests {
         health.fill();
         // The watch is renewed.
         health.disconnected(after(start, 1000));
-        assert!(!health.live(after(start, 1001)) && health.fresh(after(start, 1001)));
+        assert!(!health.is_live(after(start, 1001)) && health.is_fresh(after(start, 1001)));
         health.sign_of_life(after(start, 1005));
-        assert!(!health.live(after(start, 1006)));
-        assert!(health.live(after(start, 1010)));
+        assert!(!health.is_live(after(start, 1006)));
+        assert!(health.is_live(after(start, 1010)));
         // The API server was unavailable.
         health.disconnected(after(start, 2000));
         health.sign_of_life(after(start, 60_000));
         health.sign_of_life(after(start, 60_500));
-        assert!(!health.live(after(start, 60_999)));
-        assert!(health.live(after(start, 61_000)));
+        assert!(!health.is_live(after(start, 60_999)));
+        assert!(health.is_live(after(start, 61_000)));
     }
 
     #[tokio::test(start_paused = true)]

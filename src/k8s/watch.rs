@@ -135,7 +135,7 @@ impl Reflector {
                     continue;
                 }
                 Err(error) => {
-                    self.interrupted(&error);
+                    self.record_error(&error);
                     health.end_list(turn, Err(error));
                     list_pauses.pause()
                 }
@@ -184,7 +184,7 @@ impl Reflector {
                     sleep(pauses.pause()).await;
                 }
                 Err(error) => {
-                    self.interrupted(&error);
+                    self.record_error(&error);
                     // An API server that was away can return with a backup of etcd. It would accept a watch from a version that it has
                     // not reached yet, and show no changes.
                     let is_away = error.status().is_none_or(|status| status.code > 500);
@@ -229,8 +229,8 @@ impl Reflector {
         }
     }
 
-    fn interrupted(&self, error: &CallError) {
-        let is_news = self.cache.health().interrupted(Instant::now(), error);
+    fn record_error(&self, error: &CallError) {
+        let is_news = self.cache.health().record_error(Instant::now(), error);
         if error.is_expired() {
             debug!(%error, "the version is too old, listing again");
         } else if is_news {

@@ -80,7 +80,7 @@ fn the_plan_follows_the_existing_objects() {
             "+finalizer pool, apply workers",
         ),
         ("as wanted", view(&[NAMED], both, &[CONFIG]), ""),
-        ("gone", view(&[NAMED], both, &[]), "apply workers"),
+        ("deleted", view(&[NAMED], both, &[]), "apply workers"),
         ("without offload", view(&[plain], both, &[]), ""),
         (
             "the control plane's",

@@ -1,6 +1,6 @@
 //! Merges the policies that select one NIC into the settings of its physical function and its groups of virtual functions.
 
-use super::Problem;
+use super::PolicyProblem;
 use crate::{
     cluster::{
         ParsedPolicy,
@@ -36,7 +36,7 @@ pub(crate) struct Group<'a> {
 pub(crate) fn merge<'a>(
     nics: &'a [Nic],
     policies: &[&'a ParsedPolicy],
-    problems: &mut Vec<Problem>,
+    problems: &mut Vec<PolicyProblem>,
 ) -> Vec<Merged<'a>> {
     let mut merged: Vec<Merged<'a>> = Vec::new();
     for policy in policies {
@@ -53,7 +53,11 @@ pub(crate) fn merge<'a>(
 }
 
 /// Returns the virtual functions of a NIC that a policy names, in order.
-fn groups<'a>(policy: &'a ParsedPolicy, nic: &Nic, problems: &mut Vec<Problem>) -> Vec<Group<'a>> {
+fn groups<'a>(
+    policy: &'a ParsedPolicy,
+    nic: &Nic,
+    problems: &mut Vec<PolicyProblem>,
+) -> Vec<Group<'a>> {
     let mut ranges: Vec<VfRange> = Vec::new();
     match policy.nics().claimed_vfs(nic) {
         None => ranges.extend(VfRange::whole(policy.vf_count())),
@@ -62,7 +66,7 @@ fn groups<'a>(policy: &'a ParsedPolicy, nic: &Nic, problems: &mut Vec<Problem>) 
             claims.sort_unstable_by_key(|claim| claim.entry);
             for claim in claims {
                 if ranges.iter().any(|range| range.overlaps(claim.range)) {
-                    problems.push(Problem {
+                    problems.push(PolicyProblem {
                         policy: policy.name().into(),
                         text: format!(
                             "{} has no effect, because an earlier entry contains some of the VFs {} of interface {}",
@@ -120,7 +124,7 @@ impl<'a> Merged<'a> {
         &mut self,
         policy: &'a ParsedPolicy,
         mut groups: Vec<Group<'a>>,
-        problems: &mut Vec<Problem>,
+        problems: &mut Vec<PolicyProblem>,
     ) {
         let taken: Vec<VfRange> = groups.iter().map(|group| group.range).collect();
         self.groups
@@ -133,7 +137,7 @@ impl<'a> Merged<'a> {
                 if let (Some(own), Some(other)) = (*own, other)
                     && !own.eq_ignore_ascii_case(other)
                 {
-                    problems.push(Problem {
+                    problems.push(PolicyProblem {
                         policy: policy.name().into(),
                         text: format!(
                             "spec.{field} {own} of interface {} overrides {other} of another policy",

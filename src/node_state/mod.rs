@@ -78,14 +78,14 @@ pub struct Plan {
     /// The resources of the device plugin. `None` means that they do not change, because the NICs are not known.
     pub resources: Option<Vec<Resource>>,
     /// The parts of the policies that have no effect on this node.
-    pub problems: Vec<Problem>,
+    pub problems: Vec<PolicyProblem>,
     /// The externally managed NICs that lack virtual functions.
     pub waiting: Vec<WaitingNic>,
 }
 
 /// A part of a policy that has no effect on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem {
+pub struct PolicyProblem {
     /// The name of the policy.
     pub policy: Box<str>,
     /// The reason in one line, which begins with the field.

@@ -109,7 +109,7 @@ pub fn find_placement<'a>(
         nics: cluster.shared_nics(name),
         policies: cluster.policies_of(node).into_iter().cloned().collect(),
         nic_ids: cluster.nic_ids().clone(),
-        bridges: manages_bridges(config),
+        bridges: has_managed_bridges(config),
         rdma_mode: rdma_mode.map(Box::from),
         label: label.map(Box::from),
         rdma_note,
@@ -139,7 +139,7 @@ pub fn daemon_selector(
 }
 
 /// Returns whether the config daemon manages software bridges.
-pub fn manages_bridges(config: &SriovOperatorConfig) -> bool {
+pub fn has_managed_bridges(config: &SriovOperatorConfig) -> bool {
     Features::new(config.spec.feature_gates.iter().flatten())
         .is_enabled(Feature::ManageSoftwareBridges)
 }
@@ -186,7 +186,7 @@ mod tests {
             DaemonPlacement::Unselected { has_label: true }
         ));
         assert!(matches!(
-            placement("gone", Some(&plain)),
+            placement("deleted", Some(&plain)),
             DaemonPlacement::Unselected { has_label: false }
         ));
         let special = config(&json!({"configDaemonNodeSelector": {"special": "yes"}}));

@@ -130,7 +130,7 @@ impl StoredConditions {
     }
 
     /// Returns true if the object has exactly these conditions of the operator.
-    pub fn are(&self, conditions: &[Condition]) -> bool {
+    pub fn is_equal_to(&self, conditions: &[Condition]) -> bool {
         self.written(conditions).content == self.content
     }
 
@@ -191,17 +191,17 @@ mod tests {
         let none = StoredConditions::default();
         let first = none.next(&wanted(false, "a"), Some(1), at(10));
         assert_eq!(first.len(), 2);
-        assert!(!none.are(&first) && none.is_empty());
+        assert!(!none.is_equal_to(&first) && none.is_empty());
         let stored = StoredConditions::new(&first, []);
         assert_eq!(stored, none.written(&first));
-        assert!(stored.are(&stored.next(&wanted(false, "a"), Some(1), at(20))));
+        assert!(stored.is_equal_to(&stored.next(&wanted(false, "a"), Some(1), at(20))));
         for (wanted, generation, time) in [
             (wanted(false, "b"), 1, at(10)),
             (wanted(false, "a"), 2, at(10)),
             (wanted(true, "a"), 1, at(20)),
         ] {
             let changed = stored.next(&wanted, Some(generation), at(20));
-            assert!(!stored.are(&changed));
+            assert!(!stored.is_equal_to(&changed));
             assert_eq!(changed[0].last_transition_time, time.to_string());
             assert_eq!(changed[1].last_transition_time, at(10).to_string());
             assert_eq!(changed[0].observed_generation, Some(generation));
@@ -227,6 +227,6 @@ mod tests {
         assert_eq!(types(&[(UPSTREAM_OPERATOR, &ready)]), "DrainComplete");
         // Only the operator's own conditions decide if something has changed.
         let stored = StoredConditions::new(&before, [("config-daemon", &ready)]);
-        assert!(stored.are(&stored.next(&wanted(false, "new"), None, at(2))));
+        assert!(stored.is_equal_to(&stored.next(&wanted(false, "new"), None, at(2))));
     }
 }

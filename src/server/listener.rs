@@ -20,7 +20,7 @@ pub fn bind(host: Option<IpAddr>, port: u16) -> io::Result<TcpListener> {
     match host {
         Some(host) => listen(SocketAddr::new(host, port)),
         None => listen((Ipv6Addr::UNSPECIFIED, port).into()).or_else(|v6| {
-            if lacks_ipv6(&v6) {
+            if is_ipv6_unsupported(&v6) {
                 listen((Ipv4Addr::UNSPECIFIED, port).into())
             } else {
                 Err(v6)
@@ -30,7 +30,7 @@ pub fn bind(host: Option<IpAddr>, port: u16) -> io::Result<TcpListener> {
 }
 
 /// Returns true if the kernel does not support IPv6.
-fn lacks_ipv6(error: &io::Error) -> bool {
+fn is_ipv6_unsupported(error: &io::Error) -> bool {
     const EAFNOSUPPORT: i32 = 97;
     error.kind() == io::ErrorKind::AddrNotAvailable
         || error.kind() == io::ErrorKind::Unsupported

@@ -161,7 +161,7 @@ impl Stage {
             // The operator must still run, because it removes the finalizer.
             let admin = self.admin.clone();
             admin.delete(CONFIG, "default").await?;
-            let gone = eventually(
+            let deleted = eventually(
                 crate::story::PATIENCE,
                 "the SriovOperatorConfig to be deleted",
                 async || match admin.get(CONFIG, "default").await? {
@@ -172,7 +172,7 @@ impl Stage {
             .await;
             self.operator.kill();
             clear(&admin, &self.made).await?;
-            gone?;
+            deleted?;
         }
         Ok(())
     }

@@ -215,22 +215,22 @@ pub(crate) async fn ending(transcript: &Transcript, stage: &mut Stage) -> Result
                     let config = stage.admin.get(CONFIG, "default").await?;
                     ensure!(config.is_none(), "its finalizer is still there");
                     let left = world::inventory(&stage.admin).await?;
-                    let ours: Vec<&String> = left
+                    let managed: Vec<&String> = left
                         .keys()
                         .filter(|name| !stage.found.contains_key(*name))
                         .collect();
-                    ensure!(ours.is_empty(), "these objects still exist: {ours:?}");
+                    ensure!(managed.is_empty(), "these objects still exist: {managed:?}");
                     Ok(left)
                 })
                 .await?;
-                let gone: Vec<&str> = before
+                let deleted: Vec<&str> = before
                     .keys()
                     .filter(|name| !left.contains_key(*name))
                     .map(String::as_str)
                     .collect();
                 Ok(vec![
-                    format!("{} objects are deleted:", gone.len()),
-                    gone.join(", "),
+                    format!("{} objects are deleted:", deleted.len()),
+                    deleted.join(", "),
                 ])
             },
         )

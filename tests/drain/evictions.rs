@@ -66,7 +66,7 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
         similar,
         plain_pod("plain", "one"),
         of_daemon_set(pod("agent", "one"), "agent", uid),
-        of_daemon_set(pod("orphan", "one"), "gone", uid),
+        of_daemon_set(pod("orphan", "one"), "deleted", uid),
         pod("elsewhere", "other"),
     ] {
         admin.create(&object).await?;

@@ -56,8 +56,8 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
     })
     .await?;
     ask(admin, "one", IDLE).await?;
-    let ours = json!({ "metadata": { "annotations": { EXTERNAL: null } } });
-    admin.merge(NODE_STATE, "one", &ours).await?;
+    let managed = json!({ "metadata": { "annotations": { EXTERNAL: null } } });
+    admin.merge(NODE_STATE, "one", &managed).await?;
 
     // The operator cordons the only node of a cluster for a drain, but not for a reboot.
     ask(admin, "one", DRAIN).await?;
@@ -111,11 +111,11 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
         join(admin, node, &json!({ "role": "bm" })).await?;
     }
     // Pools in other namespaces have no effect.
-    let foreign = json!({
+    let unmanaged = json!({
         "apiVersion": POOL.api_version, "kind": POOL.name,
-        "metadata": { "name": "foreign", "namespace": "default" }, "spec": { "maxUnavailable": 3 },
+        "metadata": { "name": "unmanaged", "namespace": "default" }, "spec": { "maxUnavailable": 3 },
     });
-    admin.create(&foreign).await?;
+    admin.create(&unmanaged).await?;
     admin.create(&pool("bm", Some("bm"), Some(2))).await?;
     for node in ["one", "two"] {
         ask(admin, node, DRAIN).await?;
@@ -191,26 +191,26 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
 async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     let mut scene = scene().await?;
     let admin = &scene.admin().clone();
-    for node in ["theirs", "ours", "reference", "deselected"] {
+    for node in ["unmanaged", "managed", "reference", "deselected"] {
         join(admin, node, &json!({})).await?;
     }
     admin.create(&pool("all", None, Some(10))).await?;
     let cordon = |cordoned: bool| json!({ "spec": { "unschedulable": cordoned } });
-    admin.merge(NODE, "theirs", &cordon(true)).await?;
-    for node in ["theirs", "ours", "deselected"] {
+    admin.merge(NODE, "unmanaged", &cordon(true)).await?;
+    for node in ["unmanaged", "managed", "deselected"] {
         ask(admin, node, DRAIN).await?;
         becomes(admin, node, COMPLETE, true).await?;
     }
     // If another user removes and sets the cordon again, the cordon belongs to that user.
-    admin.merge(NODE, "ours", &cordon(false)).await?;
+    admin.merge(NODE, "managed", &cordon(false)).await?;
     eventually(PATIENCE, "the record to be removed", async || {
-        let node = admin.must_get(NODE, "ours").await?;
+        let node = admin.must_get(NODE, "managed").await?;
         ensure!(annotation(&node, CORDONED_BY).is_empty(), "{node}");
         Ok(())
     })
     .await?;
-    admin.merge(NODE, "ours", &cordon(true)).await?;
-    for node in ["theirs", "ours"] {
+    admin.merge(NODE, "managed", &cordon(true)).await?;
+    for node in ["unmanaged", "managed"] {
         ask(admin, node, IDLE).await?;
         becomes(admin, node, IDLE, true).await?;
     }

@@ -100,10 +100,10 @@ async fn a_definition_of_a_user_does_not_change() -> Result<()> {
     // The object looks like that of a network, because a user has copied it.
     let mut copied = plain("copied", "a");
     copied["metadata"]["annotations"] = json!({ OWNER: owner(NETWORK, NAMESPACE, "copied") });
-    let foreign = "the operator did not create it";
+    let unmanaged = "the operator did not create it";
     for (definition, said) in [
-        (plain("plain", "a"), foreign),
-        (copied, foreign),
+        (plain("plain", "a"), unmanaged),
+        (copied, unmanaged),
         (controlled, "belongs to Pod p"),
     ] {
         let name = text(&definition, "/metadata/name");
@@ -131,7 +131,7 @@ async fn a_definition_of_a_user_does_not_change() -> Result<()> {
 
     // The network gets its own NetworkAttachmentDefinition as soon as the name is free.
     admin.create(&network(NETWORK, "plain", "a")).await?;
-    is(admin, NETWORK, "plain", INVALID, foreign).await?;
+    is(admin, NETWORK, "plain", INVALID, unmanaged).await?;
     admin.delete(NAD, "a/plain").await?;
     is_provisioned(admin, NETWORK, "plain").await?;
 

@@ -158,11 +158,11 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     scene.is_ready().await?;
     let admin = scene.admin();
     // An object with a finalizer keeps the namespace in deletion.
-    let keeper = json!({
+    let blocker = json!({
         "apiVersion": "v1", "kind": "ConfigMap",
-        "metadata": { "name": "keeper", "namespace": "team", "finalizers": ["example.com/keeper"] },
+        "metadata": { "name": "blocker", "namespace": "team", "finalizers": ["example.com/blocker"] },
     });
-    admin.create(&keeper).await?;
+    admin.create(&blocker).await?;
     admin.create(&network(NETWORK, "net", "team")).await?;
     admin.create(&resident(OVS_NETWORK, "own", "team")).await?;
     is_provisioned(admin, NETWORK, "net").await?;
@@ -180,7 +180,7 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     .await?;
     let free = json!({ "metadata": { "finalizers": null } });
     admin
-        .merge(crate::support::kinds::CONFIG_MAP, "team/keeper", &free)
+        .merge(crate::support::kinds::CONFIG_MAP, "team/blocker", &free)
         .await?;
     is(admin, NETWORK, "net", "NamespaceNotFound", "does not exist").await?;
     namespace(admin, "team").await?;

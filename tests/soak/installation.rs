@@ -66,7 +66,7 @@ impl Installation {
         let spec = json!({ "enableInjector": true, "enableOperatorWebhook": true, "logLevel": 0 });
         admin.create(&world::config(&spec)).await?;
         for replica in &mut replicas {
-            let lasts = schedule::authority_lifetime(length);
+            let lasts = schedule::ca_lifetime(length);
             replica.argument(&format!("--ca-lifetime={lasts}s"));
             replica.argument(&format!("--certificate-lifetime={}s", lasts * 4 / 5));
             for argument in ARGUMENTS {

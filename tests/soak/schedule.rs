@@ -18,7 +18,7 @@ pub(crate) fn away(length: Duration) -> Duration {
 
 /// Returns the lifetime of a CA in seconds. A certificate that needs a renewal during an outage must stay valid until the end, so
 /// that the outage is at most a third of the lifetime.
-pub(crate) fn authority_lifetime(length: Duration) -> u64 {
+pub(crate) fn ca_lifetime(length: Duration) -> u64 {
     60 + 3 * away(length).as_secs()
 }
 

@@ -174,7 +174,7 @@ fn never_allowed(calls: &[Call], restarts: &[Range<usize>]) -> Vec<String> {
         .filter(|call| !call.is_forbidden())
         .map(describe)
         .collect();
-    let refused: BTreeSet<String> = calls
+    let denied: BTreeSet<String> = calls
         .iter()
         .enumerate()
         .filter(|(number, _)| !restarts.iter().any(|restart| restart.contains(number)))
@@ -182,7 +182,7 @@ fn never_allowed(calls: &[Call], restarts: &[Range<usize>]) -> Vec<String> {
         .filter(|call| call.is_forbidden())
         .map(describe)
         .collect();
-    refused
+    denied
         .difference(&allowed)
         .map(|request| format!("not allowed: {request}"))
         .collect()

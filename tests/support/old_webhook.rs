@@ -22,7 +22,7 @@ use super::probe::Probe;
 use super::proxy::Pod;
 
 /// The message of a denial.
-pub(crate) const REFUSAL: &str = "denied by the old webhook";
+pub(crate) const DENIAL: &str = "denied by the old webhook";
 const PORT: u16 = 6443;
 const HEALTH_PORT: u16 = 8081;
 
@@ -100,7 +100,7 @@ async fn deny(review: String) -> impl IntoResponse {
         "response": {
             "uid": review["request"]["uid"],
             "allowed": !is_policy,
-            "status": { "code": 403, "message": REFUSAL },
+            "status": { "code": 403, "message": DENIAL },
         },
     });
     ([("content-type", "application/json")], answer.to_string())

@@ -70,7 +70,7 @@ async fn a_body_has_a_time_limit() {
 async fn an_incomplete_body_is_a_bad_request() {
     let pieces = [
         Ok(Bytes::from_static(b"{")),
-        Err(std::io::Error::other("gone")),
+        Err(std::io::Error::other("closed")),
     ];
     let body = Body::from_stream(futures::stream::iter(pieces));
     usual().post("/mutate", body).await.http_error(400);

@@ -37,7 +37,7 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     }
     state.next.take_if(|next| is_invalid(&next.ca));
 
-    if !explains(&state, secrets, now) {
+    if !can_explain(&state, secrets, now) {
         let live = live.iter().flat_map(Bundle::certificates);
         let own = live.filter(|ca| ca.can_sign() && ca.common_name() == CA_NAME);
         state.retired.extend(own.cloned());
@@ -88,7 +88,7 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
 
 /// Returns whether the known CAs issued every valid serving certificate. They did not if the CA Secret was lost, damaged or
 /// restored from a backup. Then the CAs of the live bundles stay trusted.
-fn explains(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -> bool {
+fn can_explain(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -> bool {
     let bundle = state.bundle();
     state.current.is_some()
         && secrets.iter().all(|secret| {
@@ -148,7 +148,7 @@ fn check_at(
     secrets: &[ServingSecret],
     live: &[Bundle],
 ) -> Timestamp {
-    let is_outdated = !live.iter().all(|live| live.holds(bundle));
+    let is_outdated = !live.iter().all(|live| live.has_all(bundle));
     let settled = (state.next.as_ref())
         .and_then(|next| next.published)
         .map(|since| after(since, lifetimes.settle_time));

@@ -233,7 +233,7 @@ async fn a_certificate_of_cert_manager_does_not_change_and_is_trusted() {
         let outcome = reconcile(&reconciler, at(1.0), &[]).await.unwrap();
         assert_eq!(stored(&api, OPERATOR), written);
         let cas = Bundle::from_live(&data["ca.crt"].0);
-        assert!(outcome.bundle.holds(&cas));
+        assert!(outcome.bundle.has_all(&cas));
         assert_eq!(outcome.bundle.certificates().len(), 2);
         let text = outcome.errors[0].to_string();
         assert!(text.contains("cert-manager") && text.contains("delete it"));
@@ -341,7 +341,7 @@ async fn a_lost_ca_is_replaced_and_stays_trusted() {
             .into_iter()
             .collect();
         let last = reconcile(&reconciler, at(61.0), &live).await.unwrap();
-        assert!(last.bundle.holds(&kept));
+        assert!(last.bundle.has_all(&kept));
         let lost = &first.certificates()[0];
         assert!(!last.bundle.contains(lost), "it has expired");
     }

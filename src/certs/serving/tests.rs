@@ -28,7 +28,7 @@ fn publish(store: &ServingStore, cas: &[&CertificateWithKey]) {
 const OPERATOR: &str = "operator-webhook-cert";
 const INJECTOR: &str = "network-resources-injector-cert";
 
-fn serves(store: &ServingStore, certificate: &CertificateWithKey) -> bool {
+fn is_serving(store: &ServingStore, certificate: &CertificateWithKey) -> bool {
     store
         .certificate(&operator_service())
         .is_some_and(|served| served.certificate() == certificate.certificate())
@@ -93,7 +93,7 @@ fn an_unusable_certificate_leaves_the_old_one_in_use() {
         store.update_secret(OPERATOR, bad, now());
         assert_eq!(store.status()[0].unusable, None, "it may be half written");
         store.reconsider(after(now(), UNUSABLE_GRACE));
-        assert!(serves(&store, &old));
+        assert!(is_serving(&store, &old));
         let status = store.status().remove(0);
         assert!(status.unusable.is_some());
         assert_eq!(status.validity, Some(old.certificate().validity()));
@@ -108,7 +108,7 @@ fn an_unusable_certificate_leaves_the_old_one_in_use() {
     store.update_secret(OPERATOR, Some(&data(&old)), now());
     assert_eq!(store.status()[0].unusable, None);
     store.update_secret(OPERATOR, Some(&data(&new)), now());
-    assert!(serves(&store, &new));
+    assert!(is_serving(&store, &new));
     assert_eq!(store.status()[0].reloads.taken, 2);
 }
 
@@ -121,9 +121,9 @@ fn a_new_certificate_waits_for_the_live_bundle_and_this_is_no_error() {
     publish(&store, &[&first]);
     store.update_secret(OPERATOR, Some(&data(&new)), now());
     store.reconsider(at(1.0));
-    assert!(serves(&store, &old));
+    assert!(is_serving(&store, &old));
     publish(&store, &[&first, &second]);
-    assert!(serves(&store, &new));
+    assert!(is_serving(&store, &new));
     let status = store.status().remove(0);
     assert_eq!((status.unusable, status.reloads.failed), (None, 0));
 }
@@ -135,7 +135,7 @@ fn if_no_certificate_works_the_new_one_does_not_wait_for_the_live_bundle() {
     let store = store();
     publish(&store, &[&first]);
     store.update_secret(OPERATOR, Some(&data(&new)), now());
-    assert!(serves(&store, &new));
+    assert!(is_serving(&store, &new));
     store.reconsider(at(1.0));
     store.reconsider(at(9.0));
     assert!(matches!(
@@ -156,14 +156,14 @@ fn the_dates_are_checked_again_without_an_event() {
         Some(UnusableCertificate::NotYetValid(_))
     ));
     store.reconsider(at(3600.0));
-    assert!(serves(&store, &early));
+    assert!(is_serving(&store, &early));
     store.reconsider(*LATER);
     store.reconsider(after(*LATER, UNUSABLE_GRACE));
     assert!(matches!(
         store.status()[0].unusable,
         Some(UnusableCertificate::Expired(_))
     ));
-    assert!(serves(&store, &early));
+    assert!(is_serving(&store, &early));
 }
 
 #[test]

@@ -164,7 +164,7 @@ fn webhook_access(pod: &Pod, policies: &[NetworkPolicy]) -> WebhookAccess {
     let mut selecting = policies
         .iter()
         .filter_map(|policy| policy.spec.as_ref())
-        .filter(|policy| limits_ingress(policy) && selects(policy, pod))
+        .filter(|policy| has_ingress_limit(policy) && selects(policy, pod))
         .peekable();
     let is_open = selecting.peek().is_none()
         || selecting
@@ -185,7 +185,7 @@ fn webhook_port(pod: &Pod) -> Option<i32> {
         .map(|port| port.container_port)
 }
 
-fn limits_ingress(policy: &NetworkPolicySpec) -> bool {
+fn has_ingress_limit(policy: &NetworkPolicySpec) -> bool {
     policy
         .policy_types
         .as_ref()

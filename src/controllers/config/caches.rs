@@ -50,12 +50,12 @@ impl ConfigCaches {
         }
         if context.settings.components.cluster_type == ClusterType::OpenShift {
             inputs.watch(caches.infrastructure(), |change, queue| {
-                if change.affects(|infrastructure| infrastructure) {
+                if change.has_changed(|infrastructure| infrastructure) {
                     add_all(queue);
                 }
             });
             inputs.watch(caches.api_server(), |change, queue| {
-                if change.affects(|api_server| api_server) {
+                if change.has_changed(|api_server| api_server) {
                     add_all(queue);
                 }
             });
@@ -65,15 +65,15 @@ impl ConfigCaches {
             namespace: namespace.to_owned(),
             config: inputs.watch(caches.config(), |change, queue| {
                 // After a restore of etcd, the same generation can have another spec.
-                if change.affects(|config| (identity(&config.metadata), &config.spec)) {
+                if change.has_changed(|config| (identity(&config.metadata), &config.spec)) {
                     add_all(queue);
-                } else if change.affects(conditions) {
+                } else if change.has_changed(conditions) {
                     // Others can change the conditions, such as the upstream operator until its pod stops.
                     queue.add_after(ConfigKey::Status, CONDITIONS_PAUSE);
                 }
             }),
             namespaces: inputs.watch(caches.get(namespaces.metadata_only()), |change, queue| {
-                if change.affects(|namespace| identity(&namespace.metadata)) {
+                if change.has_changed(|namespace| identity(&namespace.metadata)) {
                     add_all(queue);
                 }
             }),
@@ -87,7 +87,7 @@ impl ConfigCaches {
 
     /// Returns what the controller has to do.
     pub(crate) fn goal(&self) -> Goal {
-        if !self.config.health().filled() {
+        if !self.config.health().is_filled() {
             return Goal::Unknown;
         }
         let Some(config) = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME) else {

@@ -29,15 +29,15 @@ impl ConfigController {
         key: ConfigKey,
         config: &SriovOperatorConfig,
     ) -> Result<Option<KeyReport>, Error> {
-        let (may_deploy, issued) = {
+        let (can_deploy, issued) = {
             let mut progress = self.progress.lock();
             progress.begin_deployment(key);
-            (progress.may_deploy(config), progress.issued.clone())
+            (progress.can_deploy(config), progress.issued.clone())
         };
         match key {
             ConfigKey::Config => self.prepare(config).await.map(Some),
-            ConfigKey::Certificates if may_deploy => Ok(Some(self.issue(config).await)),
-            ConfigKey::Component(component) if may_deploy => {
+            ConfigKey::Certificates if can_deploy => Ok(Some(self.issue(config).await)),
+            ConfigKey::Component(component) if can_deploy => {
                 let span = info_span!("component", name = component.name());
                 let deployed = self.deployer.deploy(config, component, issued.as_deref());
                 Ok(deployed.instrument(span).await)

@@ -80,7 +80,7 @@ impl ConfigController {
     async fn report(&self, config: &SriovOperatorConfig) -> Result<Outcome, Error> {
         let (mut report, missing, since) = self.progress.lock().summarize(config);
         let rest = REPORT_PATIENCE.saturating_sub(since);
-        let is_complete = missing.is_empty() && self.status.pods.are_listed();
+        let is_complete = missing.is_empty() && self.status.pods.is_listed();
         if !(rest.is_zero() || is_complete) {
             return Ok(Outcome::Again(rest));
         }

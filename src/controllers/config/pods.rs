@@ -243,7 +243,7 @@ impl Pods {
             caches.get(pods.selected_by(format!("app in ({})", apps.join(","))));
         Self {
             _subscription: cache.subscribe(move |change| {
-                if change.affects(|pod| pod) {
+                if change.has_changed(|pod| pod) {
                     queue.add_after(ConfigKey::Status, GATHER);
                 }
             }),
@@ -254,8 +254,8 @@ impl Pods {
     }
 
     /// Returns whether the API server has shown the pods.
-    pub(crate) fn are_listed(&self) -> bool {
-        self.cache.health().filled()
+    pub(crate) fn is_listed(&self) -> bool {
+        self.cache.health().is_filled()
     }
 
     /// Returns when the API server has shown the pods.

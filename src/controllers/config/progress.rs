@@ -53,7 +53,7 @@ impl Progress {
     }
 
     /// Returns whether the components of this config may be deployed.
-    pub(crate) fn may_deploy(&self, config: &SriovOperatorConfig) -> bool {
+    pub(crate) fn can_deploy(&self, config: &SriovOperatorConfig) -> bool {
         self.accepted_config.is_some() && self.accepted_config == config.metadata.uid
     }
 
@@ -68,7 +68,7 @@ impl Progress {
     }
 
     /// Returns whether these keys have deleted everything.
-    pub(crate) fn are_deleted(&self, mut keys: impl Iterator<Item = ConfigKey>) -> bool {
+    pub(crate) fn has_deleted_all(&self, mut keys: impl Iterator<Item = ConfigKey>) -> bool {
         keys.all(|key| self.deleted.contains(&key))
     }
 

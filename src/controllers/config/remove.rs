@@ -15,8 +15,8 @@ impl ConfigController {
         if let Some(uid) = config.and_then(|config| config.metadata.uid.as_ref()) {
             self.applier.set_config_uid(uid);
         }
-        let are_deleted =
-            |keys: &mut dyn Iterator<Item = ConfigKey>| self.progress.lock().are_deleted(keys);
+        let has_deleted_all =
+            |keys: &mut dyn Iterator<Item = ConfigKey>| self.progress.lock().has_deleted_all(keys);
         let mut report = KeyReport::default();
         let next = match key {
             ConfigKey::Component(component) => {
@@ -29,7 +29,7 @@ impl ConfigController {
                 ConfigKey::Certificates
             }
             // The API server calls a webhook until its configuration is deleted.
-            ConfigKey::Certificates if are_deleted(&mut ConfigKey::components()) => {
+            ConfigKey::Certificates if has_deleted_all(&mut ConfigKey::components()) => {
                 // Without a config, Kubernetes deletes the Secrets, because the config owned them.
                 if let Some(config) = config {
                     self.certificates
@@ -39,7 +39,9 @@ impl ConfigController {
                 ConfigKey::Config
             }
             ConfigKey::Config
-                if are_deleted(&mut ConfigKey::components().chain([ConfigKey::Certificates])) =>
+                if has_deleted_all(
+                    &mut ConfigKey::components().chain([ConfigKey::Certificates]),
+                ) =>
             {
                 if let Some(config) = config {
                     finalizer::remove(&self.status.api, config).await?;

@@ -48,12 +48,12 @@ impl DrainCaches {
         let pools = inputs.watch(pools.clone(), {
             let budget = Arc::clone(&budget);
             move |change, queue| {
-                if change.affects(|pool| &pool.nodes) {
+                if change.has_changed(|pool| &pool.nodes) {
                     let pools = all_pools(&pools);
                     add_nodes(queue, &budget.lock().set_pools(pools));
                     queue.add(DrainKey::Held);
                 }
-                if change.affects(|pool| &pool.drain_timeout) {
+                if change.has_changed(|pool| &pool.drain_timeout) {
                     queue.add(DrainKey::Pool(change.key.name.clone()));
                 }
             }
@@ -68,7 +68,7 @@ impl DrainCaches {
         });
         let config = inputs.watch(caches.config(), |change, queue| {
             queue.add_after(DrainKey::Conditions, GATHER);
-            if change.affects(|config| rollout_settings(Some(config))) {
+            if change.has_changed(|config| rollout_settings(Some(config))) {
                 queue.add(DrainKey::Held);
             }
         });
@@ -140,13 +140,13 @@ impl OpenShiftCaches {
         let infrastructure = inputs.watch(caches.infrastructure(), {
             let add_waiting = add_waiting.clone();
             move |change, queue| {
-                if change.affects(|infrastructure| infrastructure) {
+                if change.has_changed(|infrastructure| infrastructure) {
                     add_waiting(queue);
                 }
             }
         });
         let machine_pools = inputs.watch(caches.machine_pools(), move |change, queue| {
-            if change.affects(|pool| pool) {
+            if change.has_changed(|pool| pool) {
                 add_waiting(queue);
             }
         });
@@ -172,7 +172,7 @@ fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {
 }
 
 fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<Budget>, queue: &Queue<DrainKey>) {
-    if !change.affects(|node| node) {
+    if !change.has_changed(|node| node) {
         return;
     }
     let labels = change.after.map(|node| &node.labels);
@@ -192,10 +192,10 @@ fn on_state(
     budget: &Mutex<Budget>,
     queue: &Queue<DrainKey>,
 ) {
-    if change.affects(|state| (state.view(), state.unfinished_since)) {
+    if change.has_changed(|state| (state.view(), state.unfinished_since)) {
         queue.add_after(DrainKey::Conditions, GATHER);
     }
-    if change.affects(NodeStateSummary::view) {
+    if change.has_changed(NodeStateSummary::view) {
         let is_busy = protocol::is_busy(change.after.and_then(|state| state.current()));
         add_nodes(queue, &budget.lock().set_busy(&change.key.name, is_busy));
         queue.add(DrainKey::Node(change.key.name.clone()));

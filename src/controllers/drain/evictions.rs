@@ -88,7 +88,7 @@ impl Evictions {
         let subscription = pods.subscribe({
             let (pods, queue, key) = (pods.clone(), queue.clone(), key.clone());
             move |_| {
-                if pods.health().filled() {
+                if pods.health().is_filled() {
                     queue.add(key.clone());
                 }
             }
@@ -123,7 +123,7 @@ impl Evictions {
         prefix: &str,
         exceeded: Option<TimeoutAction>,
     ) -> EvictionProgress {
-        if !self.pods.health().filled() {
+        if !self.pods.health().is_filled() {
             return match self.pods.health().error() {
                 None => EvictionProgress::Listing { again: RETRY_PAUSE },
                 Some(error) => EvictionProgress::Waiting {

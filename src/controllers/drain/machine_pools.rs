@@ -109,7 +109,7 @@ impl MachinePools {
         let paused: Vec<Box<str>> = openshift.machine_pools.read(|pools| {
             let paused = pools
                 .iter()
-                .filter(|(_, pool)| pause::resumes(pool.view(), false));
+                .filter(|(_, pool)| pause::can_resume(pool.view(), false));
             paused.map(|(key, _)| key.name.clone()).collect()
         });
         for pool in paused {
@@ -117,7 +117,7 @@ impl MachinePools {
             let Some(live) = found(self.writer.read_pool(&pool).await)? else {
                 continue;
             };
-            if pause::resumes(live.view(), self.has_requests(&live)) {
+            if pause::can_resume(live.view(), self.has_requests(&live)) {
                 self.writer.pause_pool(&pool, &live, false).await?;
             }
         }

@@ -268,7 +268,7 @@ impl Drains {
                 Ok(Outcome::Done)
             }
             // An earlier attempt may have written the node state. The node counts as draining until the cache shows the result.
-            Err(error) if error.is_conflict() || error.may_have_written() => Err(error),
+            Err(error) if error.is_conflict() || error.is_result_unknown() => Err(error),
             Err(error) => {
                 self.caches.give_back(name);
                 Err(error)

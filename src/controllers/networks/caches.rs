@@ -58,7 +58,7 @@ impl NetworkCaches {
         let namespaces = inputs.watch(caches.get(Collection::new("/api/v1/namespaces")), {
             let networks = networks.clone();
             move |change: &Change<'_, Presence>, queue| {
-                if change.affects(super::objects::Presence::is_terminating) {
+                if change.has_changed(super::objects::Presence::is_terminating) {
                     for network in related_to(&networks, &change.key.name) {
                         queue.add(network);
                     }
@@ -68,7 +68,7 @@ impl NetworkCaches {
         let config = inputs.watch(caches.config(), {
             let networks = networks.clone();
             move |change, queue| {
-                if change.affects(|config| config.metadata.deletion_timestamp.is_some()) {
+                if change.has_changed(|config| config.metadata.deletion_timestamp.is_some()) {
                     for network in related_to(&networks, &change.key.namespace) {
                         queue.add(network);
                     }

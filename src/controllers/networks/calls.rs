@@ -94,7 +94,7 @@ impl NetworkCalls {
     }
 
     /// Returns whether the API server says that the network does not exist. An unknown kind is an error.
-    pub(crate) async fn is_gone(&self, network: &NetworkRef) -> Result<bool, Error> {
+    pub(crate) async fn is_deleted(&self, network: &NetworkRef) -> Result<bool, Error> {
         let api = self.networks(network);
         let read = call("read", network, api.get_metadata(&network.name)).await;
         Ok(found(read)?.is_none())

@@ -97,7 +97,7 @@ impl Networks {
     /// Deletes what a deleted network has left, after the API server has confirmed that the network does not exist.
     async fn clean_up(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<Outcome, Error> {
         self.drift.forget(network);
-        if !plan.delete.is_empty() && self.calls.is_gone(network).await? {
+        if !plan.delete.is_empty() && self.calls.is_deleted(network).await? {
             self.delete(network, plan).await?;
         }
         Ok(Outcome::Done)

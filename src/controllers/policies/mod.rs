@@ -58,7 +58,7 @@ use crate::{
     },
     node_state::{
         self,
-        placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
+        placement::{DaemonPlacement, daemon_selector, find_placement, has_managed_bridges},
     },
     rollout_hold::{HoldReason, rollout_settings},
     stores::{
@@ -119,30 +119,30 @@ impl Controller for NodePolicies {
         let (client, caches) = (&context.client, &context.caches);
         let namespace = caches.namespace();
         let config = inputs.watch(caches.config(), |change, queue| {
-            if change.affects(relevant_parts) {
+            if change.has_changed(relevant_parts) {
                 queue.add(PolicyKey::All);
             }
-            if change.affects(|config| rollout_settings(Some(config))) {
+            if change.has_changed(|config| rollout_settings(Some(config))) {
                 queue.add(PolicyKey::Rollout);
             }
         });
         let pools = inputs.watch(caches.pools(), |change, queue| {
-            if change.affects(|pool| &pool.nodes) {
+            if change.has_changed(|pool| &pool.nodes) {
                 queue.add(PolicyKey::All);
                 queue.add_after(PolicyKey::Rollout, GATHER);
             }
         });
         inputs.watch(caches.supported_nics(), |change, queue| {
-            if change.affects(|nics| &nics.ids) {
+            if change.has_changed(|nics| &nics.ids) {
                 queue.add(PolicyKey::All);
             }
         });
         let nodes = inputs.watch(caches.nodes(), |change, queue| {
-            if change.affects(|node| (&node.labels, &node.provider_id)) {
+            if change.has_changed(|node| (&node.labels, &node.provider_id)) {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             // With other labels, one of the first nodes of a pool can leave the pool.
-            if change.affects(|node| (&node.labels, node.wanted(), node.is_down)) {
+            if change.has_changed(|node| (&node.labels, node.wanted(), node.is_down)) {
                 queue.add_after(PolicyKey::Rollout, GATHER);
             }
         });
@@ -150,18 +150,18 @@ impl Controller for NodePolicies {
         let deleted = deleted_states.clone();
         let states = inputs.watch(caches.node_states(), move |change, queue| {
             deleted.record(change);
-            if change.affects(|state| (&state.nics, &state.written)) {
+            if change.has_changed(|state| (&state.nics, &state.written)) {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             let mut versions = change.before.into_iter().chain(change.after);
             let is_canary = versions.any(|state| state.written.canary.is_some());
-            if is_canary || change.affects(NodeStateSummary::current) {
+            if is_canary || change.has_changed(NodeStateSummary::current) {
                 queue.add_after(PolicyKey::Rollout, GATHER);
             }
         });
         let cluster = Arc::clone(&context.cluster);
         let policies = inputs.watch(caches.policies(), move |change, queue| {
-            if change.affects(|policy| &policy.parsed) {
+            if change.has_changed(|policy| &policy.parsed) {
                 queue.add(PolicyKey::Policy(change.key.name.clone()));
                 for node in nodes_of(&cluster, change.before.into_iter().chain(change.after)) {
                     queue.add(PolicyKey::Node(node));
@@ -183,7 +183,7 @@ impl Controller for NodePolicies {
         });
         let daemon_sets = inputs.watch(caches.daemon_sets(), |change, queue| {
             if *change.key.name == *CONFIG_DAEMON
-                && change.affects(|daemon| node_selector(daemon.as_daemon_set()?))
+                && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
             {
                 queue.add(PolicyKey::All);
             }
@@ -264,7 +264,7 @@ fn relevant_parts(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
         &config.metadata.uid,
         config.metadata.deletion_timestamp.is_some(),
         &config.spec.config_daemon_node_selector,
-        manages_bridges(config),
+        has_managed_bridges(config),
     )
 }
 
@@ -346,7 +346,7 @@ impl NodePolicies {
                 let config = self.config();
                 node_state::policy_problems(
                     policy,
-                    config.is_some_and(|config| manages_bridges(&config)),
+                    config.is_some_and(|config| has_managed_bridges(&config)),
                 )
             }
             Err(error) => vec![format!("{}: the policy has no effect", error.0)],

@@ -154,10 +154,10 @@ mod tests {
             patch(&canary, json!({})).unwrap(),
             json!({"metadata": {"uid": "u", "annotations": unmarked}})
         );
-        let mut foreign = written();
-        foreign.owner = None;
+        let mut unmanaged = written();
+        unmanaged.owner = None;
         assert_eq!(
-            patch(&foreign, json!({})).unwrap(),
+            patch(&unmanaged, json!({})).unwrap(),
             json!({"metadata": {"uid": "u", "ownerReferences": [owner_reference("c")]}})
         );
     }

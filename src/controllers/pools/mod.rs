@@ -78,7 +78,7 @@ struct OpenShift {
 impl OpenShift {
     fn new(caches: &Caches, inputs: &mut Inputs<()>) -> Self {
         let infrastructure = inputs.watch(caches.infrastructure(), |change, queue| {
-            if change.affects(|infrastructure| infrastructure) {
+            if change.has_changed(|infrastructure| infrastructure) {
                 queue.add(());
             }
         });
@@ -110,7 +110,7 @@ impl Controller for Pools {
     fn start(context: &Context, inputs: &mut Inputs<()>) -> Self {
         let caches = &context.caches;
         let pools = inputs.watch(caches.pools(), |change, queue| {
-            if change.affects(|pool| (&pool.offload, &pool.finalizers, pool.is_deleted)) {
+            if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_deleted)) {
                 queue.add(());
             }
         });

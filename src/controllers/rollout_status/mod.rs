@@ -99,13 +99,13 @@ impl Controller for RolloutStatus {
             move |change, queue| {
                 let name = &change.key.name;
                 let is_changed = nodes.refresh(name);
-                if change.before.is_some() && change.affects(|node| &node.labels) {
+                if change.before.is_some() && change.has_changed(|node| &node.labels) {
                     // The policies that selected the node before are not known.
                     selecting.add_all(queue);
                 } else if is_changed {
                     selecting.add_of(name, queue);
                 }
-                if change.affects(NodeSummary::wanted) {
+                if change.has_changed(NodeSummary::wanted) {
                     queue.add_after(StatusKey::NodeState(name.clone()), GATHER);
                 }
             }
@@ -172,7 +172,7 @@ impl RolloutStatus {
         let stored = &node.state.conditions;
         let conditions = stored.next(&wanted, node.state.generation, Timestamp::now());
         let pause = self.nodes.pause(name);
-        if !stored.are(&conditions) && pause.is_none() {
+        if !stored.is_equal_to(&conditions) && pause.is_none() {
             let status = json!({ "conditions": conditions });
             let version = self.writer.apply(&NODE_STATE, name, &node.state, &status);
             if let Some(version) = version.await? {

@@ -167,7 +167,7 @@ impl RolloutStatus {
         if let Some(left) = self.settles_in(&stored.conditions) {
             return Ok((Outcome::Again(left), None));
         }
-        if self.waits(key, selection.has_pending) {
+        if self.is_waiting(key, selection.has_pending) {
             return Ok((Outcome::Again(PENDING_CHECK), None));
         }
         let outcome = if selection.has_pending {
@@ -180,7 +180,7 @@ impl RolloutStatus {
         let now = Timestamp::now();
         let conditions = stored.conditions.next(&wanted, stored.generation, now);
         let status = stored.with(nodes, &conditions);
-        if stored.conditions.are(&conditions)
+        if stored.conditions.is_equal_to(&conditions)
             && (stored.matched_nodes, stored.ready_nodes)
                 == (status.matched_nodes, status.ready_nodes)
         {
@@ -196,7 +196,7 @@ impl RolloutStatus {
     }
 
     /// Returns true if the status waits for pending nodes. Most of them need no change, and the status should not change meanwhile.
-    fn waits(&self, key: &StatusKey, has_pending: bool) -> bool {
+    fn is_waiting(&self, key: &StatusKey, has_pending: bool) -> bool {
         let mut since = self.pending_since.lock();
         if !has_pending {
             since.remove(key);

@@ -54,7 +54,7 @@ impl Element {
     pub(super) fn part<'a>(&self, whole: &'a Value) -> Option<&'a Value> {
         match self {
             Self::Field(name) => whole.get(name),
-            _ => whole.as_array()?.iter().find(|item| self.names(item)),
+            _ => whole.as_array()?.iter().find(|item| self.is_key_of(item)),
         }
     }
 
@@ -65,7 +65,7 @@ impl Element {
             _ => whole
                 .as_array_mut()?
                 .iter_mut()
-                .find(|item| self.names(item)),
+                .find(|item| self.is_key_of(item)),
         }
     }
 
@@ -73,13 +73,13 @@ impl Element {
     pub(super) fn remove(&self, whole: &mut Value) {
         match (self, whole) {
             (Self::Field(name), Value::Object(fields)) => drop(fields.remove(name)),
-            (_, Value::Array(items)) => items.retain(|item| !self.names(item)),
+            (_, Value::Array(items)) => items.retain(|item| !self.is_key_of(item)),
             _ => {}
         }
     }
 
     /// Returns whether this element stands for an item of a list.
-    pub(super) fn names(&self, item: &Value) -> bool {
+    pub(super) fn is_key_of(&self, item: &Value) -> bool {
         match self {
             Self::Field(_) => false,
             Self::Key(key) => key

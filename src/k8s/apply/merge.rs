@@ -64,7 +64,7 @@ fn merge_items(live: &mut Vec<Value>, rendered: &[Value], key: &ListKey, owned: 
         let mut item = rest.remove(index);
         let owned = owned.as_object().into_iter().flatten();
         let mut owned = owned.filter(|(element, _)| {
-            Element::parse(element).is_some_and(|element| element.names(&item))
+            Element::parse(element).is_some_and(|element| element.is_key_of(&item))
         });
         let owned = owned.next().map_or(&Value::Null, |(_, fields)| fields);
         lay_over(&mut item, new, owned);

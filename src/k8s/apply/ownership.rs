@@ -53,19 +53,22 @@ impl Installation {
                     ObjectOwner::Others
                 }
             }
-            _ if is_managed || self.controls(&live.metadata) || self.serves(live) => {
+            _ if is_managed
+                || self.is_controller_of(&live.metadata)
+                || self.is_backend_of(live) =>
+            {
                 ObjectOwner::Operator
             }
             _ => ObjectOwner::Others,
         }
     }
 
-    fn controls(&self, metadata: &ObjectMeta) -> bool {
+    fn is_controller_of(&self, metadata: &ObjectMeta) -> bool {
         let uid = self.config_uid.as_deref();
         uid.is_some_and(|uid| is_controlled_by(metadata, uid))
     }
 
-    fn serves(&self, live: &DynamicObject) -> bool {
+    fn is_backend_of(&self, live: &DynamicObject) -> bool {
         service_namespaces(live).any(|namespace| namespace == self.namespace)
     }
 }
@@ -277,7 +280,7 @@ mod tests {
                 "{object:?}"
             );
         }
-        let foreign = [
+        let unmanaged = [
             object(json!({"metadata": {}})),
             object(json!({"metadata": {"labels": {"app.kubernetes.io/managed-by": "Helm"}}})),
             object(json!({"metadata": {"ownerReferences": [
@@ -294,7 +297,7 @@ mod tests {
                 &json!([{"manager": "sriov-operator", "operation": "Apply", "fieldsV1": {"f:type": {}}}]),
             ),
         ];
-        for object in foreign {
+        for object in unmanaged {
             assert_eq!(
                 installation().owner_of(&object),
                 ObjectOwner::Others,
@@ -373,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fields_of_the_upstream_operator_are_adopted_and_others_keep_theirs() {
+    fn only_the_fields_of_the_upstream_operator_are_adopted() {
         let object = with_entries(&json!([
             {"manager": "sriov-network-operator", "operation": "Update", "apiVersion": "v1", "fieldsType": "FieldsV1",
              "time": "2026-01-02T00:00:00Z", "fieldsV1": {"f:spec": {"f:a": {}, "f:b": {"f:c": {}}}}},

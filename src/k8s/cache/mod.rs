@@ -186,7 +186,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Checks that the first list has ended.
     pub fn check_filled(&self) -> Result<(), String> {
-        if self.0.health.filled() {
+        if self.0.health.is_filled() {
             Ok(())
         } else {
             Err(format!("{}: not listed yet", self.0.name))

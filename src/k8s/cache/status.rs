@@ -30,7 +30,7 @@ impl CacheStatus {
         let health = cache.health();
         Self {
             name: name.to_owned(),
-            filled: health.filled(),
+            filled: health.is_filled(),
             silence: health.silence(Instant::now()),
             objects: cache.len(),
             ignored: health.ignored(),

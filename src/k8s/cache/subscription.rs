@@ -17,7 +17,7 @@ pub struct Change<'a, T> {
 
 impl<'a, T> Change<'a, T> {
     /// Returns whether `part` of the object has changed. Use it to ignore changes that do not matter.
-    pub fn affects<P: PartialEq>(&self, part: impl Fn(&'a T) -> P) -> bool {
+    pub fn has_changed<P: PartialEq>(&self, part: impl Fn(&'a T) -> P) -> bool {
         self.before.map(|object| part(object)) != self.after.map(|object| part(object))
     }
 }

@@ -137,7 +137,7 @@ impl FakeApi {
         }
         let failing = state.failing.iter().find(|(part, _)| line.contains(**part));
         if let Some((_, status)) = failing {
-            return Some(failure(*status, "Fault"));
+            return Some(failure(*status, "Injected"));
         }
         let path = request.uri.path();
         let query: HashMap<String, String> = request

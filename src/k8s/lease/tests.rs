@@ -33,7 +33,7 @@ impl Replica {
         }
     }
 
-    fn leads(&self) -> bool {
+    fn is_leader(&self) -> bool {
         *self.leadership.borrow() == Leadership::Leading
     }
 
@@ -66,7 +66,7 @@ async fn the_first_replica_leads_and_the_second_follows() {
     first.until(Leadership::Leading).await;
     let second = Replica::start(&api, "second");
     sleep(Duration::from_secs(60)).await;
-    assert!(first.leads() && !second.leads());
+    assert!(first.is_leader() && !second.is_leader());
     assert_eq!(holder(&api), "first");
 }
 
@@ -78,7 +78,7 @@ async fn of_two_that_start_at_once_one_leads() {
         Replica::start(&api, "second"),
     );
     sleep(Duration::from_secs(60)).await;
-    assert!(first.leads() != second.leads());
+    assert!(first.is_leader() != second.is_leader());
 }
 
 #[tokio::test(start_paused = true)]
@@ -193,7 +193,7 @@ async fn a_replica_that_stops_during_its_first_claim_releases_the_lease() {
     while api.get(LEASES, LEASE_NAME).is_none() {
         sleep(Duration::from_millis(10)).await;
     }
-    assert!(!replica.leads(), "the answer has not arrived");
+    assert!(!replica.is_leader(), "the answer has not arrived");
     replica.stop().await;
     assert_eq!(holder(&api), "");
 }

@@ -366,7 +366,7 @@ fn add_missing(all: &mut Vec<String>, more: Vec<String>) {
 
 /// Returns whether a resource selects exactly the groups with its name.
 #[cfg(test)]
-pub(crate) fn means_its_groups(
+pub(crate) fn is_exact_selection(
     resource: &Resource,
     nics: &[Nic],
     merged: &[Merged<'_>],

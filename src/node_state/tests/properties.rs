@@ -10,7 +10,7 @@ use super::{
         hash_spec,
         merge::merge,
         placement::{DaemonPlacement, find_placement},
-        plugin::{means_its_groups, resources},
+        plugin::{is_exact_selection, resources},
     },
     *,
 };
@@ -178,7 +178,7 @@ proptest! {
         sorted.sort_by(|a, b| b.priority().cmp(&a.priority()).then_with(|| a.name().cmp(b.name())));
         let merged = merge(nics, &sorted, &mut Vec::new());
         for resource in resources(nics, &merged, WORLD.nic_ids()) {
-            prop_assert!(means_its_groups(&resource, nics, &merged, WORLD.nic_ids()), "{:?}", resource);
+            prop_assert!(is_exact_selection(&resource, nics, &merged, WORLD.nic_ids()), "{:?}", resource);
         }
     }
 

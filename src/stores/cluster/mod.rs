@@ -106,7 +106,7 @@ impl ClusterStores {
         if subject.kind != ResourceKind::NodePolicy {
             return Ok(Some(self.compare(subject, rules, &[])));
         }
-        if !is_listed && !self.policies.health().live(Instant::now()) {
+        if !is_listed && !self.policies.health().is_live(Instant::now()) {
             return Ok(None);
         }
         // The lock makes two reviews at the same time see each other.
@@ -181,10 +181,10 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>
                 cluster
                     .write()
                     .set_nics(name, &state.nics, state.is_in_progress);
-                if state.is_unreported && change.affects(|state| state.is_unreported) {
+                if state.is_unreported && change.has_changed(|state| state.is_unreported) {
                     cache.report_ignored(change.key, "it has no status");
                 }
-                if state.ignored_nics > 0 && change.affects(|state| state.ignored_nics) {
+                if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!(
                         "{ignored} NICs, because it has too many or their names are too long"
@@ -214,7 +214,7 @@ fn follow_policies(
         match &policy.parsed {
             Ok(policy) => recent.shown(policy),
             // The operator itself changes the status of the policy.
-            Err(malformed) if change.affects(|policy| policy.parsed.as_ref().err()) => {
+            Err(malformed) if change.has_changed(|policy| policy.parsed.as_ref().err()) => {
                 cache.report_ignored(change.key, &malformed.0);
             }
             Err(_) => {}
@@ -240,7 +240,7 @@ fn follow_nics(nics: &Cache<SupportedNics>, cluster: Arc<RwLock<Cluster>>) -> Su
 /// The pools only decide about warnings, so that no review waits for the first list of this cache.
 fn follow_pools(pools: &Cache<StoredPool>, cluster: Arc<RwLock<Cluster>>) -> Subscription {
     pools.subscribe(move |change| {
-        if change.affects(|pool| &pool.nodes) {
+        if change.has_changed(|pool| &pool.nodes) {
             let pool = change.after.and_then(|pool| pool.nodes.clone());
             cluster.write().set_pool(&change.key.name, pool);
         }

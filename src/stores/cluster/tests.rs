@@ -118,7 +118,7 @@ impl World {
         self.review(object, false).await.expect("a decision")
     }
 
-    async fn allows(&self, object: &Value) -> bool {
+    async fn is_allowed(&self, object: &Value) -> bool {
         self.decision(object).await.is_allowed()
     }
 }
@@ -127,15 +127,15 @@ impl World {
 async fn decisions_follow_the_watches_and_send_no_request() {
     let world = World::start(world()).await;
     let before = world.api.requests("").len();
-    assert!(world.allows(&policy("a", "ens1f0#0-3")).await);
+    assert!(world.is_allowed(&policy("a", "ens1f0#0-3")).await);
     world.api.put(&policies(), policy("a", "ens1f0#0-3"));
     sleep(Duration::from_millis(10)).await;
     let denied = world.decision(&policy("b", "ens1f0#3-5")).await;
     assert!(!denied.is_allowed());
-    assert!(world.allows(&policy("c", "ens1f0#4-5")).await);
+    assert!(world.is_allowed(&policy("c", "ens1f0#4-5")).await);
     world.api.delete(&policies(), "a");
     sleep(Duration::from_millis(10)).await;
-    assert!(world.allows(&policy("b", "ens1f0#3-3")).await);
+    assert!(world.is_allowed(&policy("b", "ens1f0#3-3")).await);
     assert_eq!(world.api.requests("").len(), before);
 }
 
@@ -144,12 +144,12 @@ async fn the_list_of_nics_is_current_and_an_invalid_line_is_ignored() {
     let world = World::start(world()).await;
     world.api.delete(CONFIG_MAPS, "supported-nic-ids");
     sleep(Duration::from_millis(10)).await;
-    assert!(!world.allows(&policy("a", "ens1f0")).await);
+    assert!(!world.is_allowed(&policy("a", "ens1f0")).await);
     world
         .api
         .put(CONFIG_MAPS, nic_ids(&["two fields", "8086 158b 154c"]));
     sleep(Duration::from_millis(10)).await;
-    assert!(world.allows(&policy("a", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("a", "ens1f0")).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -159,7 +159,7 @@ async fn one_of_two_conflicting_policies_at_the_same_time_is_allowed() {
         let names = [0, 1].map(|side| format!("p{round}-{side}"));
         let objects = names.each_ref().map(|name| policy(name, "ens1f0#0-3"));
         let create = async |object: &Value| {
-            let is_allowed = world.allows(object).await;
+            let is_allowed = world.is_allowed(object).await;
             if is_allowed {
                 world.api.put(&policies(), object.clone());
             }
@@ -179,13 +179,16 @@ async fn of_two_policies_applied_one_after_the_other_the_second_is_denied() {
     let world = World::start(world()).await;
     for round in 0..100 {
         let (first, second) = (format!("a{round}"), format!("b{round}"));
-        assert!(world.allows(&policy(&first, "ens1f0#0-3")).await, "{round}");
+        assert!(
+            world.is_allowed(&policy(&first, "ens1f0#0-3")).await,
+            "{round}"
+        );
         world.api.put(&policies(), policy(&first, "ens1f0#0-3"));
         if round % 4 == 0 {
             sleep(Duration::from_millis(1)).await;
         }
         assert!(
-            !world.allows(&policy(&second, "ens1f0#0-3")).await,
+            !world.is_allowed(&policy(&second, "ens1f0#0-3")).await,
             "{round}"
         );
         world.api.delete(&policies(), &first);
@@ -199,12 +202,15 @@ async fn a_policy_that_is_never_stored_changes_no_decision() {
     api.put(&policies(), policy("stored", "ens1f0#0-3"));
     let world = World::start(api).await;
     // Everybody who reaches the webhook can send these reviews.
-    assert!(world.allows(&policy("invented", "ens1f0#4-5")).await);
-    assert!(world.allows(&policy("stored", "ens1f0#6-7")).await);
+    assert!(world.is_allowed(&policy("invented", "ens1f0#4-5")).await);
+    assert!(world.is_allowed(&policy("stored", "ens1f0#6-7")).await);
     let before = world.api.requests("sriovnetworknodepolicies?&limit").len();
     let overlaps = policy("a", "ens1f0#0-3");
-    assert!(!world.allows(&overlaps).await, "the stored policy counts");
-    assert!(world.allows(&policy("b", "ens1f0#4-5")).await);
+    assert!(
+        !world.is_allowed(&overlaps).await,
+        "the stored policy counts"
+    );
+    assert!(world.is_allowed(&policy("b", "ens1f0#4-5")).await);
     let lists = world.api.requests("sriovnetworknodepolicies?&limit").len() - before;
     assert!(lists <= 2, "{lists} lists");
 }
@@ -212,11 +218,11 @@ async fn a_policy_that_is_never_stored_changes_no_decision() {
 #[tokio::test(start_paused = true)]
 async fn a_deleted_policy_conflicts_with_no_other() {
     let world = World::start(world()).await;
-    assert!(world.allows(&policy("a", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("a", "ens1f0")).await);
     world.api.put(&policies(), policy("a", "ens1f0"));
     world.api.delete(&policies(), "a");
     sleep(Duration::from_millis(10)).await;
-    assert!(world.allows(&policy("b", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("b", "ens1f0")).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -224,7 +230,7 @@ async fn a_dry_run_leaves_no_trace() {
     let world = World::start(world()).await;
     let decision = world.review(&policy("a", "ens1f0"), true).await.unwrap();
     assert!(decision.is_allowed());
-    assert!(world.allows(&policy("b", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("b", "ens1f0")).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,9 +242,9 @@ async fn while_the_watch_is_interrupted_policies_are_listed() {
     world.api.end_watches();
     sleep(Duration::from_secs(5)).await;
     world.api.put(&policies(), policy("a", "ens1f0#0-3"));
-    assert!(!world.allows(&policy("b", "ens1f0#0-3")).await);
+    assert!(!world.is_allowed(&policy("b", "ens1f0#0-3")).await);
     world.api.delete(&policies(), "a");
-    assert!(world.allows(&policy("b", "ens1f0#0-3")).await);
+    assert!(world.is_allowed(&policy("b", "ens1f0#0-3")).await);
 
     let before = world.api.requests("sriovnetworknodepolicies?&limit").len();
     let objects: Vec<Value> = (0..50)
@@ -264,7 +270,7 @@ async fn while_the_watch_is_interrupted_policies_are_listed() {
     world.api.fail("watch=true", None);
     sleep(Duration::from_secs(60)).await;
     let before = world.api.requests("").len();
-    assert!(world.allows(&policy("z", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("z", "ens1f0")).await);
     assert_eq!(world.api.requests("").len(), before, "after the outage");
 }
 
@@ -276,7 +282,7 @@ async fn a_malformed_policy_is_ignored() {
     undecodable["spec"]["numVfs"] = json!("many");
     api.put(&policies(), undecodable);
     let world = World::start(api).await;
-    assert!(world.allows(&policy("a", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("a", "ens1f0")).await);
     assert_eq!(world.stores.policies.health().ignored(), 2);
 }
 
@@ -329,5 +335,5 @@ async fn thousands_of_nodes_are_listed_in_pages_and_counted() {
     assert_eq!(world.stores.nodes.list().len(), 2000);
     assert_eq!(world.stores.states.list().len(), 2000);
     assert_eq!(world.api.requests("/nodes?&limit=100").len(), 20);
-    assert!(world.allows(&policy("a", "ens1f0")).await);
+    assert!(world.is_allowed(&policy("a", "ens1f0")).await);
 }

@@ -56,7 +56,7 @@ async fn started(api: &FakeApi) -> Arc<PodStores> {
     stores
 }
 
-fn knows(stores: &PodStores, namespace: &str, name: &str) -> bool {
+fn is_known(stores: &PodStores, namespace: &str, name: &str) -> bool {
     stores
         .look(|nads| nads.contains(namespace, name))
         .expect("filled")
@@ -77,7 +77,7 @@ async fn nads_of_all_namespaces_are_known_by_their_metadata() {
     api.put(ALL, nad("b", "net", "vendor/r"));
     api.delete(ALL, "a/net");
     sleep(Duration::from_millis(50)).await;
-    assert!(knows(&stores, "b", "net") && !knows(&stores, "a", "net"));
+    assert!(is_known(&stores, "b", "net") && !is_known(&stores, "a", "net"));
     assert_eq!(
         api.requests("/namespaces/a").len(),
         0,
@@ -93,7 +93,7 @@ async fn a_new_list_forgets_deleted_nads() {
     let stores = started(&api).await;
     api.compact(|api| api.delete(ALL, "a/net"));
     sleep(Duration::from_secs(30)).await;
-    assert!(knows(&stores, "b", "net") && !knows(&stores, "a", "net"));
+    assert!(is_known(&stores, "b", "net") && !is_known(&stores, "a", "net"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -100,7 +100,7 @@ impl<'a> Conflicts<'a> {
     pub(crate) fn compare_resources(&mut self, node: &str, others: &[&'a ParsedPolicy]) {
         for other in others {
             if other.spec().resource_name == self.policy.spec().resource_name
-                && other.excludes_topology() != self.policy.excludes_topology()
+                && other.is_topology_excluded() != self.policy.is_topology_excluded()
             {
                 let places = self.exclude_topology.entry(other.name()).or_default();
                 places.add(|| format!("node {node}"));
@@ -137,7 +137,7 @@ impl<'a> Conflicts<'a> {
             if let (Some(own), Some(others)) = (&own, &others) {
                 self.compare_claims(place, own, other, others);
             }
-            if share_nic(self.policy, own.as_deref(), other, others.as_deref()) {
+            if has_shared_nic(self.policy, own.as_deref(), other, others.as_deref()) {
                 self.compare_settings(place, other);
             }
         }
@@ -226,7 +226,7 @@ impl<'a> Conflicts<'a> {
             let detail = format!("policy {other} has {} for the same NIC: {places}", !own);
             validation.add_error(FieldError::invalid("spec.externallyManaged", own, detail));
         }
-        let own = self.policy.excludes_topology();
+        let own = self.policy.is_topology_excluded();
         for (other, places) in &self.exclude_topology {
             let (other, places) = (quote(other), places.join("; "));
             let detail = format!(
@@ -251,7 +251,7 @@ impl<'a> Conflicts<'a> {
 }
 
 /// Returns true if both policies get virtual functions of a NIC. If their claims overlap, only one of the policies gets any.
-fn share_nic(
+fn has_shared_nic(
     policy: &ParsedPolicy,
     own: Option<&Claims>,
     other: &ParsedPolicy,

@@ -64,9 +64,9 @@ fn operator_pod() -> Value {
 
 /// An installation without problems. The operator serves the operator webhook, and the injector is disabled.
 fn world() -> Gathered {
-    let authority = ca();
-    let pair = serving_certificate(&authority);
-    let bundle = STANDARD.encode(authority.certificate().to_pem());
+    let issuer = ca();
+    let serving = serving_certificate(&issuer);
+    let bundle = STANDARD.encode(issuer.certificate().to_pem());
     let configuration = |name: &str| {
         json!({
             "metadata": {"name": name},
@@ -82,7 +82,7 @@ fn world() -> Gathered {
             .map(|(key, text)| ((*key).to_owned(), json!(STANDARD.encode(text))));
         json!({"metadata": {}, "data": Value::Object(entries.collect())})
     };
-    let serving = json!({"metadata": {}, "data": pair.to_secret(&Bundle::default())});
+    let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     Gathered {
         held_nodes: Part::Read(Vec::new()),
         now: now(),
@@ -137,7 +137,7 @@ fn world() -> Gathered {
                 CA_SECRET.to_owned(),
                 Part::Read(Some(object(data(&[(
                     "ca.crt",
-                    authority.certificate().to_pem(),
+                    issuer.certificate().to_pem(),
                 )])))),
             ),
         ]),

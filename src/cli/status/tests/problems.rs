@@ -41,14 +41,14 @@ fn the_config() {
 
 #[test]
 fn a_config_that_is_stuck_in_deletion() {
-    let going = |world: &mut Gathered| {
-        let mut going = config(&[condition("Ready", "True", "")]);
-        going["metadata"]["deletionTimestamp"] = json!("2027-01-15T07:30:00Z");
-        world.config = Part::Read(Some(object(going)));
+    let deleting = |world: &mut Gathered| {
+        let mut deleting = config(&[condition("Ready", "True", "")]);
+        deleting["metadata"]["deletionTimestamp"] = json!("2027-01-15T07:30:00Z");
+        world.config = Part::Read(Some(object(deleting)));
     };
-    one_problem(&["has the finalizers f", "wait for the operator"], going);
+    one_problem(&["has the finalizers f", "wait for the operator"], deleting);
     let without_operator = problems(|world| {
-        going(world);
+        deleting(world);
         world.lease = Part::Read(None);
     });
     assert!(

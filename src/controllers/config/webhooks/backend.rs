@@ -77,7 +77,7 @@ impl Backends {
             namespace: namespace.clone(),
             readiness: Arc::clone(&context.readiness),
             services: inputs.watch(caches.services(), |change, queue| {
-                if change.affects(|live| live.as_service().map(LiveService::from)) {
+                if change.has_changed(|live| live.as_service().map(LiveService::from)) {
                     queue.add(ConfigKey::Component(Component::OperatorWebhook));
                     queue.add(ConfigKey::Component(Component::Injector));
                 }

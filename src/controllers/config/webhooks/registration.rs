@@ -72,11 +72,11 @@ impl<'a> DeployedWebhook<'a> {
     /// Checks that the backend serves a certificate of the issuer, which does not need the `inherited` CAs.
     pub(super) fn check_certificate(&self, inherited: &Bundle) -> Result<(), String> {
         let is_valid = match self.ca_bundle {
-            CaBundle::Own(bundle) => self.verifies(Some(bundle)),
-            CaBundle::Others(_) if self.registered().next().is_none() => self.verifies(None),
+            CaBundle::Own(bundle) => self.is_verified_by(Some(bundle)),
+            CaBundle::Others(_) if self.registered().next().is_none() => self.is_verified_by(None),
             CaBundle::Others(_) => self
                 .registered()
-                .all(|(_, live)| self.verifies(Some(&live.bundle().without(inherited)))),
+                .all(|(_, live)| self.is_verified_by(Some(&live.bundle().without(inherited)))),
         };
         let secret = &self.endpoint.secret;
         is_valid.then_some(()).ok_or_else(|| {
@@ -87,10 +87,10 @@ impl<'a> DeployedWebhook<'a> {
     /// Returns whether the API server accepts the certificate with every live configuration.
     pub(super) fn is_accepted(&self) -> bool {
         let mut live = self.registered();
-        live.all(|(_, live)| self.verifies(Some(&live.bundle())))
+        live.all(|(_, live)| self.is_verified_by(Some(&live.bundle())))
     }
 
-    fn verifies(&self, bundle: Option<&Bundle>) -> bool {
+    fn is_verified_by(&self, bundle: Option<&Bundle>) -> bool {
         let certificate = self.certificate.as_ref();
         certificate.is_some_and(|certificate| {
             let verified = certificate.verify(&self.endpoint.service, bundle, self.now);

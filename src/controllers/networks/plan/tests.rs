@@ -512,8 +512,8 @@ proptest! {
         }
         let plan = world.plan();
         for doomed in &plan.delete {
-            let gone = world.definitions.remove(&doomed.namespace).unwrap();
-            prop_assert!(gone.marked_network().is_none_or(|owner| *owner == network(NS)), "the definition belongs to others");
+            let deleted = world.definitions.remove(&doomed.namespace).unwrap();
+            prop_assert!(deleted.marked_network().is_none_or(|owner| *owner == network(NS)), "the definition belongs to others");
         }
         if plan.finalizer == FinalizerChange::Remove {
             return Ok(());

@@ -16,7 +16,7 @@ use crate::support::kinds::{
     CLUSTER_ROLE, CONFIG, CONFIG_MAP, DAEMON_SET, Kind, MUTATING, POLICY, ROLE, ROLE_BINDING,
     SECRET, SERVICE, VALIDATING, text,
 };
-use crate::support::old_webhook::{OldWebhook, REFUSAL};
+use crate::support::old_webhook::{DENIAL, OldWebhook};
 use crate::support::operator::Operator;
 use crate::support::scene::{BOTH_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::user::{DeniedBy, User};
@@ -107,7 +107,7 @@ fn impossible() -> Value {
 async fn upstream_webhook_denies(scene: &Scene) -> Result<()> {
     eventually(PATIENCE, "the old webhook to deny a policy", async || {
         let answer = scene.admin().ask_create(&impossible()).await?;
-        ensure!(answer.message().contains(REFUSAL), "{answer:?}");
+        ensure!(answer.message().contains(DENIAL), "{answer:?}");
         Ok(())
     })
     .await
@@ -147,7 +147,7 @@ async fn count_denials(
             answer.denied_by() == Some(DeniedBy::Webhook),
             "no webhook denied the policy after {old} and {new} denials: {answer:?}"
         );
-        if answer.message().contains(REFUSAL) {
+        if answer.message().contains(DENIAL) {
             old += 1;
         } else {
             new += 1;
@@ -368,7 +368,7 @@ async fn the_workload_of_the_upstream_webhook_is_replaced_pod_by_pod() -> Result
     let configuration = "sriov-operator-webhook-config";
     for kind in [MUTATING, VALIDATING] {
         let both = bundle(&scene.admin().must_get(kind, configuration).await?)?;
-        ensure!(both.contains(&old.ca), "the old CA is gone");
+        ensure!(both.contains(&old.ca), "the old CA is deleted");
         ensure!(
             both.matches("BEGIN").count() == 2,
             "the bundle does not have both CAs"
@@ -397,15 +397,15 @@ async fn the_workload_of_the_upstream_webhook_is_replaced_pod_by_pod() -> Result
     rolled(2).await?;
     eventually(SOON, "the old CA to be removed", async || {
         for kind in [MUTATING, VALIDATING] {
-            let ours = bundle(&scene.admin().must_get(kind, configuration).await?)?;
+            let managed = bundle(&scene.admin().must_get(kind, configuration).await?)?;
             ensure!(
-                !ours.contains(&old.ca),
+                !managed.contains(&old.ca),
                 "{} still has the old CA",
                 kind.name
             );
             ensure!(
-                ours.matches("BEGIN").count() == 1,
-                "{} has {ours}",
+                managed.matches("BEGIN").count() == 1,
+                "{} has {managed}",
                 kind.name
             );
         }

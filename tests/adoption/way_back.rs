@@ -49,13 +49,13 @@ async fn the_upstream_operator_adopts_the_objects_without_a_failed_call() -> Res
     // The upstream operator starts with a bundle of both CAs, and its pods replace the old ones.
     let service = format!("{SERVICE_NAME}.{NAMESPACE}.svc");
     let old = OldWebhook::start(scene.cluster.address(20), "operator-webhook", &service).await?;
-    let ours = bundle(
+    let managed = bundle(
         &scene
             .admin()
             .must_get(VALIDATING, "sriov-operator-webhook-config")
             .await?,
     )?;
-    let written = create_upstream_objects(scene.admin(), &config, &(ours + &old.ca)).await?;
+    let written = create_upstream_objects(scene.admin(), &config, &(managed + &old.ca)).await?;
     scene.add(old.pod());
     eventually(PATIENCE, "the old webhook to answer", async || {
         old.pod().probe.ready().await
