@@ -1,7 +1,7 @@
 //! Sets the defaults of custom resources and validates them, as pure functions of the object, its stored version and the cluster.
 //!
 //! ```text
-//! Subject -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
+//! Subject -> limit the sizes -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
 //! ```
 //!
 //! The API server does not call the webhooks for deletions. [`validate`] ignores objects that are being deleted, and objects
@@ -14,6 +14,7 @@ pub mod node_policy;
 mod operator_config;
 mod pool_config;
 mod rollout_annotations;
+mod size;
 pub mod validation;
 
 use serde_json::Value;
@@ -153,6 +154,13 @@ pub fn validate(subject: &Subject<'_>, view: ClusterView<'_>, rules: &Rules) -> 
     if is_unchanged {
         return validation;
     }
+    let subject = &match size::limit(subject) {
+        Ok(subject) => subject,
+        Err(error) => {
+            validation.add_error(error);
+            return validation;
+        }
+    };
     let result = &mut validation;
     match subject.kind {
         ResourceKind::OperatorConfig => operator_config::validate(subject, view, rules, result),

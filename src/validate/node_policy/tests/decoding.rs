@@ -61,7 +61,7 @@ fn an_error_has_the_path_of_the_field_that_does_not_decode() {
 
 #[test]
 fn an_error_shortens_a_long_value() {
-    let validation = validated(json!({"numVfs": "4".repeat(100_000)}));
+    let validation = validated(json!({"numVfs": "4".repeat(1000)}));
     assert_denied(&validation, &["invalid type: string"]);
     assert!(validation.status_message().len() < 1000);
 }
