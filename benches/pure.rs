@@ -226,6 +226,7 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
             validating_registration: &registration,
             injector_registration: &registration,
             injector_condition: &match_condition(&Switches::default()),
+            has_control_plane_nodes: true,
             default_nodes: &BTreeMap::new(),
         };
         black_box(render::all(&renderer, &facts, &Owners::default()));

@@ -229,6 +229,7 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
         validating_registration: &registration,
         injector_registration: &registration,
         injector_condition: &match_condition(&WORLD.switches),
+        has_control_plane_nodes: true,
         default_nodes: &BTreeMap::new(),
     };
     for (component, outcome) in render::all(&RENDERER, &facts, &Owners::default()) {

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use crate::chart;
-use crate::support::kinds::{CONFIG, MUTATING, POLICY, text};
+use crate::support::kinds::{CONFIG, DAEMON_SET, MUTATING, NODE, POLICY, text};
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, Scene, both_webhooks};
 use crate::support::wait::{eventually, throughout};
 use crate::support::{NAMESPACE, world};
@@ -118,4 +118,29 @@ async fn after_a_change_to_in_process_the_workloads_are_deleted() -> Result<()> 
     let selected = text(&service, "/spec/selector/app.kubernetes.io~1name");
     ensure!(selected == "sriov-operator", "{service}");
     scene.is_ready().await
+}
+
+#[tokio::test]
+async fn the_keys_stay_on_the_control_plane_if_it_has_nodes() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    chart::grant(scene.admin(), "dedicated").await?;
+    scene.operator.set("ADMISSION_SERVING", "dedicated");
+    scene.operator.start()?;
+    scene.configure(&both_webhooks()).await?;
+    for label in [None, Some(""), None] {
+        let labels = json!({ "node-role.kubernetes.io/control-plane": label });
+        let patch = json!({ "metadata": { "labels": labels } });
+        scene.admin().merge(NODE, "worker-0", &patch).await?;
+        eventually(Duration::from_secs(20), "the affinity", async || {
+            for name in ["operator-webhook", "network-resources-injector"] {
+                let live = scene.admin().must_get(DAEMON_SET, name).await?;
+                let nodes = &live["spec"]["template"]["spec"]["affinity"]["nodeAffinity"];
+                let required = &nodes["requiredDuringSchedulingIgnoredDuringExecution"];
+                ensure!(required.is_null() == label.is_none(), "{name}: {nodes}");
+            }
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(())
 }

@@ -72,6 +72,9 @@ impl NodeSelection {
 }
 
 impl Nodes {
+    /// A kubelet cannot set this label.
+    pub const CONTROL_PLANE_LABEL: &str = "node-role.kubernetes.io/control-plane";
+
     /// Adds or replaces a node.
     pub(crate) fn insert<'a>(
         &mut self,
@@ -166,6 +169,13 @@ impl Nodes {
     /// Returns true if at least one node has this label.
     pub fn has_label(&self, key: &str, value: &str) -> bool {
         self.by_label.contains_key(&*label_text(key, value))
+    }
+
+    /// Returns true if at least one node belongs to the control plane.
+    pub fn has_control_plane(&self) -> bool {
+        self.label_values(Self::CONTROL_PLANE_LABEL)
+            .next()
+            .is_some()
     }
 
     /// Returns the values of a label on all nodes, sorted and without duplicates.

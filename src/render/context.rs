@@ -24,6 +24,8 @@ pub struct Facts<'a> {
     pub features: &'a Features,
     /// The cluster is OpenShift with a hosted control plane.
     pub hypershift: bool,
+    /// At least one Node belongs to the control plane. Most managed clusters have no such Node.
+    pub has_control_plane_nodes: bool,
     /// The TLS profile of the cluster, which replaces the TLS settings completely.
     pub cluster_tls: Option<&'a TlsOptions>,
     /// The registration of the webhook that sets defaults in custom resources.
@@ -86,6 +88,7 @@ impl Facts<'_> {
     /// | `certificate_mode` | name of the certificate mode |
     /// | `dedicated` | whether DaemonSets serve the webhooks |
     /// | `openshift`, `hypershift` | whether the cluster is OpenShift, and whether its control plane is hosted |
+    /// | `has_control_plane_nodes` | whether pods can run on the control plane |
     /// | `dev_mode`, `release_version` | values for annotations and variables |
     /// | `image_pull_secrets` | references to the pull secrets, or none |
     /// | `worker_selector` | node selector of the config, or its default |
@@ -111,6 +114,7 @@ impl Facts<'_> {
             "dedicated": self.is_dedicated(),
             "openshift": self.is_openshift(),
             "hypershift": self.hypershift,
+            "has_control_plane_nodes": self.has_control_plane_nodes && !self.hypershift,
             "dev_mode": self.settings.admission.dev_mode.as_str(),
             "release_version": settings.release_version(),
             "image_pull_secrets": (!secrets.is_empty()).then_some(secrets),

@@ -32,14 +32,13 @@ spec:
         runAsNonRoot: true
       nodeSelector:
         kubernetes.io/os: linux
-      {% if not hypershift %}
+      {% if has_control_plane_nodes %}
+      # Each pod has the key of the webhook, so no pod runs on a worker.
       affinity:
         nodeAffinity:
-          # A preference: without a node that has this label, the pods run on other nodes.
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 1
-              preference:
-                matchExpressions:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
                   - key: node-role.kubernetes.io/control-plane
                     operator: Exists
       {% endif %}

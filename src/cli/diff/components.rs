@@ -119,6 +119,7 @@ async fn deployment_steps(
         features: &Features::new(config.spec.feature_gates.iter().flatten()),
         hypershift: platform.is_hosted,
         cluster_tls: platform.tls_profile.as_ref().map(|(options, _)| options),
+        has_control_plane_nodes: cluster.state.cluster.nodes().has_control_plane(),
         default_nodes: &default_daemon_nodes(cluster.state.cluster.nodes(), deployed),
         operator_registration: &mutating,
         validating_registration: &validating,

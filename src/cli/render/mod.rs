@@ -143,6 +143,7 @@ impl RenderCommand {
             features: &features,
             hypershift: self.platform == Some(PlatformChoice::Hypershift),
             cluster_tls: None,
+            has_control_plane_nodes: true,
             default_nodes: &linux_workers(),
             operator_registration: &operator,
             validating_registration: &operator,

@@ -8,6 +8,7 @@ use kube::{api::PartialObjectMeta, core::ObjectMeta};
 use super::{ConfigKey, add_all, finalizer};
 use crate::{
     api::{Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
+    cluster::Nodes,
     controllers::{Context, Inputs},
     k8s::collection::Collection,
     settings::ClusterType,
@@ -42,8 +43,15 @@ impl ConfigCaches {
     pub(crate) fn new(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
         let caches = &context.caches;
         let namespace = caches.namespace();
-        // The default nodes of the config daemon depend on both.
-        inputs.read(caches.nodes());
+        // Dedicated webhook servers run on the control plane.
+        inputs.watch(caches.nodes(), |change, queue| {
+            let [before, after] = [change.before, change.after]
+                .map(|node| node?.labels.get(Nodes::CONTROL_PLANE_LABEL));
+            if before != after {
+                add_all(queue);
+            }
+        });
+        // The default nodes of the config daemon depend on the nodes and on its DaemonSet.
         inputs.read(caches.daemon_sets());
         for configuration in context.published.caches() {
             inputs.watch(configuration.clone(), |_, queue| add_all(queue));

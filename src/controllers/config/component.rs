@@ -113,6 +113,7 @@ impl Deployer {
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
         let facts = Facts {
+            has_control_plane_nodes: cluster.look(|cluster| cluster.nodes().has_control_plane()),
             default_nodes: &cluster.look(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
             config: &config.spec,
             settings,

@@ -117,6 +117,7 @@ impl World {
             features: &features,
             hypershift: self.hypershift,
             cluster_tls: self.cluster_tls.as_ref(),
+            has_control_plane_nodes: true,
             default_nodes: &linux_workers(),
             operator_registration: &self.operator,
             validating_registration: &self.operator,

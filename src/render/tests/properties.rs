@@ -98,6 +98,7 @@ fn contexts() -> Vec<(Component, Value)> {
         features: &Features::new(spec.feature_gates.iter().flatten()),
         hypershift: false,
         cluster_tls: None,
+        has_control_plane_nodes: true,
         default_nodes: &linux_workers(),
         operator_registration: &registration,
         validating_registration: &registration,

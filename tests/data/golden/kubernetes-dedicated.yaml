@@ -149,12 +149,11 @@ spec:
     spec:
       affinity:
         nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - preference:
-              matchExpressions:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
               - key: node-role.kubernetes.io/control-plane
                 operator: Exists
-            weight: 1
       containers:
       - args:
         - webhook
@@ -528,12 +527,11 @@ spec:
     spec:
       affinity:
         nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - preference:
-              matchExpressions:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
               - key: node-role.kubernetes.io/control-plane
                 operator: Exists
-            weight: 1
       containers:
       - args:
         - webhook

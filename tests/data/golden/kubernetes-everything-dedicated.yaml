@@ -157,12 +157,11 @@ spec:
     spec:
       affinity:
         nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - preference:
-              matchExpressions:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
               - key: node-role.kubernetes.io/control-plane
                 operator: Exists
-            weight: 1
       containers:
       - args:
         - webhook
@@ -551,12 +550,11 @@ spec:
     spec:
       affinity:
         nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - preference:
-              matchExpressions:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
               - key: node-role.kubernetes.io/control-plane
                 operator: Exists
-            weight: 1
       containers:
       - args:
         - webhook
