@@ -53,7 +53,11 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
         report.figure(format!("{name}, one call"), micros, "us", limit);
         times.insert(name, micros);
     }
-    let growth = times["validate-among-10000"] / times["validate-among-1000"];
+    let (large, small) = (path("validate-among-10000")?, path("validate-among-1000")?);
+    // In turns, because the speed of the processor can change.
+    let mut ratios = [(); 5].map(|()| time(&*large) / time(&*small));
+    ratios.sort_by(f64::total_cmp);
+    let growth = ratios[ratios.len() / 2];
     report.figure(
         "validation with 10000 nodes, compared to 1000 nodes",
         growth,

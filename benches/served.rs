@@ -41,6 +41,12 @@ pub(crate) struct Cost {
     pub(crate) cpu: f64,
 }
 
+/// The costs of both servers in the same rounds.
+pub(crate) struct Comparison {
+    pub(crate) baseline: Cost,
+    pub(crate) operator: Cost,
+}
+
 /// Measures an endpoint and the baseline.
 pub(crate) async fn compare(
     report: &mut Report,
@@ -48,7 +54,7 @@ pub(crate) async fn compare(
     baseline: &Baseline,
     operator: u32,
     extent: Extent,
-) -> Result<Cost> {
+) -> Result<Comparison> {
     let Endpoint {
         name, path, body, ..
     } = endpoint;
@@ -91,7 +97,7 @@ pub(crate) async fn compare(
         "times",
         endpoint.cpu,
     );
-    Ok(operator)
+    Ok(Comparison { baseline, operator })
 }
 
 async fn round(

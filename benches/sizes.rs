@@ -15,7 +15,7 @@ use crate::{
     operator::{self, SETTLES, Webhook, forget_peak, memory, target},
     plot::Plot,
     report::{Limit, Report},
-    served::{self, Cost, Endpoint},
+    served::{self, Comparison, Endpoint},
     support::{
         cluster::Cluster,
         kinds::{CRD, Kind},
@@ -101,10 +101,12 @@ async fn grow(
         }
         loaded = size;
         held(report, scene, size, &mut curves).await?;
-        let cost = validation(report, scene, baseline, size, extent).await?;
+        let compared = validation(report, scene, baseline, size, extent).await?;
+        let cost = compared.operator;
         curves.median.push((count(size), cost.p50));
         curves.cpu.push((count(size), cost.cpu));
-        cpu.insert(size, cost.cpu);
+        // Minutes pass between two sizes, and the speed of the processor can change meanwhile.
+        cpu.insert(size, cost.cpu / compared.baseline.cpu);
         if size == LARGE.min(extent.sizes.last().copied().unwrap_or(LARGE)) {
             leases::measure(report, scene, baseline).await?;
         }
@@ -152,7 +154,7 @@ async fn validation(
     baseline: &Baseline,
     size: usize,
     extent: Extent,
-) -> Result<Cost> {
+) -> Result<Comparison> {
     let selected = world::selected(size, 1_000);
     let endpoint = Endpoint {
         name: &format!("policy for {selected} of {size} nodes"),
