@@ -4,6 +4,7 @@
 use std::{
     net::{IpAddr, Ipv4Addr},
     panic::AssertUnwindSafe,
+    pin::pin,
     sync::Arc,
     time::Duration,
 };
@@ -33,7 +34,7 @@ use super::{
     http_error::HttpError,
     metrics::WebhookMetrics,
     review::{self, AdmissionRequest, InvalidReview},
-    turns::Turns,
+    turns::{Turns, run_beside_other_tasks},
     webhook::AdmissionWebhook,
 };
 use crate::{
@@ -224,16 +225,18 @@ impl WebhookRoute {
         let limit = limits.review_bytes;
         let body = body::read(body, limit, &self.shared.budget, client, in_time).await?;
         let shared = &self.shared;
+        let is_large = body.bytes.len() > LARGE_REVIEW;
         let turns = if self.webhook.is_expensive() {
             &shared.expensive_reviews
-        } else if body.bytes.len() > LARGE_REVIEW {
+        } else if is_large {
             &shared.large_reviews
         } else {
             &shared.small_reviews
         };
+        let answer = pin!(self.answer_review(&body, started));
         tokio::select! {
             biased;
-            answer = turns.run(client, self.answer_review(&body, started)) => answer,
+            answer = turns.run(client, run_beside_other_tasks(is_large, answer)) => answer,
             () = body.evicted() => Err(HttpError::Overloaded),
             () = shared.stop.cancelled() => Err(HttpError::Stopping),
             () = sleep_until(deadline) => Err(HttpError::Deadline),

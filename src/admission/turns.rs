@@ -12,9 +12,13 @@ use std::{
     task::Poll,
 };
 
-use futures::future::poll_fn;
+use futures::{FutureExt, future::poll_fn};
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::{
+    runtime::{Handle, RuntimeFlavor},
+    sync::oneshot,
+    task::block_in_place,
+};
 
 /// The turns of reviews. Clones share the turns.
 #[derive(Clone)]
@@ -105,6 +109,19 @@ impl Turns {
     }
 }
 
+/// Runs `work`. If it can take long, another thread runs the other tasks meanwhile, such as probes and the Lease. The change of the
+/// thread takes longer than most decisions.
+pub(super) async fn run_beside_other_tasks<T>(
+    can_take_long: bool,
+    mut work: impl Future<Output = T> + Unpin,
+) -> T {
+    if can_take_long && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
+        poll_fn(|context| block_in_place(|| work.poll_unpin(context))).await
+    } else {
+        work.await
+    }
+}
+
 impl WaitingReviews {
     /// Adds a review, and returns its number.
     fn add(&mut self, client: IpAddr) -> (u64, oneshot::Receiver<Turn>) {
@@ -168,7 +185,6 @@ impl Drop for Turn {
 mod tests {
     use std::{net::Ipv4Addr, time::Duration};
 
-    use futures::FutureExt;
     use tokio::time::{Instant, sleep};
 
     use super::*;
@@ -228,6 +244,19 @@ mod tests {
             drop(running);
             assert!(waiting.now_or_never().is_some());
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_run_during_long_work() {
+        let work = run_beside_other_tasks(
+            true,
+            Box::pin(async {
+                let (sender, receiver) = std::sync::mpsc::channel();
+                tokio::spawn(async move { sender.send(()) });
+                receiver.recv_timeout(Duration::from_secs(30))
+            }),
+        );
+        assert_eq!(tokio::spawn(work).await.unwrap(), Ok(()));
     }
 
     #[tokio::test(start_paused = true)]
