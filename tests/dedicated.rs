@@ -144,3 +144,23 @@ async fn the_keys_stay_on_the_control_plane_if_it_has_nodes() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn the_condition_names_a_workload_without_a_node() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    chart::grant(scene.admin(), "dedicated").await?;
+    scene.operator.set("ADMISSION_SERVING", "dedicated");
+    scene.operator.start()?;
+    scene.configure(&both_webhooks()).await?;
+    let status = json!({ "observedGeneration": 1, "desiredNumberScheduled": 0 });
+    eventually(Duration::from_secs(20), "the condition", async || {
+        let admin = scene.admin();
+        admin
+            .merge_status(DAEMON_SET, "operator-webhook", &status)
+            .await?;
+        let status = admin.must_get(CONFIG, "default").await?["status"].to_string();
+        ensure!(status.contains("a node for its DaemonSet"), "{status}");
+        Ok(())
+    })
+    .await
+}

@@ -72,8 +72,11 @@ impl NodeSelection {
 }
 
 impl Nodes {
-    /// A kubelet cannot set this label.
-    pub const CONTROL_PLANE_LABEL: &str = "node-role.kubernetes.io/control-plane";
+    /// The current and the former label of the control plane. A kubelet cannot set them.
+    pub const CONTROL_PLANE_LABELS: [&str; 2] = [
+        "node-role.kubernetes.io/control-plane",
+        "node-role.kubernetes.io/master",
+    ];
 
     /// Adds or replaces a node.
     pub(crate) fn insert<'a>(
@@ -173,9 +176,8 @@ impl Nodes {
 
     /// Returns true if at least one node belongs to the control plane.
     pub fn has_control_plane(&self) -> bool {
-        self.label_values(Self::CONTROL_PLANE_LABEL)
-            .next()
-            .is_some()
+        let mut keys = Self::CONTROL_PLANE_LABELS.into_iter();
+        keys.any(|key| self.label_values(key).next().is_some())
     }
 
     /// Returns the values of a label on all nodes, sorted and without duplicates.

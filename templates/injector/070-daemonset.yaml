@@ -44,11 +44,17 @@ spec:
               - matchExpressions:
                   - key: node-role.kubernetes.io/control-plane
                     operator: Exists
+              - matchExpressions:
+                  - key: node-role.kubernetes.io/master
+                    operator: Exists
       {% endif %}
-      {% if pods.tolerations is defined %}
+      {% if pods.tolerations is defined and not has_control_plane_nodes %}
       tolerations: {{ pods.tolerations }}
       {% elif not hypershift %}
       tolerations:
+        {% for toleration in pods.tolerations | default([]) %}
+        - {{ toleration }}
+        {% endfor %}
         - key: node-role.kubernetes.io/master
           operator: Exists
           effect: NoSchedule

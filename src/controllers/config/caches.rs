@@ -46,7 +46,7 @@ impl ConfigCaches {
         // Dedicated webhook servers run on the control plane.
         inputs.watch(caches.nodes(), |change, queue| {
             let [before, after] = [change.before, change.after]
-                .map(|node| node?.labels.get(Nodes::CONTROL_PLANE_LABEL));
+                .map(|node| Nodes::CONTROL_PLANE_LABELS.map(|key| node?.labels.get(key)));
             if before != after {
                 add_all(queue);
             }

@@ -270,3 +270,15 @@ fn the_exporters_port() {
         (&9119.into(), &9119.into())
     );
 }
+
+#[test]
+fn a_webhook_server_keeps_the_tolerations_of_the_control_plane() {
+    let world = world().with("DAEMON_SETS", "{injector: {tolerations: [{key: infra}]}}");
+    let daemon_set = world.object(super::Component::Injector, "DaemonSet");
+    let tolerations = &super::pod(&daemon_set)["tolerations"];
+    assert_eq!(tolerations[0]["key"], "infra");
+    assert_eq!(
+        tolerations[2]["key"],
+        "node-role.kubernetes.io/control-plane"
+    );
+}

@@ -99,6 +99,18 @@ impl Backends {
         service.is_in_process != wants_in_process || !(wants_in_process || service.has_port_name)
     }
 
+    /// Returns whether no node can run a pod of the wanted DaemonSet. In this case, no pod reports a problem.
+    pub(super) fn has_no_node(&self, component: Component) -> bool {
+        let wanted = self.daemon_sets.as_ref().zip(component.daemon_set());
+        let live = wanted.and_then(|(all, name)| all.get(&self.namespace, name));
+        let status = live
+            .as_ref()
+            .and_then(|live| live.as_daemon_set()?.status.as_ref());
+        status.is_some_and(|status| {
+            status.observed_generation.is_some() && status.desired_number_scheduled == 0
+        })
+    }
+
     /// Returns what the wanted backend lacks to answer calls. `old` is the Service while it leads to another backend.
     pub(super) async fn missing(
         &self,

@@ -127,6 +127,9 @@ impl Webhooks {
         state: &mut WebhookState,
     ) -> WebhookPlan {
         let mut plan = WebhookPlan::default();
+        if self.backends.has_no_node(webhook.component) {
+            plan.wait_for("a node for its DaemonSet, whose tolerations --daemon-sets can extend");
+        }
         let mut inherited = webhook.inherited_cas(&state.published);
         let renewed = webhook.check_certificate(&inherited);
         let is_accepted = renewed.is_ok() && webhook.is_accepted();
