@@ -89,7 +89,9 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
     /// Reads a cache.
     pub fn read<T: Send + Sync + 'static>(&mut self, cache: Cache<T>) -> Cache<T> {
         let list = (cache.name().to_owned(), cache.as_any_cache());
-        self.lists.0.push(list);
+        if self.lists.0.iter().all(|(name, _)| name != cache.name()) {
+            self.lists.0.push(list);
+        }
         cache.health().add_duty(self.duty);
         cache
     }

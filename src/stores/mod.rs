@@ -9,6 +9,7 @@ mod cluster;
 mod definitions;
 mod matched_nodes;
 mod nads;
+mod namespaces;
 mod node_states;
 mod nodes;
 mod openshift;
@@ -36,6 +37,7 @@ pub(crate) use definitions::DefinitionOwner;
 pub use definitions::StoredDefinition;
 pub use matched_nodes::StoredStatus;
 pub use nads::NadListError;
+pub use namespaces::NamespaceSummary;
 pub use node_states::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use nodes::{NodeSummary, OPERATOR};
 pub use openshift::{Infrastructure, MachineConfigSummary, MachinePool};
@@ -130,6 +132,11 @@ impl Caches {
     /// Returns the `SriovOperatorConfig` named `default`, if it exists.
     pub fn default_config(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.config().get(&self.namespace, DEFAULT_CONFIG_NAME)
+    }
+
+    /// The Namespaces.
+    pub fn namespaces(&self) -> Cache<NamespaceSummary> {
+        self.get(Collection::new("/api/v1/namespaces"))
     }
 
     /// The Nodes.

@@ -14,7 +14,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::NETWORK_FINALIZER,
     controllers::networks::{
-        objects::{Presence, StoredNetwork},
+        objects::StoredNetwork,
         plan::{
             DefinitionWrite, FinalizerChange, LastNamespaceChange, NetworkPlan, NetworkView, plan,
         },
@@ -22,7 +22,7 @@ use crate::{
     k8s::apply::{AdoptedFields, Preview, finalizers},
     network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings},
     settings::Settings,
-    stores::{Cached, StoredDefinition},
+    stores::{Cached, NamespaceSummary, StoredDefinition},
     validate::ResourceKind,
 };
 
@@ -64,7 +64,7 @@ pub(super) fn compare(
         let view = object.map(read::<StoredNetwork>).transpose()?;
         let namespace = |name: &str| {
             let live = cluster.live("Namespace", "", name)?;
-            read::<Presence>(live).ok().map(Arc::new)
+            read::<NamespaceSummary>(live).ok().map(Arc::new)
         };
         let plan = plan(&NetworkView {
             network,

@@ -2,17 +2,15 @@
 
 use std::{sync::Arc, time::Duration};
 
-use k8s_openapi::api::core::v1::Namespace;
-use kube::{api::PartialObjectMeta, core::ObjectMeta};
+use kube::core::ObjectMeta;
 
 use super::{ConfigKey, add_all, finalizer};
 use crate::{
     api::{Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cluster::Nodes,
     controllers::{Context, Inputs},
-    k8s::collection::Collection,
     settings::ClusterType,
-    stores::{Cache, Cached},
+    stores::{Cache, Cached, NamespaceSummary},
 };
 
 /// The pause before the operator writes its conditions again. The upstream operator answers each of these writes with its own.
@@ -36,7 +34,7 @@ pub(crate) enum Goal {
 pub(crate) struct ConfigCaches {
     namespace: String,
     pub(crate) config: Cache<SriovOperatorConfig>,
-    namespaces: Cache<PartialObjectMeta<Namespace>>,
+    namespaces: Cache<NamespaceSummary>,
 }
 
 impl ConfigCaches {
@@ -68,7 +66,7 @@ impl ConfigCaches {
                 }
             });
         }
-        let namespaces = Collection::of::<Namespace>(None).named(namespace);
+        let own_namespace = namespace.to_owned();
         Self {
             namespace: namespace.to_owned(),
             config: inputs.watch(caches.config(), |change, queue| {
@@ -80,8 +78,8 @@ impl ConfigCaches {
                     queue.add_after(ConfigKey::Status, CONDITIONS_PAUSE);
                 }
             }),
-            namespaces: inputs.watch(caches.get(namespaces.metadata_only()), |change, queue| {
-                if change.has_changed(|namespace| identity(&namespace.metadata)) {
+            namespaces: inputs.watch(caches.namespaces(), move |change, queue| {
+                if *change.key.name == *own_namespace {
                     add_all(queue);
                 }
             }),
@@ -89,7 +87,7 @@ impl ConfigCaches {
     }
 
     /// Returns the operator's own Namespace.
-    pub(crate) fn namespace(&self) -> Option<Arc<Cached<PartialObjectMeta<Namespace>>>> {
+    pub(crate) fn namespace(&self) -> Option<Arc<Cached<NamespaceSummary>>> {
         self.namespaces.get("", &self.namespace)
     }
 
@@ -101,10 +99,9 @@ impl ConfigCaches {
         let Some(config) = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME) else {
             return Goal::Remove(None);
         };
-        let is_terminating = |metadata: &ObjectMeta| metadata.deletion_timestamp.is_some();
         let namespace = self.namespace();
-        if is_terminating(&config.metadata)
-            || namespace.is_some_and(|namespace| is_terminating(&namespace.metadata))
+        if config.metadata.deletion_timestamp.is_some()
+            || namespace.is_some_and(|namespace| namespace.is_terminating())
         {
             return Goal::Remove(Some(config).filter(|config| finalizer::is_present(config)));
         }

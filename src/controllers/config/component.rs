@@ -135,11 +135,9 @@ impl Deployer {
                 name: DEFAULT_CONFIG_NAME.into(),
                 uid,
             }),
-            namespace: namespace.and_then(|namespace| {
-                Some(Owner {
-                    name: namespace.metadata.name.clone()?,
-                    uid: namespace.metadata.uid.clone()?,
-                })
+            namespace: namespace.map(|namespace| Owner {
+                name: self.context.caches.namespace().to_owned(),
+                uid: namespace.uid.to_string(),
             }),
         }
     }

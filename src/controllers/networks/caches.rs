@@ -7,7 +7,7 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::objects::{Presence, StoredNetwork};
+use super::objects::StoredNetwork;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     controllers::Inputs,
@@ -17,7 +17,7 @@ use crate::{
         object::Key,
     },
     network_definition::{NetworkKind, NetworkRef},
-    stores::{Caches, StoredDefinition},
+    stores::{Caches, NamespaceSummary, StoredDefinition},
 };
 
 /// The namespaces of the `NetworkAttachmentDefinition`s whose annotation names the network of the same name.
@@ -27,7 +27,7 @@ type Marked = Arc<Mutex<BTreeMap<NetworkRef, BTreeSet<String>>>>;
 pub(crate) struct NetworkCaches {
     networks: [Cache<StoredNetwork>; 3],
     pub(crate) definitions: Cache<StoredDefinition>,
-    pub(crate) namespaces: Cache<Presence>,
+    pub(crate) namespaces: Cache<NamespaceSummary>,
     config: Cache<SriovOperatorConfig>,
     marked: Marked,
 }
@@ -55,10 +55,10 @@ impl NetworkCaches {
                 }
             }
         });
-        let namespaces = inputs.watch(caches.get(Collection::new("/api/v1/namespaces")), {
+        let namespaces = inputs.watch(caches.namespaces(), {
             let networks = networks.clone();
-            move |change: &Change<'_, Presence>, queue| {
-                if change.has_changed(super::objects::Presence::is_terminating) {
+            move |change: &Change<'_, NamespaceSummary>, queue| {
+                if change.has_changed(NamespaceSummary::is_terminating) {
                     for network in related_to(&networks, &change.key.name) {
                         queue.add(network);
                     }

@@ -61,26 +61,6 @@ struct StoredNetworkStatus {
     conditions: Vec<Condition>,
 }
 
-/// A namespace or the operator's config, of which only the existence matters.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(default)]
-pub(crate) struct Presence {
-    metadata: PresenceMetadata,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-struct PresenceMetadata {
-    deletion_timestamp: Option<String>,
-}
-
-impl Presence {
-    /// Returns whether it is being deleted. Nothing can be created in such a namespace.
-    pub(crate) fn is_terminating(&self) -> bool {
-        self.metadata.deletion_timestamp.is_some()
-    }
-}
-
 impl StoredNetwork {
     /// Returns whether it is being deleted.
     pub(crate) fn is_terminating(&self) -> bool {

@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use super::objects::{Presence, StoredNetwork};
+use super::objects::StoredNetwork;
 use crate::{
     k8s::cache::Cached,
     network_definition::{NetworkDefinition, NetworkRef, NetworkSettings},
-    stores::{DefinitionOwner, StoredDefinition},
+    stores::{DefinitionOwner, NamespaceSummary, StoredDefinition},
 };
 
 /// The objects on which the plan depends.
@@ -22,7 +22,7 @@ pub(crate) struct NetworkView<'a> {
     /// The operator's config exists and is not being deleted.
     pub(crate) is_installed: bool,
     /// Returns a namespace.
-    pub(crate) namespace: &'a dyn Fn(&str) -> Option<Arc<Cached<Presence>>>,
+    pub(crate) namespace: &'a dyn Fn(&str) -> Option<Arc<Cached<NamespaceSummary>>>,
 }
 
 /// A `NetworkAttachmentDefinition` to delete. The uid protects one that was created since.

@@ -16,7 +16,7 @@ const MARK: &str = "SriovNetwork.sriovnetwork.openshift.io/sriov-network-operato
 struct World {
     network: Option<Cached<StoredNetwork>>,
     definitions: BTreeMap<String, Arc<Cached<StoredDefinition>>>,
-    namespaces: BTreeMap<String, Arc<Cached<Presence>>>,
+    namespaces: BTreeMap<String, Arc<Cached<NamespaceSummary>>>,
     leaves: bool,
 }
 
