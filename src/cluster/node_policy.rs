@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::nic_selector::{NicQuery, NicQueryError};
+use super::nic_selector::NicQuery;
 use crate::{
     api::{
         SriovNetworkNodePolicy, SriovNetworkNodePolicySpec,
@@ -20,28 +20,23 @@ pub struct ParsedPolicy {
     spec: Box<SriovNetworkNodePolicySpec>,
 }
 
-/// The reason why a stored policy cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct InvalidPolicy(pub String);
-
 impl ParsedPolicy {
     /// Parses a stored policy. The policy may break other rules of the webhook.
-    pub fn new(policy: &SriovNetworkNodePolicy) -> Result<Self, InvalidPolicy> {
+    pub fn new(policy: &SriovNetworkNodePolicy) -> Result<Self, FieldError> {
         let spec = policy
             .spec
             .as_ref()
-            .ok_or_else(|| InvalidPolicy("it has no spec".into()))?;
+            .ok_or_else(|| FieldError::required("spec", "the policy has no spec"))?;
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let (parsed, errors) = Self::parse(name, spec);
         match errors.first() {
             None => Ok(parsed),
-            Some(error) => Err(InvalidPolicy(error.to_string())),
+            Some(error) => Err(error.clone()),
         }
     }
 
     /// Parses a spec. Returns the invalid parts of its NIC selector, and ignores them.
-    pub fn parse(name: &str, spec: &SriovNetworkNodePolicySpec) -> (Self, Vec<NicQueryError>) {
+    pub fn parse(name: &str, spec: &SriovNetworkNodePolicySpec) -> (Self, Vec<FieldError>) {
         let (nics, errors) = NicQuery::new(&spec.nic_selector, vf_count(spec));
         let parsed = Self {
             name: name.into(),

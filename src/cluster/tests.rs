@@ -118,7 +118,7 @@ fn a_policy_that_becomes_invalid_has_no_effect() {
     let ignored = cluster.insert_policy(&policy("ens1#3")).unwrap_err();
     assert_eq!(
         ignored.to_string(),
-        "SriovNetworkNodePolicy p is ignored: spec.nicSelector.pfNames[0] has no range after '#'; for one VF write ens1#3-3"
+        "SriovNetworkNodePolicy p is ignored: spec.nicSelector.pfNames[0]: Invalid value: \"ens1#3\": has no range after '#'; for one VF write ens1#3-3"
     );
     assert!(cluster.policy("p").is_none());
 }

@@ -7,7 +7,8 @@ use serde::Deserialize;
 use super::{ConfigMapData, matched_nodes::StoredStatus};
 use crate::{
     api::SriovNetworkNodePolicy,
-    cluster::{ParsedPolicy, node_policy::InvalidPolicy, supported_nics::NicIds},
+    cluster::{ParsedPolicy, supported_nics::NicIds},
+    field_error::FieldError,
 };
 
 /// A stored policy.
@@ -15,7 +16,7 @@ use crate::{
 #[serde(from = "SriovNetworkNodePolicy")]
 pub struct StoredPolicy {
     /// The policy, or why it is not understood.
-    pub parsed: Result<Arc<ParsedPolicy>, InvalidPolicy>,
+    pub parsed: Result<Arc<ParsedPolicy>, FieldError>,
     pub status: StoredStatus,
 }
 

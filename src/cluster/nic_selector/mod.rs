@@ -7,9 +7,9 @@ use serde::{Deserialize, Deserializer};
 use super::{
     net_filter::NetFilter,
     supported_nics::NicIds,
-    vf_range::{Claim, Claims, Entry, PfName, PfNameError, VfRange},
+    vf_range::{Claim, Claims, Entry, PfName, VfRange},
 };
-use crate::{api::node_policy::NicSelector, text::non_empty};
+use crate::{api::node_policy::NicSelector, field_error::FieldError, text::non_empty};
 
 /// The PCI vendor id of Mellanox.
 pub const MELLANOX: &str = "15b3";
@@ -76,19 +76,6 @@ impl Nic {
     }
 }
 
-/// An invalid part of a NIC selector.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NicQueryError {
-    #[error("spec.nicSelector.{field} has {count} entries, and at most {MAX_ENTRIES} are allowed")]
-    TooManyEntries { field: &'static str, count: usize },
-    #[error("spec.nicSelector.pfNames[{index}] {error}")]
-    PfName { index: usize, error: PfNameError },
-    #[error(
-        "spec.nicSelector.netFilter is neither openstack/NetworkID:<id> nor aws/NetworkID:<id>"
-    )]
-    NetFilter,
-}
-
 /// A parsed `nicSelector`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NicQuery {
@@ -113,14 +100,15 @@ struct NamedClaims {
 impl NicQuery {
     /// Parses the selector of a policy with `num_vfs`. Returns the invalid parts, which the query ignores. If a field has no
     /// valid part, the query matches no NIC, because it would match too many NICs without the field.
-    pub fn new(selector: &NicSelector, num_vfs: u32) -> (Self, Vec<NicQueryError>) {
+    pub fn new(selector: &NicSelector, num_vfs: u32) -> (Self, Vec<FieldError>) {
         for (field, list) in [
             ("pfNames", &selector.pf_names),
             ("rootDevices", &selector.root_devices),
         ] {
             let count = list.as_ref().map_or(0, Vec::len);
             if count > MAX_ENTRIES {
-                let error = NicQueryError::TooManyEntries { field, count };
+                let detail = format!("must have at most {MAX_ENTRIES} entries");
+                let error = FieldError::invalid(format!("spec.nicSelector.{field}"), count, detail);
                 return (Self::default(), vec![error]);
             }
         }
@@ -132,7 +120,11 @@ impl NicQuery {
         for (index, text) in selector.pf_names.iter().flatten().enumerate() {
             match PfName::parse(text) {
                 Ok(pf) => pfs.push((pf.name, Entry::PfName(index), pf.range.or(all_vfs))),
-                Err(error) => errors.push(NicQueryError::PfName { index, error }),
+                Err(error) => errors.push(FieldError::invalid(
+                    Entry::PfName(index).path(),
+                    text,
+                    error.to_string(),
+                )),
             }
         }
         let pf_names = group(pfs);
@@ -150,7 +142,11 @@ impl NicQuery {
         let net_filter = net_filter_text.and_then(NetFilter::parse);
         let is_filter_invalid = net_filter_text.is_some() && net_filter.is_none();
         if is_filter_invalid {
-            errors.push(NicQueryError::NetFilter);
+            errors.push(FieldError::invalid(
+                "spec.nicSelector.netFilter",
+                net_filter_text,
+                "must be openstack/NetworkID:<id> or aws/NetworkID:<id>",
+            ));
         }
 
         let vendor = non_empty(selector.vendor.as_ref()).map(Box::from);

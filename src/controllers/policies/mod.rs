@@ -349,7 +349,7 @@ impl NodePolicies {
                     config.is_some_and(|config| has_managed_bridges(&config)),
                 )
             }
-            Err(error) => vec![format!("{}: the policy has no effect", error.0)],
+            Err(error) => vec![format!("{error}: the policy has no effect")],
         };
         self.events
             .record_new(&about, Reason::InvalidPolicy, &errors);

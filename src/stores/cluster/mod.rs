@@ -215,7 +215,7 @@ fn follow_policies(
             Ok(policy) => recent.shown(policy),
             // The operator itself changes the status of the policy.
             Err(malformed) if change.has_changed(|policy| policy.parsed.as_ref().err()) => {
-                cache.report_ignored(change.key, &malformed.0);
+                cache.report_ignored(change.key, &malformed.to_string());
             }
             Err(_) => {}
         }

@@ -8,10 +8,8 @@ use crate::{
     },
     cluster::{
         ParsedPolicy,
-        nic_selector::{MAX_ENTRIES, NicQueryError},
         node_policy::{bridge_errors, has_bridge, is_ethernet},
         supported_nics::{CONFIG_MAP, NicIds, is_pci_id},
-        vf_range::Entry,
     },
     field_error::{FieldError, label_errors},
     names::{MAX_LABEL, check_resource_name},
@@ -31,7 +29,7 @@ const MAX_IDS: usize = 12;
 pub(crate) fn check(
     spec: &SriovNetworkNodePolicySpec,
     policy: &ParsedPolicy,
-    errors: &[NicQueryError],
+    errors: &[FieldError],
     ids: &NicIds,
     rules: &Rules,
     validation: &mut Validation,
@@ -66,7 +64,7 @@ fn check_resource(name: &str, validation: &mut Validation) {
 
 fn check_selector(
     spec: &SriovNetworkNodePolicySpec,
-    errors: &[NicQueryError],
+    errors: &[FieldError],
     validation: &mut Validation,
 ) {
     let selector = &spec.nic_selector;
@@ -79,21 +77,7 @@ fn check_selector(
     if !has_criterion {
         validation.add_error(FieldError::required("spec.nicSelector", NIC_SELECTOR));
     }
-    validation.add_errors(errors.iter().map(|error| match error {
-        NicQueryError::TooManyEntries { field, count } => {
-            let detail = format!("must have at most {MAX_ENTRIES} entries");
-            FieldError::invalid(format!("spec.nicSelector.{field}"), count, detail)
-        }
-        NicQueryError::PfName { index, error } => {
-            let entry = Entry::PfName(*index);
-            FieldError::invalid(entry.path(), entry_text(spec, entry), error.to_string())
-        }
-        NicQueryError::NetFilter => FieldError::invalid(
-            "spec.nicSelector.netFilter",
-            &selector.net_filter,
-            "must be openstack/NetworkID:<id> or aws/NetworkID:<id>",
-        ),
-    }));
+    validation.add_errors(errors.iter().cloned());
 }
 
 /// Checks that the vendor and the device are PCI ids, and that the NIC is supported unless the operator is in development mode.
