@@ -65,10 +65,7 @@ async fn lead<C: Controller>(controller: &C, inputs: Inputs<C::Key>, metrics: &M
             }
         }
     };
-    tokio::select! {
-        () = controller.follow() => {}
-        () = work => {}
-    }
+    tokio::join!(controller.follow(), work);
 }
 
 async fn reconcile<C: Controller>(

@@ -165,7 +165,7 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as long as this replica is the
     /// leader.
     fn follow(&self) -> impl Future<Output = ()> + Send {
-        future::pending()
+        future::ready(())
     }
 
     /// Brings the cluster to the wanted state as far as `key` is concerned. Never runs twice at a time for one key.
