@@ -91,12 +91,20 @@ pub(super) fn daemon_sets(text: &str) -> Result<DaemonSetSettings, String> {
 
 impl DaemonSetSettings {
     fn first_error(&self) -> Option<FieldError> {
+        // The compiler reports a new field that this function does not check.
+        let Self {
+            config_daemon,
+            device_plugin,
+            metrics_exporter,
+            operator_webhook,
+            injector,
+        } = self;
         [
-            ("configDaemon", &self.config_daemon),
-            ("devicePlugin", &self.device_plugin),
-            ("metricsExporter", &self.metrics_exporter),
-            ("operatorWebhook", &self.operator_webhook),
-            ("injector", &self.injector),
+            ("configDaemon", config_daemon),
+            ("devicePlugin", device_plugin),
+            ("metricsExporter", metrics_exporter),
+            ("operatorWebhook", operator_webhook),
+            ("injector", injector),
         ]
         .into_iter()
         .find_map(|(name, pods)| pods.check(name).err())
