@@ -11,7 +11,7 @@ use serde_json::Value;
 use sriov_operator::{
     api::{SriovOperatorConfigSpec, features::Features},
     inject::{self, Injection, KnownNads, Nad, Nads, PodReview, Switches, match_condition},
-    render::{self, Facts, Owners, Registration, Renderer},
+    render::{self, Owners, Registration, RenderInput, Renderer},
     settings::Settings,
     validate::{self, ResourceKind, Rules, Subject},
 };
@@ -220,7 +220,7 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
     Ok(Box::new(move || {
         let features = Features::new(spec.feature_gates.iter().flatten());
         let registration = Registration::default();
-        let facts = Facts {
+        let facts = RenderInput {
             config: &spec,
             settings: &settings,
             features: &features,

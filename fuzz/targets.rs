@@ -16,7 +16,7 @@ use sriov_operator::{
     field_error::join_errors,
     inject::{Injection, PodReview, Switches, match_condition, selection},
     metrics::Metrics,
-    render::{self, Desired, Facts, Owners, Registration, Renderer},
+    render::{self, DesiredComponent, Owners, Registration, RenderInput, Renderer},
     settings::Settings,
     validate::{self, ResourceKind, Subject},
 };
@@ -219,7 +219,7 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
     let settings = Settings::from_variables(environment).unwrap();
     let features = Features::new(spec.feature_gates.iter().flatten());
     let registration = Registration::default();
-    let facts = Facts {
+    let facts = RenderInput {
         config: &spec,
         settings: &settings,
         features: &features,
@@ -234,13 +234,13 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
     };
     for (component, outcome) in render::all(&RENDERER, &facts, &Owners::default()) {
         match outcome {
-            Ok(Desired::On(rendered)) => {
+            Ok(DesiredComponent::On(rendered)) => {
                 for object in rendered.objects.iter().chain(&rendered.created_once) {
                     assert!(object["kind"].is_string() && object["metadata"]["name"].is_string());
                     assert!(!has_null(object), "{component}: {object}");
                 }
             }
-            Ok(Desired::Off) => {}
+            Ok(DesiredComponent::Off) => {}
             Err(error) => assert!(!error.to_string().is_empty()),
         }
     }

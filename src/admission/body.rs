@@ -41,7 +41,7 @@ struct ClientMemory {
 }
 
 /// The share of a body or a response.
-struct Share {
+struct MemoryShare {
     budget: BodyBudget,
     client: IpAddr,
     bytes: usize,
@@ -60,8 +60,8 @@ impl BodyBudget {
         })))
     }
 
-    fn share(&self, client: IpAddr, body: Option<u64>) -> Share {
-        Share {
+    fn share(&self, client: IpAddr, body: Option<u64>) -> MemoryShare {
+        MemoryShare {
             budget: self.clone(),
             client,
             bytes: 0,
@@ -70,7 +70,7 @@ impl BodyBudget {
         }
     }
 
-    fn body_share(&self, client: IpAddr) -> Share {
+    fn body_share(&self, client: IpAddr) -> MemoryShare {
         let number = {
             let mut memory = self.0.lock();
             memory.next += 1;
@@ -133,7 +133,7 @@ impl MemoryUse {
     }
 }
 
-impl Share {
+impl MemoryShare {
     /// Increases the share to `size` bytes.
     fn extend(&mut self, size: usize) -> Result<(), HttpError> {
         let missing = size.saturating_sub(self.bytes);
@@ -155,7 +155,7 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for MemoryShare {
     fn drop(&mut self) {
         let mut memory = self.budget.0.lock();
         if self.eviction.is_cancelled() {
@@ -177,7 +177,7 @@ impl Drop for Share {
 /// A response with its share of the budget.
 struct LongResponse {
     text: Vec<u8>,
-    _share: Share,
+    _share: MemoryShare,
 }
 
 impl AsRef<[u8]> for LongResponse {
@@ -191,7 +191,7 @@ pub(super) struct ReceivedBody {
     pub(super) bytes: Bytes,
     /// The size of the whole body.
     pub(super) size: usize,
-    share: Share,
+    share: MemoryShare,
 }
 
 impl ReceivedBody {
@@ -222,7 +222,7 @@ pub(super) async fn read(
 async fn read_all(
     mut body: Body,
     limit: usize,
-    mut share: Share,
+    mut share: MemoryShare,
 ) -> Result<ReceivedBody, HttpError> {
     let (mut first, mut all, mut size) = (Bytes::new(), Vec::new(), 0_usize);
     while let Some(frame) = body.frame().await {

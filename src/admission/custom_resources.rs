@@ -70,7 +70,7 @@ impl ValidatingWebhook {
     }
 
     /// Returns no decision if it needs a new list of the policies. A decoded object can take a hundred times the memory of its review,
-    /// so that it does not exist during the list.
+    /// so the webhook drops it before the list.
     fn validate_now(
         &self,
         request: &AdmissionRequest<'_>,

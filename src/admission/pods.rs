@@ -39,7 +39,7 @@ impl PodWebhook {
     }
 
     async fn inject(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
-        // A decoded pod can take much more memory than its review, so that it does not exist during the list.
+        // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
         let mut injection = self.inject_with(request, None)?;
         if injection == Injection::UnknownNetwork {
             let listed = self.stores.list_unwatched();

@@ -35,7 +35,7 @@ struct WaitingReviews {
 
 /// The place of a waiting review, which leaves the queue when this is dropped. Everybody who reaches the port can give up thousands of
 /// reviews in a second. In the queue, they would use memory, and the turns of the other reviews of their client.
-struct Place<'a> {
+struct QueuedReview<'a> {
     turns: &'a Turns,
     client: IpAddr,
     number: u64,
@@ -64,7 +64,7 @@ impl Turns {
             }
             waiting.add(client)
         };
-        let _place = Place {
+        let _place = QueuedReview {
             turns: self,
             client,
             number,
@@ -165,7 +165,7 @@ impl WaitingReviews {
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for QueuedReview<'_> {
     fn drop(&mut self) {
         let removed = self.turns.0.lock().remove(self.client, self.number);
         // Dropped without the lock, because this wakes a task.

@@ -56,7 +56,7 @@ impl fmt::Display for Configuration {
 
 /// The live webhook configurations. Clones show the same objects.
 #[derive(Clone)]
-pub struct Published(BTreeMap<Configuration, Cache<LiveObject>>);
+pub struct PublishedWebhooks(BTreeMap<Configuration, Cache<LiveObject>>);
 
 impl LiveWebhookConfiguration {
     /// The CAs that the API server uses. Empty if there is no bundle.
@@ -66,7 +66,7 @@ impl LiveWebhookConfiguration {
     }
 }
 
-impl Published {
+impl PublishedWebhooks {
     /// Watches these configurations.
     pub fn new(caches: &Caches, configurations: impl IntoIterator<Item = Configuration>) -> Self {
         let watch = |configuration: Configuration| {

@@ -12,7 +12,7 @@ const MIB: u64 = 1 << 20;
 
 /// The largest input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Limit {
+pub(crate) enum FileLimit {
     /// One SriovOperatorConfig.
     Config,
     /// Objects that a user wrote.
@@ -21,7 +21,7 @@ pub(crate) enum Limit {
     Dump,
 }
 
-impl Limit {
+impl FileLimit {
     const fn bytes(self) -> u64 {
         match self {
             Self::Config => MIB,
@@ -32,7 +32,7 @@ impl Limit {
 }
 
 /// Returns the text of a file, or of the standard input for `-`.
-pub(crate) fn read(file: &Path, limit: Limit) -> Result<String> {
+pub(crate) fn read(file: &Path, limit: FileLimit) -> Result<String> {
     if file.as_os_str() == "-" {
         return read_text(stdin().lock(), "the standard input", limit);
     }
@@ -45,7 +45,7 @@ pub(crate) fn read(file: &Path, limit: Limit) -> Result<String> {
     read_text(file, &name, limit)
 }
 
-fn read_text(input: impl Read, name: &str, limit: Limit) -> Result<String> {
+fn read_text(input: impl Read, name: &str, limit: FileLimit) -> Result<String> {
     let mut text = String::new();
     let size = input
         .take(limit.bytes() + 1)
@@ -58,7 +58,7 @@ fn read_text(input: impl Read, name: &str, limit: Limit) -> Result<String> {
     }
 }
 
-fn too_large(name: &str, limit: Limit) -> Result<String> {
+fn too_large(name: &str, limit: FileLimit) -> Result<String> {
     bail!(
         "{name} is larger than {} MiB, which is the limit",
         limit.bytes() / MIB
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn a_large_file_is_an_error_with_the_limit() {
-        for (limit, said) in [(Limit::Config, "1 MiB"), (Limit::Objects, "64 MiB")] {
+        for (limit, said) in [(FileLimit::Config, "1 MiB"), (FileLimit::Objects, "64 MiB")] {
             let error = read(Path::new("/dev/zero"), limit).unwrap_err().to_string();
             assert!(
                 error.starts_with("/dev/zero is larger than") && error.contains(said),
@@ -80,7 +80,7 @@ mod tests {
         }
         let file = tempfile::NamedTempFile::new().unwrap();
         file.as_file().set_len(1024 * MIB + 1).unwrap();
-        let error = read(file.path(), Limit::Dump).unwrap_err().to_string();
+        let error = read(file.path(), FileLimit::Dump).unwrap_err().to_string();
         assert!(error.contains("1024 MiB"), "{error}");
     }
 
@@ -88,9 +88,9 @@ mod tests {
     fn a_file_of_the_largest_size_is_read() {
         let file = tempfile::NamedTempFile::new().unwrap();
         file.as_file().set_len(MIB).unwrap();
-        assert_eq!(read(file.path(), Limit::Config).unwrap().len(), 1 << 20);
+        assert_eq!(read(file.path(), FileLimit::Config).unwrap().len(), 1 << 20);
         file.as_file().set_len(MIB + 1).unwrap();
-        assert!(read(file.path(), Limit::Config).is_err());
-        assert!(read_text(&vec![b' '; (1 << 20) + 1][..], "stdin", Limit::Config).is_err());
+        assert!(read(file.path(), FileLimit::Config).is_err());
+        assert!(read_text(&vec![b' '; (1 << 20) + 1][..], "stdin", FileLimit::Config).is_err());
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     k8s::reflectors::Reflectors,
     settings::{InjectorSettings, ProcessSettings},
     stores::{Caches, ClusterStores, PodStores},
-    supervisor::{self, Stage, Stop, StopSignal, Supervisor},
+    supervisor::{self, ShutdownStage, Stop, StopSignal, Supervisor},
     telemetry::{self, LevelHandle, Verbosity},
 };
 
@@ -92,17 +92,18 @@ impl Process {
         name: &'static str,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
-        let stopping = self.supervisor.stopping(Stage::Supporting);
+        let stopping = self.supervisor.stopping(ShutdownStage::Supporting);
         let leaving = self.supervisor.leaving();
-        self.supervisor.spawn(name, Stage::Supporting, async move {
-            tokio::select! {
-                () = task => anyhow::ensure!(leaving.is_cancelled(), "exited unexpectedly"),
-                () = stopping.cancelled() => {}
-            }
-            // The supervisor takes an exit before the end of the stage for a failure.
-            stopping.cancelled().await;
-            Ok(())
-        });
+        self.supervisor
+            .spawn(name, ShutdownStage::Supporting, async move {
+                tokio::select! {
+                    () = task => anyhow::ensure!(leaving.is_cancelled(), "exited unexpectedly"),
+                    () = stopping.cancelled() => {}
+                }
+                // The supervisor takes an exit before the end of the stage for a failure.
+                stopping.cancelled().await;
+                Ok(())
+            });
     }
 
     /// Runs the tasks until a signal or a failure.

@@ -20,7 +20,7 @@ use crate::{
     api::SriovOperatorConfigSpec,
     certs::{
         names::Endpoint,
-        published::{Configuration, Published},
+        published::{Configuration, PublishedWebhooks},
         serving::ServingStore,
     },
     health::{CheckResult, HealthChecks},
@@ -55,7 +55,7 @@ impl ServedWebhook {
 pub(crate) struct Readiness {
     pub(crate) stores: AdmissionStores,
     pub(crate) certificates: Arc<ServingStore>,
-    pub(crate) published: Published,
+    pub(crate) published: PublishedWebhooks,
     pub(crate) services: Vec<ServedWebhook>,
     /// The address of the webhook listener.
     pub(crate) listener: SocketAddr,
@@ -165,7 +165,7 @@ mod tests {
                 caches: caches.clone(),
             },
             certificates: Arc::new(ServingStore::new([])),
-            published: Published::new(&caches, []),
+            published: PublishedWebhooks::new(&caches, []),
             services: Vec::new(),
             listener: socket.local_addr().unwrap(),
         };

@@ -26,7 +26,7 @@ use crate::{
     server::tls::SharedTlsConfig,
     settings::{ClusterType, Settings},
     stores::{ApiServerConfig, Caches},
-    supervisor::Stage,
+    supervisor::ShutdownStage,
 };
 
 /// Run the operator and the admission server.
@@ -99,7 +99,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
         readiness,
         switches: pods.watch_switches(),
     };
-    let stopping = process.supervisor.stopping(Stage::Writing);
+    let stopping = process.supervisor.stopping(ShutdownStage::Writing);
     for (name, controller) in controllers::tasks(&context, &leadership, &stopping) {
         spawn_writer(&mut process, name, controller);
     }
@@ -114,8 +114,8 @@ fn elect(
 ) -> watch::Receiver<Leadership> {
     let leadership = elector.leadership();
     let supervisor = &mut process.supervisor;
-    let stopping = supervisor.stopping(Stage::Electing);
-    supervisor.spawn("leader election", Stage::Electing, async move {
+    let stopping = supervisor.stopping(ShutdownStage::Electing);
+    supervisor.spawn("leader election", ShutdownStage::Electing, async move {
         elector.run(stopping).await;
         Ok::<_, std::convert::Infallible>(())
     });
@@ -139,12 +139,14 @@ fn spawn_writer(
     name: &'static str,
     task: impl Future<Output = ()> + Send + 'static,
 ) {
-    let stopping = process.supervisor.stopping(Stage::Writing);
-    process.supervisor.spawn(name, Stage::Writing, async move {
-        task.await;
-        anyhow::ensure!(stopping.is_cancelled(), "exited unexpectedly");
-        Ok(())
-    });
+    let stopping = process.supervisor.stopping(ShutdownStage::Writing);
+    process
+        .supervisor
+        .spawn(name, ShutdownStage::Writing, async move {
+            task.await;
+            anyhow::ensure!(stopping.is_cancelled(), "exited unexpectedly");
+            Ok(())
+        });
 }
 
 /// Applies the TLS profile of OpenShift to new connections. It replaces the TLS settings of the process.

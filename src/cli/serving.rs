@@ -27,7 +27,7 @@ use crate::{
     },
     certs::{
         names::{self, OPERATOR_SERVICE},
-        published::{Configuration, Published},
+        published::{Configuration, PublishedWebhooks},
         serving::ServingStore,
     },
     health::{self, HealthChecks},
@@ -37,14 +37,14 @@ use crate::{
         tls::{self, SharedTlsConfig},
     },
     settings::{AdmissionSettings, BindAddress, FailurePolicy, tls::TlsOptions},
-    supervisor::Stage,
+    supervisor::ShutdownStage,
     validate::Rules,
 };
 
 /// The admission part of a process.
 pub(crate) struct Serving {
     pub(crate) serving_certificates: Arc<ServingStore>,
-    pub(crate) published: Published,
+    pub(crate) published: PublishedWebhooks,
     pub(crate) metrics: Arc<Metrics>,
     /// The TLS configuration of the webhook listener. It is replaced if the TLS profile of the cluster changes.
     pub(crate) tls: SharedTlsConfig,
@@ -115,10 +115,10 @@ fn watch_certificates(
     process: &mut Process,
     services: &[ServedWebhook],
     serving_certificates: &Arc<ServingStore>,
-) -> Published {
+) -> PublishedWebhooks {
     let caches = process.stores.caches.clone();
     let configurations = services.iter().flat_map(|service| service.configurations);
-    let published = Published::new(&caches, configurations.copied());
+    let published = PublishedWebhooks::new(&caches, configurations.copied());
     let bundles = follow_bundles(
         Arc::clone(serving_certificates),
         services.to_vec(),
@@ -136,7 +136,7 @@ fn watch_certificates(
 fn webhooks(
     process: &Process,
     admission: &AdmissionSettings,
-    published: &Published,
+    published: &PublishedWebhooks,
 ) -> Vec<Arc<dyn AdmissionWebhook>> {
     let rules = Rules {
         namespace: process.settings.namespace.clone(),
@@ -174,7 +174,7 @@ fn serve_webhooks(
     let supervisor = &mut process.supervisor;
     let shutdown = ServerShutdown {
         leaving: supervisor.leaving(),
-        stop: supervisor.stopping(Stage::Serving),
+        stop: supervisor.stopping(ShutdownStage::Serving),
     };
     let options = ServerOptions {
         give_up,
@@ -182,7 +182,7 @@ fn serve_webhooks(
     };
     let metrics = ListenerMetrics::new(metrics, "webhook");
     let server = server::serve(listener, Some(tls), router, shutdown, options, metrics);
-    supervisor.spawn("admission server", Stage::Serving, server);
+    supervisor.spawn("admission server", ShutdownStage::Serving, server);
     Ok(address)
 }
 
@@ -204,11 +204,11 @@ fn serve_probes(
             bind(address, flag)?,
             None,
             router,
-            ServerShutdown::for_probes(supervisor.stopping(Stage::Supporting)),
+            ServerShutdown::for_probes(supervisor.stopping(ShutdownStage::Supporting)),
             ServerOptions::for_probes(),
             ListenerMetrics::new(metrics, name),
         );
-        supervisor.spawn(format!("{name} server"), Stage::Supporting, server);
+        supervisor.spawn(format!("{name} server"), ShutdownStage::Supporting, server);
         anyhow::Ok(())
     };
     if let Some(address) = settings.health_probe_bind_address {
@@ -295,7 +295,7 @@ fn bind(address: BindAddress, flag: &str) -> Result<TcpListener> {
 async fn follow_bundles(
     serving_certificates: Arc<ServingStore>,
     services: Vec<ServedWebhook>,
-    published: Published,
+    published: PublishedWebhooks,
 ) {
     let update = || {
         for service in &services {
@@ -308,7 +308,7 @@ async fn follow_bundles(
 }
 
 /// Returns the failure policy of the live webhook configuration of the injector, and `Ignore` if there is none.
-fn injector_failure_policy(published: &Published) -> FailurePolicy {
+fn injector_failure_policy(published: &PublishedWebhooks) -> FailurePolicy {
     match published.get(Configuration::Injector) {
         Some(registered) if !registered.ignores_failures => FailurePolicy::Fail,
         _ => FailurePolicy::Ignore,

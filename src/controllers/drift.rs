@@ -41,7 +41,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
     }
 
     /// Records that the object has the desired state.
-    pub(crate) fn is_as_wanted(&self, what: &K, wanted: W) {
+    pub(crate) fn record_unchanged(&self, what: &K, wanted: W) {
         self.metrics.applies.with([self.component, "skipped"]).inc();
         self.made.lock().insert(what.clone(), wanted);
     }
@@ -103,7 +103,7 @@ mod tests {
             drift.written(&"a", 1, WriteCause::Drifted, Some("kubectl".into()));
         }
         assert_eq!(drift.find_cause(&"a", &1).unwrap_err().manager, "kubectl");
-        drift.is_as_wanted(&"b", 1);
+        drift.record_unchanged(&"b", 1);
         assert_eq!(drift.find_cause(&"b", &1), Ok(WriteCause::Drifted));
         drift.forget(&"a");
         assert_eq!(drift.find_cause(&"a", &1), Ok(WriteCause::Wanted));

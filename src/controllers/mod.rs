@@ -45,7 +45,7 @@ pub use self::{
 };
 pub use crate::k8s::call::CallError as Error;
 use crate::{
-    certs::{published::Published, serving::ServingStore},
+    certs::{published::PublishedWebhooks, serving::ServingStore},
     health::HealthChecks,
     inject::LoadedSwitches,
     k8s::{events::Events, lease::Leadership},
@@ -88,7 +88,7 @@ pub struct Context {
     /// The certificates that this replica serves.
     pub serving: Arc<ServingStore>,
     /// The live webhook configurations.
-    pub published: Published,
+    pub published: PublishedWebhooks,
     /// The readiness checks of this process.
     pub readiness: Arc<HealthChecks>,
     /// The `ConfigMap` `nri-control-switches`.

@@ -23,7 +23,7 @@ pub struct PoolView<'a> {
 
 /// The step before the drain of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Before {
+pub enum PauseStep {
     /// The node may drain.
     Go,
     /// Pause the pool and record the pause.
@@ -33,16 +33,16 @@ pub enum Before {
 }
 
 /// Returns the next step before a node of the pool may drain.
-pub fn before(pool: PoolView<'_>) -> Before {
+pub fn before(pool: PoolView<'_>) -> PauseStep {
     let is_paused_by_operator = pool.record == Some(PAUSED);
     if is_paused_by_operator && pool.paused {
-        Before::Go
+        PauseStep::Go
     } else if pool.target != pool.reached || (is_paused_by_operator && pool.target.is_none()) {
-        Before::Wait
+        PauseStep::Wait
     } else if pool.paused {
-        Before::Go
+        PauseStep::Go
     } else {
-        Before::Pause
+        PauseStep::Pause
     }
 }
 
@@ -66,23 +66,23 @@ mod tests {
     #[test]
     fn a_pool_is_paused_when_its_nodes_have_the_desired_configuration() {
         for (record, paused, target, reached, expected) in [
-            (None, false, None, None, Before::Pause),
-            (None, false, A, A, Before::Pause),
-            (Some(IDLE), false, A, A, Before::Pause),
-            (None, false, A, B, Before::Wait),
-            (None, false, A, None, Before::Wait),
+            (None, false, None, None, PauseStep::Pause),
+            (None, false, A, A, PauseStep::Pause),
+            (Some(IDLE), false, A, A, PauseStep::Pause),
+            (None, false, A, B, PauseStep::Wait),
+            (None, false, A, None, PauseStep::Wait),
             // The operator paused the pool.
-            (Some(PAUSED), true, A, A, Before::Go),
-            (Some(PAUSED), true, A, B, Before::Go),
-            (Some(PAUSED), true, None, None, Before::Go),
+            (Some(PAUSED), true, A, A, PauseStep::Go),
+            (Some(PAUSED), true, A, B, PauseStep::Go),
+            (Some(PAUSED), true, None, None, PauseStep::Go),
             // The annotation says that the operator paused the pool, but others have resumed it.
-            (Some(PAUSED), false, A, A, Before::Pause),
-            (Some(PAUSED), false, A, B, Before::Wait),
-            (Some(PAUSED), false, None, None, Before::Wait),
+            (Some(PAUSED), false, A, A, PauseStep::Pause),
+            (Some(PAUSED), false, A, B, PauseStep::Wait),
+            (Some(PAUSED), false, None, None, PauseStep::Wait),
             // An administrator paused the pool.
-            (None, true, A, A, Before::Go),
-            (Some(IDLE), true, A, A, Before::Go),
-            (None, true, A, B, Before::Wait),
+            (None, true, A, A, PauseStep::Go),
+            (Some(IDLE), true, A, A, PauseStep::Go),
+            (None, true, A, B, PauseStep::Wait),
         ] {
             let pool = PoolView {
                 record,

@@ -39,9 +39,9 @@ pub struct StateView<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DrainStep<'a> {
     /// Do nothing until an annotation changes.
-    Rest,
+    Idle,
     /// Set the missing annotations to Idle, because the config daemon waits for them.
-    Initialise {
+    Initialize {
         /// The annotation of the Node is missing.
         wanted: bool,
         /// `current-state` of the node state is missing.
@@ -101,7 +101,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
     let Some(state) = state else {
         // Without a node state, no config daemon can request the end of the drain.
         if !node.cordoned_by_us {
-            return DrainStep::Rest;
+            return DrainStep::Idle;
         }
         return DrainStep::End {
             cordon: recorded(node),
@@ -110,7 +110,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
     };
     let (Some(wanted), Some(current), true) = (node.wanted, state.current, state.has_desired)
     else {
-        return DrainStep::Initialise {
+        return DrainStep::Initialize {
             wanted: node.wanted.is_none(),
             current: state.current.is_none(),
             desired: !state.has_desired,
@@ -124,8 +124,8 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
                 report: current != IDLE,
             };
         }
-        _ if state.external => return DrainStep::Rest,
-        IDLE if current == IDLE => return DrainStep::Rest,
+        _ if state.external => return DrainStep::Idle,
+        IDLE if current == IDLE => return DrainStep::Idle,
         IDLE => {
             return DrainStep::End {
                 cordon: cordon_of(node, state, busy),
@@ -138,7 +138,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
     };
     match current {
         DRAIN_COMPLETE if node.cordoned_by_us && !node.unschedulable => DrainStep::Forget,
-        DRAIN_COMPLETE => DrainStep::Rest,
+        DRAIN_COMPLETE => DrainStep::Idle,
         DRAINING => DrainStep::Drain(request),
         _ => DrainStep::Begin(request),
     }
@@ -221,7 +221,7 @@ mod tests {
     fn every_pair_of_annotations_has_a_step() {
         use Cordon::{Forget, Keep, Lift};
         for (node, current, expected) in [
-            (node(IDLE), IDLE, DrainStep::Rest),
+            (node(IDLE), IDLE, DrainStep::Idle),
             (node(IDLE), DRAINING, end(Keep, true)),
             (node(IDLE), DRAIN_COMPLETE, end(Keep, true)),
             (node(IDLE), "", end(Keep, true)),
@@ -232,7 +232,7 @@ mod tests {
             (cordoned_by_operator(IDLE), "Paused", end(Lift, true)),
             (lifted(IDLE), DRAIN_COMPLETE, end(Forget, true)),
             (lifted(IDLE), IDLE, end(Forget, false)),
-            (cordoned_by_others(IDLE), IDLE, DrainStep::Rest),
+            (cordoned_by_others(IDLE), IDLE, DrainStep::Idle),
             (cordoned_by_others(IDLE), DRAIN_COMPLETE, end(Keep, true)),
             (node(DRAIN_REQUIRED), IDLE, DrainStep::Begin(Request::Drain)),
             (node(DRAIN_REQUIRED), "", DrainStep::Begin(Request::Drain)),
@@ -246,11 +246,11 @@ mod tests {
                 DRAINING,
                 DrainStep::Drain(Request::Drain),
             ),
-            (node(DRAIN_REQUIRED), DRAIN_COMPLETE, DrainStep::Rest),
+            (node(DRAIN_REQUIRED), DRAIN_COMPLETE, DrainStep::Idle),
             (
                 cordoned_by_operator(DRAIN_REQUIRED),
                 DRAIN_COMPLETE,
-                DrainStep::Rest,
+                DrainStep::Idle,
             ),
             (lifted(DRAIN_REQUIRED), DRAIN_COMPLETE, DrainStep::Forget),
             (
@@ -271,7 +271,7 @@ mod tests {
             (
                 cordoned_by_operator(REBOOT_REQUIRED),
                 DRAIN_COMPLETE,
-                DrainStep::Rest,
+                DrainStep::Idle,
             ),
             (node("Reboot"), IDLE, DrainStep::Unknown("Reboot")),
             (node(""), DRAINING, DrainStep::Unknown("")),
@@ -309,7 +309,7 @@ mod tests {
                 external,
                 ..StateView::default()
             };
-            let step = |wanted, current, desired| DrainStep::Initialise {
+            let step = |wanted, current, desired| DrainStep::Initialize {
                 wanted,
                 current,
                 desired,
@@ -348,7 +348,7 @@ mod tests {
                 };
                 assert_eq!(
                     next(node(wanted), Some(external)),
-                    DrainStep::Rest,
+                    DrainStep::Idle,
                     "{wanted} {current}"
                 );
             }
@@ -372,8 +372,8 @@ mod tests {
                 end(Cordon::Lift, false)
             );
             assert_eq!(next(lifted(wanted), None), end(Cordon::Forget, false));
-            assert_eq!(next(cordoned_by_others(wanted), None), DrainStep::Rest);
-            assert_eq!(next(node(wanted), None), DrainStep::Rest);
+            assert_eq!(next(cordoned_by_others(wanted), None), DrainStep::Idle);
+            assert_eq!(next(node(wanted), None), DrainStep::Idle);
         }
     }
 

@@ -75,7 +75,7 @@ impl SelectedNetworks {
         multus_namespace: &str,
         nads: KnownNads<'v>,
     ) -> Result<Attachments<'v>, NoPatch> {
-        let mut lookup = Lookup {
+        let mut lookup = NetworkSearch {
             nads,
             attachments: Attachments::default(),
             errors: Vec::new(),
@@ -120,7 +120,7 @@ fn read_one(
 }
 
 /// The search for the networks of one pod.
-struct Lookup<'v> {
+struct NetworkSearch<'v> {
     nads: KnownNads<'v>,
     attachments: Attachments<'v>,
     errors: Vec<FieldError>,
@@ -128,7 +128,7 @@ struct Lookup<'v> {
     is_unknown: bool,
 }
 
-impl<'v> Lookup<'v> {
+impl<'v> NetworkSearch<'v> {
     /// Adds an error only once, although a pod can select a network several times.
     fn add_error(&mut self, annotation: &str, name: &str, reason: String) {
         let error = FieldError::invalid(annotation_path(annotation), name, reason);

@@ -30,7 +30,7 @@ pub(super) fn missing<'v>(
     for (&resource, &needed) in attachments {
         let mut requested = 0_u64;
         for (index, container) in spec.running() {
-            let devices = Requested::read(index, container, resource)?;
+            let devices = RequestedDevices::read(index, container, resource)?;
             requested = requested.saturating_add(devices.effective());
         }
         if needed > requested {
@@ -84,7 +84,7 @@ pub(super) fn add(
     let mut limits = BTreeMap::new();
     let mut requests = BTreeMap::new();
     for (&resource, &addition) in additions {
-        let devices = Requested::read(index, container, resource)?;
+        let devices = RequestedDevices::read(index, container, resource)?;
         let sum = |own: Option<u64>| {
             let own = own.unwrap_or(devices.effective());
             own.saturating_add(addition).to_string()
@@ -113,12 +113,12 @@ pub(super) fn add(
 }
 
 /// The devices of one resource that a container requests.
-struct Requested {
+struct RequestedDevices {
     request: Option<u64>,
     limit: Option<u64>,
 }
 
-impl Requested {
+impl RequestedDevices {
     fn read(
         index: ContainerIndex,
         container: &ContainerParts<'_>,

@@ -125,7 +125,7 @@ impl<'a> ContainerParts<'a> {
             return Ok(Vec::new());
         };
         let names = list(&mut Scanner::new(env), name).flatten();
-        names.ok_or_else(|| FieldError::malformed("env"))
+        names.ok_or_else(|| FieldError::malformed("spec.containers[*].env"))
     }
 }
 

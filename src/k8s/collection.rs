@@ -11,7 +11,7 @@ use kube::{
 
 use super::{
     call::{CallError, call_within},
-    object::{ListPage, Seen, parse_event},
+    object::{ListPage, RawObject, parse_event},
 };
 
 /// The default number of objects in a page of a list. For nodes, this is about a megabyte. The pages are small, because several
@@ -105,7 +105,7 @@ impl Collection {
     pub(crate) async fn list(
         &self,
         client: &Client,
-        mut take: impl FnMut(Vec<Seen>),
+        mut take: impl FnMut(Vec<RawObject>),
     ) -> Result<u64, CallError> {
         let mut params = ListParams {
             limit: Some(self.page_size),
@@ -139,7 +139,7 @@ impl Collection {
         &self,
         client: &Client,
         version: u64,
-    ) -> Result<impl Stream<Item = kube::Result<WatchEvent<Seen>>> + use<>, CallError> {
+    ) -> Result<impl Stream<Item = kube::Result<WatchEvent<RawObject>>> + use<>, CallError> {
         let body = async { client.request_stream(self.watch_request(version)?).await };
         let body = call_within(WATCH_OPEN_TIMEOUT, "watch", &self.name, body).await?;
         // A lost connection only ends the watch. The next request shows if the API server is available.

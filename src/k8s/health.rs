@@ -26,7 +26,7 @@ pub struct Health {
     state: Mutex<WatchState>,
     filled: watch::Sender<bool>,
     ignored: AtomicU64,
-    /// The task that the process cannot do without the objects.
+    /// The tasks that need this cache, such as `drain nodes`.
     duties: Mutex<BTreeSet<&'static str>>,
     unknown_kind: watch::Sender<bool>,
     /// How many lists were requested by [`Self::refresh`].
@@ -170,7 +170,7 @@ impl Health {
         self.duties.lock().insert(duty);
     }
 
-    /// The task that the process cannot do without the objects.
+    /// The tasks that need this cache, such as `drain nodes`.
     pub fn duties(&self) -> Vec<&'static str> {
         self.duties.lock().iter().copied().collect()
     }

@@ -40,14 +40,14 @@ impl fmt::Display for Key {
 
 /// An object as the API server shows it: what identifies it, and its text.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct RawObject {
     pub(crate) key: Key,
     pub(crate) uid: Box<str>,
     pub(crate) version: u64,
     pub(crate) text: Box<str>,
 }
 
-impl Seen {
+impl RawObject {
     pub(crate) fn parse(text: &str) -> Result<Self, serde_json::Error> {
         #[derive(Deserialize)]
         struct Envelope {
@@ -78,8 +78,8 @@ impl Seen {
 }
 
 /// Decodes one line of a watch.
-pub(super) fn parse_event(line: &str) -> Result<WatchEvent<Seen>, serde_json::Error> {
-    let object = || Seen::parse(member(line, "object").unwrap_or_default());
+pub(super) fn parse_event(line: &str) -> Result<WatchEvent<RawObject>, serde_json::Error> {
+    let object = || RawObject::parse(member(line, "object").unwrap_or_default());
     Ok(match serde_json::from_str(line)? {
         WatchEvent::Added(IgnoredAny) => WatchEvent::Added(object()?),
         WatchEvent::Modified(IgnoredAny) => WatchEvent::Modified(object()?),
@@ -92,14 +92,14 @@ pub(super) fn parse_event(line: &str) -> Result<WatchEvent<Seen>, serde_json::Er
 /// One page of a list.
 pub(crate) struct ListPage {
     pub(crate) metadata: ListMetadata,
-    pub(crate) items: Vec<Seen>,
+    pub(crate) items: Vec<RawObject>,
 }
 
 impl ListPage {
     pub(super) fn parse(text: &str) -> Result<Self, serde_json::Error> {
         let metadata = serde_json::from_str(member(text, "metadata").unwrap_or_default())?;
         let items = elements(member(text, "items").unwrap_or("[]"))?;
-        let items = items.into_iter().map(Seen::parse);
+        let items = items.into_iter().map(RawObject::parse);
         Ok(Self {
             metadata,
             items: items.collect::<Result<_, _>>()?,

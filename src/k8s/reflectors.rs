@@ -22,9 +22,9 @@ use super::{
 
 /// All caches of a process. Clones are the same.
 #[derive(Clone)]
-pub struct Reflectors(Arc<Started>);
+pub struct Reflectors(Arc<StartedCaches>);
 
-struct Started {
+struct StartedCaches {
     client: Client,
     tasks: mpsc::UnboundedSender<BoxFuture<'static, Infallible>>,
     caches: Mutex<Vec<StartedCache>>,
@@ -41,7 +41,7 @@ impl Reflectors {
     /// Returns an empty set of caches, and the task that runs their watches. The task ends only if a watch panics.
     pub fn new(client: Client) -> (Self, impl Future<Output = ()> + Send + use<>) {
         let (tasks, mut started) = mpsc::unbounded_channel();
-        let reflectors = Self(Arc::new(Started {
+        let reflectors = Self(Arc::new(StartedCaches {
             client,
             tasks,
             caches: Mutex::default(),

@@ -20,7 +20,7 @@ use super::{
     collection::{Collection, SILENCE},
     health::Health,
     missing_kind::MissingKind,
-    object::{Key, Seen},
+    object::{Key, RawObject},
 };
 
 /// The pause between two lists, so that requests for lists cannot overload the API server.
@@ -30,9 +30,9 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 
 /// The pauses between attempts. They are short, so that a cache notices the end of a long outage within seconds.
 #[derive(Default)]
-struct Pauses(DefaultBackoff);
+struct WatchBackoff(DefaultBackoff);
 
-impl Pauses {
+impl WatchBackoff {
     fn pause(&mut self) -> Duration {
         self.0.next().map_or(LONGEST_PAUSE, limited)
     }
@@ -55,16 +55,16 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     /// A list is requested.
     fn begin_list(&self);
     /// The list contains this object.
-    fn put_listed(&self, object: Seen);
+    fn put_listed(&self, object: RawObject);
     /// The list contained these objects, and no others.
     fn end_list(&self, listed: &HashSet<Key>, version: u64);
     /// The object was created or changed.
-    fn put(&self, object: Seen);
+    fn put(&self, object: RawObject);
     /// The object was deleted.
-    fn remove(&self, object: &Seen);
+    fn remove(&self, object: &RawObject);
     /// All changes up to this version were shown.
     fn bookmark(&self, version: u64);
-    /// How the watch is.
+    /// Returns the health of the watch.
     fn health(&self) -> &Health;
     /// How many objects the cache has.
     fn len(&self) -> usize;
@@ -96,7 +96,8 @@ impl Reflector {
     async fn run(&self) -> Infallible {
         let (health, what) = (self.cache.health(), self.collection.name());
         // Lists can succeed while watches fail, for example behind a proxy.
-        let (mut list_pauses, mut watch_pauses) = (Pauses::default(), Pauses::default());
+        let (mut list_pauses, mut watch_pauses) =
+            (WatchBackoff::default(), WatchBackoff::default());
         let mut missing: Option<MissingKind> = None;
         let mut next_list = Instant::now();
         loop {
@@ -151,7 +152,7 @@ impl Reflector {
     async fn list(&self) -> Result<u64, CallError> {
         self.cache.begin_list();
         let mut listed = HashSet::new();
-        let page = |objects: Vec<Seen>| {
+        let page = |objects: Vec<RawObject>| {
             self.cache.health().sign_of_life(Instant::now());
             for object in objects {
                 listed.insert(object.key.clone());
@@ -169,8 +170,8 @@ impl Reflector {
         Ok(version)
     }
 
-    /// Takes in changes after `version`. Returns when only a new list helps.
-    async fn watch(&self, mut version: u64, pauses: &mut Pauses) {
+    /// Records changes after `version`. Returns when only a new list helps.
+    async fn watch(&self, mut version: u64, pauses: &mut WatchBackoff) {
         loop {
             let began = Instant::now();
             match self.watch_once(&mut version).await {
@@ -248,7 +249,7 @@ mod tests {
     #[test]
     fn after_any_outage_the_next_attempt_is_seconds_away() {
         for _ in 0..20 {
-            let mut pauses = Pauses::default();
+            let mut pauses = WatchBackoff::default();
             let first = pauses.pause();
             assert!(first < Duration::from_secs(2), "{first:?}");
             let longest = (0..20).map(|_| pauses.pause()).max().unwrap();

@@ -12,7 +12,7 @@ use crate::{
 
 /// A NIC that at least one policy selects.
 #[derive(Clone, Debug)]
-pub(crate) struct Merged<'a> {
+pub(crate) struct MergedNic<'a> {
     pub(crate) nic: &'a Nic,
     pub(crate) num_vfs: i64,
     pub(crate) mtu: Option<i64>,
@@ -37,18 +37,18 @@ pub(crate) fn merge<'a>(
     nics: &'a [Nic],
     policies: &[&'a ParsedPolicy],
     problems: &mut Vec<PolicyProblem>,
-) -> Vec<Merged<'a>> {
-    let mut merged: Vec<Merged<'a>> = Vec::new();
+) -> Vec<MergedNic<'a>> {
+    let mut merged: Vec<MergedNic<'a>> = Vec::new();
     for policy in policies {
         for nic in nics.iter().filter(|nic| policy.nics().selects(nic)) {
             let groups = groups(policy, nic, problems);
             match merged.iter_mut().find(|m| std::ptr::eq(m.nic, nic)) {
                 Some(weaker) => weaker.apply(policy, groups, problems),
-                None => merged.push(Merged::new(nic, policy, groups)),
+                None => merged.push(MergedNic::new(nic, policy, groups)),
             }
         }
     }
-    merged.retain_mut(Merged::limit_to_existing);
+    merged.retain_mut(MergedNic::limit_to_existing);
     merged
 }
 
@@ -88,7 +88,7 @@ fn groups<'a>(
         .collect()
 }
 
-impl<'a> Merged<'a> {
+impl<'a> MergedNic<'a> {
     fn new(nic: &'a Nic, policy: &'a ParsedPolicy, groups: Vec<Group<'a>>) -> Self {
         let spec = policy.spec();
         Self {

@@ -47,7 +47,7 @@ use crate::{
     names::check_resource_name,
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
-use merge::{Group, Merged};
+use merge::{Group, MergedNic};
 pub use plugin::Resource;
 pub use waiting::{WaitingNic, waiting_nics};
 
@@ -171,7 +171,7 @@ pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<String> {
     problems
 }
 
-fn interface(merged: &Merged<'_>) -> Interface {
+fn interface(merged: &MergedNic<'_>) -> Interface {
     let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     Interface {
         e_switch_mode: merged.e_switch_mode.map(str::to_owned),

@@ -17,7 +17,7 @@ use crate::{
 
 /// The input of rendering.
 #[derive(Clone, Copy, Debug)]
-pub struct Facts<'a> {
+pub struct RenderInput<'a> {
     pub config: &'a SriovOperatorConfigSpec,
     pub settings: &'a Settings,
     /// The feature gates of the config.
@@ -76,7 +76,7 @@ pub(super) fn to_value(value: impl Serialize) -> Result<Value, ComponentError> {
     serde_json::to_value(value).map_err(|error| ComponentError::Context(error.to_string()))
 }
 
-impl Facts<'_> {
+impl RenderInput<'_> {
     /// Returns what every template can read. Each component adds a few values of its own.
     ///
     /// | Variable | Content |

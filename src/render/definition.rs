@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::{ComponentError, Facts, ObjectName, Warning, context::to_value};
+use super::{ComponentError, ObjectName, RenderInput, Warning, context::to_value};
 use crate::api::SriovOperatorConfigSpec;
 
 /// A component that the config can deploy.
@@ -17,18 +17,18 @@ pub(super) struct Definition {
     /// Returns whether the config enables the component.
     pub(super) is_enabled: fn(&SriovOperatorConfigSpec) -> bool,
     /// Returns what an enabled component needs, and `None` if the platform does not have the component.
-    pub(super) enabled: fn(&Facts<'_>) -> Result<Option<Enabled>, ComponentError>,
+    pub(super) enabled: fn(&RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError>,
 }
 
 /// The values that a component adds to the context of its templates.
 #[derive(Default)]
-pub(super) struct Enabled {
+pub(super) struct ComponentValues {
     pub(super) values: Map<String, Value>,
     /// Parts of the config or of the settings that the component ignores.
     pub(super) warnings: Vec<Warning>,
 }
 
-impl Enabled {
+impl ComponentValues {
     pub(super) fn with(
         mut self,
         name: &str,

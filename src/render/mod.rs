@@ -4,7 +4,7 @@
 //! Facts -> one context -> templates/<component>/NNN-name.yaml -> objects -> label, owner
 //! ```
 //!
-//! All templates read the same context ([`Facts`]). The files in `components` define when a component is enabled, and add the
+//! All templates read the same context ([`RenderInput`]). The files in `components` define when a component is enabled, and add the
 //! few values that a template cannot compute. The reconciler and `sriov-operator render` both call [`all`].
 
 mod catalogue;
@@ -25,7 +25,7 @@ use serde_json::Value;
 
 pub use catalogue::{DEVICE_PLUGIN_CONFIG, ObjectName, SWITCHES};
 pub use component::Component;
-pub use context::{Facts, Owner, Owners, Registration};
+pub use context::{Owner, Owners, Registration, RenderInput};
 pub use error::{ComponentError, RenderError};
 pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};
 pub use renderer::Renderer;
@@ -55,7 +55,7 @@ impl fmt::Display for Warning {
 
 /// The desired state of a component.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Desired {
+pub enum DesiredComponent {
     /// The component is disabled. The operator deletes all of [`Component::objects`].
     Off,
     /// The component is enabled.
@@ -80,14 +80,14 @@ impl Component {
     pub fn render(
         self,
         renderer: &Renderer,
-        facts: &Facts<'_>,
+        facts: &RenderInput<'_>,
         owners: &Owners,
-    ) -> Result<Desired, ComponentError> {
+    ) -> Result<DesiredComponent, ComponentError> {
         if !self.is_enabled(facts.config) {
-            return Ok(Desired::Off);
+            return Ok(DesiredComponent::Off);
         }
         let Some(enabled) = (self.definition().enabled)(facts)? else {
-            return Ok(Desired::Off);
+            return Ok(DesiredComponent::Off);
         };
         let mut context = facts.context()?;
         context.extend(enabled.values);
@@ -98,7 +98,7 @@ impl Component {
         let (created_once, objects) = objects
             .into_iter()
             .partition(|object| SWITCHES.is_name_of(object));
-        Ok(Desired::On(Rendered {
+        Ok(DesiredComponent::On(Rendered {
             objects,
             created_once,
             warnings: enabled.warnings,
@@ -109,9 +109,9 @@ impl Component {
 /// Renders every component, in the order in which the operator reconciles them. An error affects only its component.
 pub fn all(
     renderer: &Renderer,
-    facts: &Facts<'_>,
+    facts: &RenderInput<'_>,
     owners: &Owners,
-) -> Vec<(Component, Result<Desired, ComponentError>)> {
+) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
     let render = |component: Component| (component, component.render(renderer, facts, owners));
     Component::ALL.into_iter().map(render).collect()
 }

@@ -119,7 +119,7 @@ where
         tracker: tracker.clone(),
     });
     let service = service_fn(|mut request: http::Request<Incoming>| {
-        tracker.enter(Phase::Handling);
+        tracker.enter(ConnectionPhase::Handling);
         // The router divides its memory and its time between the client addresses.
         request.extensions_mut().insert(permit.address());
         let answer = router.clone().oneshot(request.map(Body::new));
@@ -133,7 +133,7 @@ where
                 let headers = response.headers_mut();
                 headers.insert(CONNECTION, HeaderValue::from_static("close"));
             }
-            tracker.enter(Phase::Answering);
+            tracker.enter(ConnectionPhase::Answering);
             Ok::<_, Infallible>(response)
         }
     });
@@ -168,9 +168,11 @@ where
         loop {
             let phase = tracker.phase();
             let due = match (evicted_at, closing_until, phase) {
-                (Some(at), _, Phase::Idle | Phase::Head) => at + EVICTED_REQUEST_WITHIN,
+                (Some(at), _, ConnectionPhase::Idle | ConnectionPhase::Head) => {
+                    at + EVICTED_REQUEST_WITHIN
+                }
                 (Some(at), _, _) => at + EVICTED_ANSWER_WITHIN,
-                (None, Some(until), Phase::Idle) => until,
+                (None, Some(until), ConnectionPhase::Idle) => until,
                 _ => tracker.due(timeouts, is_draining),
             };
             // If the time is later, the timer fires first, so that most requests do not reset it.
@@ -185,7 +187,7 @@ where
             let reason = match phase {
                 _ if evicted_at.is_some() => CloseReason::Evicted,
                 // Close the TLS session first, with a time limit.
-                Phase::Idle if is_draining && closing_until.is_none() => {
+                ConnectionPhase::Idle if is_draining && closing_until.is_none() => {
                     closing_until = Some(Instant::now() + timeouts.head);
                     connection.as_mut().graceful_shutdown();
                     if connection.as_mut().poll(cx).is_ready() {
@@ -193,10 +195,10 @@ where
                     }
                     continue;
                 }
-                Phase::Idle => CloseReason::Idle,
-                Phase::Head => CloseReason::SlowHead,
-                Phase::Handling => CloseReason::SlowRequest,
-                Phase::Answering => CloseReason::SlowAnswer,
+                ConnectionPhase::Idle => CloseReason::Idle,
+                ConnectionPhase::Head => CloseReason::SlowHead,
+                ConnectionPhase::Handling => CloseReason::SlowRequest,
+                ConnectionPhase::Answering => CloseReason::SlowAnswer,
             };
             return Poll::Ready(reason);
         }
@@ -205,14 +207,14 @@ where
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum ConnectionPhase {
     Idle,
     Head,
     Handling,
     Answering,
 }
 
-impl Phase {
+impl ConnectionPhase {
     const ALL: [Self; 4] = [Self::Idle, Self::Head, Self::Handling, Self::Answering];
 }
 
@@ -232,19 +234,19 @@ impl PhaseTracker {
         }
     }
 
-    fn enter(&self, phase: Phase) {
+    fn enter(&self, phase: ConnectionPhase) {
         let milliseconds =
             u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX >> 2);
         self.state
             .store(milliseconds << 2 | phase as u64, Ordering::Relaxed);
     }
 
-    fn phase(&self) -> Phase {
+    fn phase(&self) -> ConnectionPhase {
         let phase = self.state.load(Ordering::Relaxed) & 3;
-        Phase::ALL
+        ConnectionPhase::ALL
             .into_iter()
             .find(|candidate| *candidate as u64 == phase)
-            .unwrap_or(Phase::Idle)
+            .unwrap_or(ConnectionPhase::Idle)
     }
 
     /// Returns the time at which the phase is too long.
@@ -252,10 +254,10 @@ impl PhaseTracker {
         let since = self.started + Duration::from_millis(self.state.load(Ordering::Relaxed) >> 2);
         since
             + match self.phase() {
-                Phase::Idle if is_draining => timeouts.linger,
-                Phase::Idle => timeouts.idle,
-                Phase::Head | Phase::Answering => timeouts.head,
-                Phase::Handling => timeouts.request,
+                ConnectionPhase::Idle if is_draining => timeouts.linger,
+                ConnectionPhase::Idle => timeouts.idle,
+                ConnectionPhase::Head | ConnectionPhase::Answering => timeouts.head,
+                ConnectionPhase::Handling => timeouts.request,
             }
     }
 }
@@ -274,8 +276,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for TrackedStream<S> {
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buffer))?;
-        if buffer.filled().len() > before && self.tracker.phase() == Phase::Idle {
-            self.tracker.enter(Phase::Head);
+        if buffer.filled().len() > before && self.tracker.phase() == ConnectionPhase::Idle {
+            self.tracker.enter(ConnectionPhase::Head);
         }
         Poll::Ready(Ok(()))
     }
@@ -292,8 +294,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
-        if self.tracker.phase() == Phase::Answering {
-            self.tracker.enter(Phase::Idle);
+        if self.tracker.phase() == ConnectionPhase::Answering {
+            self.tracker.enter(ConnectionPhase::Idle);
         }
         Poll::Ready(Ok(()))
     }

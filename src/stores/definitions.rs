@@ -36,7 +36,7 @@ pub struct StoredDefinition {
     /// It is being deleted.
     pub(crate) is_terminating: bool,
     /// The network or other owner that its annotation names.
-    marked: Option<Box<Mark>>,
+    marked: Option<Box<OwnerMark>>,
     resource: ResourceName,
     /// [`config_fingerprint`] of `spec.config`.
     config: Option<u64>,
@@ -66,7 +66,7 @@ enum ResourceName {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Mark {
+enum OwnerMark {
     Network(NetworkRef),
     Other(Box<str>),
 }
@@ -108,7 +108,7 @@ impl StoredDefinition {
             is_terminating: metadata.deletion_timestamp.is_some(),
             marked: marked.map(|owner| {
                 let network = NetworkRef::parse(owner).filter(|_| owner.len() <= MAX_TEXT_BYTES);
-                Box::new(network.map_or_else(|| Mark::Other(short(owner)), Mark::Network))
+                Box::new(network.map_or_else(|| OwnerMark::Other(short(owner)), OwnerMark::Network))
             }),
             resource: match annotation(RESOURCE_ANNOTATION) {
                 None => ResourceName::Missing,
@@ -136,7 +136,7 @@ impl StoredDefinition {
     /// The network that its annotation names.
     pub(crate) fn marked_network(&self) -> Option<&NetworkRef> {
         match self.marked.as_deref() {
-            Some(Mark::Network(network)) => Some(network),
+            Some(OwnerMark::Network(network)) => Some(network),
             _ => None,
         }
     }
@@ -162,15 +162,15 @@ impl StoredDefinition {
             return DefinitionOwner::ThisNetwork;
         }
         match (self.marked.as_deref(), &self.controller) {
-            (Some(Mark::Network(marked)), _) if marked == network => {
+            (Some(OwnerMark::Network(marked)), _) if marked == network => {
                 if self.is_of_operator {
                     DefinitionOwner::ThisNetwork
                 } else {
                     DefinitionOwner::User
                 }
             }
-            (Some(Mark::Network(other)), _) => DefinitionOwner::Other(other.to_string()),
-            (Some(Mark::Other(other)), _) | (None, Some(other)) => {
+            (Some(OwnerMark::Network(other)), _) => DefinitionOwner::Other(other.to_string()),
+            (Some(OwnerMark::Other(other)), _) | (None, Some(other)) => {
                 DefinitionOwner::Other(other.to_string())
             }
             (None, None) if self.is_of_operator && network.namespace == operator_namespace => {
@@ -181,7 +181,7 @@ impl StoredDefinition {
     }
 
     /// Returns whether the fields that the operator owns are as wanted. Users can add other fields.
-    pub(crate) fn is_as_wanted(&self, wanted: &NetworkDefinition) -> bool {
+    pub(crate) fn record_unchanged(&self, wanted: &NetworkDefinition) -> bool {
         let has_resource = match &wanted.resource {
             Some(name) => self.resource == ResourceName::Named(fingerprint(name.as_str())),
             // A user can add a resource. The upstream operator wrote the prefix alone.
@@ -356,12 +356,12 @@ mod tests {
             wanted(&[("team", "a")], &[]),
         ];
         for operation in ["Update", "Apply"] {
-            assert!(stored(&plain, operation).is_as_wanted(&plain));
-            assert!(!stored(&plain, operation).is_as_wanted(&labeled));
+            assert!(stored(&plain, operation).record_unchanged(&plain));
+            assert!(!stored(&plain, operation).record_unchanged(&labeled));
             let labeled_object = stored(&labeled, operation);
-            assert!(labeled_object.is_as_wanted(&labeled));
+            assert!(labeled_object.record_unchanged(&labeled));
             for other in &others {
-                assert!(!labeled_object.is_as_wanted(other), "{other:?}");
+                assert!(!labeled_object.record_unchanged(other), "{other:?}");
             }
             assert_eq!(labeled_object.needs_adoption, operation == "Update");
             assert!(!stored(&plain, operation).needs_adoption);

@@ -12,7 +12,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{Caches, StoredDefinition};
 use crate::{
     inject::Nads,
-    k8s::{collection::Collection, object::Seen, shared_call::SharedCall},
+    k8s::{collection::Collection, object::RawObject, shared_call::SharedCall},
 };
 
 /// The time limit of a list. A review that arrives during a list waits for two lists, which must end before its deadline.
@@ -71,9 +71,9 @@ impl NadLister {
 async fn list(client: &Client, resource_keys: &[String], watched: &RwLock<Nads>) -> ListedNads {
     let mut unwatched = Nads::default();
     let metadata = collection().metadata_only();
-    let listed = metadata.list(client, |objects: Vec<Seen>| {
+    let listed = metadata.list(client, |objects: Vec<RawObject>| {
         let watched = watched.read();
-        for Seen { key, text, .. } in objects {
+        for RawObject { key, text, .. } in objects {
             if !watched.contains(&key.namespace, &key.name)
                 && let Ok(definition) = StoredDefinition::decode(&text, resource_keys)
             {

@@ -26,7 +26,7 @@ pub struct NodeSummary {
 struct NodeBody {
     metadata: NodeMetadata,
     #[serde(default)]
-    spec: Spec,
+    spec: NodeSpecFields,
     #[serde(default)]
     status: KubeletStatus,
 }
@@ -49,7 +49,7 @@ struct NodeAnnotations {
 }
 
 #[derive(Default, Deserialize)]
-struct Spec {
+struct NodeSpecFields {
     #[serde(rename = "providerID")]
     provider_id: Option<Box<str>>,
     unschedulable: Option<bool>,

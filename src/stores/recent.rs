@@ -15,16 +15,16 @@ const MAX_POLICIES: usize = 16;
 
 /// The admitted policies of a replica.
 #[derive(Debug, Default)]
-pub(crate) struct Recent(Mutex<AdmittedPolicies>);
+pub(crate) struct RecentPolicies(Mutex<AdmittedPolicies>);
 
-/// The policies of [`Recent`], one for each name, with the oldest one first.
+/// The policies of [`RecentPolicies`], one for each name, with the oldest one first.
 #[derive(Debug, Default)]
 pub(crate) struct AdmittedPolicies {
     since: Vec<Instant>,
     policies: Vec<Arc<ParsedPolicy>>,
 }
 
-impl Recent {
+impl RecentPolicies {
     pub(crate) fn lock(&self) -> MutexGuard<'_, AdmittedPolicies> {
         self.0.lock()
     }

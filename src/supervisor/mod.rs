@@ -21,7 +21,7 @@ pub type TaskError = Box<dyn std::error::Error + Send + Sync>;
 
 /// The stages of the shutdown. A stage stops after all tasks of the previous stage have exited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Stage {
+pub enum ShutdownStage {
     /// Tasks that write to the cluster while this replica holds the Lease.
     Writing,
     /// The leader election. It releases the Lease, so that another replica does not wait for the later stages.
@@ -32,7 +32,7 @@ pub enum Stage {
     Supporting,
 }
 
-impl Stage {
+impl ShutdownStage {
     const ORDER: [Self; 4] = [
         Self::Writing,
         Self::Electing,
@@ -75,7 +75,7 @@ pub enum Failure {
 #[derive(Debug)]
 pub struct Supervisor {
     tasks: JoinSet<Result<(), TaskError>>,
-    names: HashMap<Id, (String, Stage)>,
+    names: HashMap<Id, (String, ShutdownStage)>,
     leaving: CancellationToken,
     stages: [CancellationToken; 4],
 }
@@ -106,19 +106,19 @@ impl Supervisor {
 
     /// Returns a token that is canceled when the tasks of the stage must exit.
     #[must_use]
-    pub fn stopping(&self, stage: Stage) -> CancellationToken {
+    pub fn stopping(&self, stage: ShutdownStage) -> CancellationToken {
         let [writing, electing, serving, supporting] = &self.stages;
         match stage {
-            Stage::Writing => writing,
-            Stage::Electing => electing,
-            Stage::Serving => serving,
-            Stage::Supporting => supporting,
+            ShutdownStage::Writing => writing,
+            ShutdownStage::Electing => electing,
+            ShutdownStage::Serving => serving,
+            ShutdownStage::Supporting => supporting,
         }
         .clone()
     }
 
     /// Starts a task that runs until [`Self::stopping`] of its stage is canceled. If the task exits before, the process fails.
-    pub fn spawn<F, E>(&mut self, name: impl Into<String>, stage: Stage, task: F)
+    pub fn spawn<F, E>(&mut self, name: impl Into<String>, stage: ShutdownStage, task: F)
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Into<TaskError>,
@@ -197,8 +197,8 @@ impl Supervisor {
     async fn stop(&mut self, stop: Stop) -> Result<(), Failure> {
         let serves_until = Instant::now() + stop.delay;
         let mut outcome = Ok(());
-        for stage in Stage::ORDER {
-            if stage == Stage::Serving {
+        for stage in ShutdownStage::ORDER {
+            if stage == ShutdownStage::Serving {
                 let lingered = self.linger(serves_until).await;
                 outcome = outcome.and(lingered);
             }
@@ -221,7 +221,7 @@ impl Supervisor {
     }
 
     /// Waits until no task of the stage runs. It is a failure if a task of a later stage exits.
-    async fn drain(&mut self, stage: Stage, within: Duration) -> Result<(), Failure> {
+    async fn drain(&mut self, stage: ShutdownStage, within: Duration) -> Result<(), Failure> {
         let deadline = Instant::now() + within;
         let mut outcome = Ok(());
         while self.names.values().any(|(_, of)| *of <= stage) {
@@ -246,7 +246,7 @@ impl Supervisor {
     }
 
     /// Forgets the tasks of the stage, so that the later stages still stop in order.
-    fn stuck(&mut self, stage: Stage, within: Duration) -> Failure {
+    fn stuck(&mut self, stage: ShutdownStage, within: Duration) -> Failure {
         let mut tasks: Vec<_> = Vec::new();
         self.names.retain(|_, (name, of)| {
             let keep = *of > stage;

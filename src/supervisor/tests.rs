@@ -34,10 +34,10 @@ impl Record {
 fn four_stages(record: &Record) -> Supervisor {
     let mut supervisor = Supervisor::new();
     for (name, stage) in [
-        ("stores", Stage::Supporting),
-        ("server", Stage::Serving),
-        ("lease", Stage::Electing),
-        ("operator", Stage::Writing),
+        ("stores", ShutdownStage::Supporting),
+        ("server", ShutdownStage::Serving),
+        ("lease", ShutdownStage::Electing),
+        ("operator", ShutdownStage::Writing),
     ] {
         let (record, stopping) = (record.clone(), supervisor.stopping(stage));
         supervisor.spawn(name, stage, async move {
@@ -98,7 +98,7 @@ async fn a_task_that_exits_unexpectedly_stops_the_others_and_is_named() {
     for (ending, message) in endings {
         let record = Record::new();
         let mut supervisor = four_stages(&record);
-        supervisor.spawn("watcher", Stage::Supporting, async move {
+        supervisor.spawn("watcher", ShutdownStage::Supporting, async move {
             sleep(Duration::from_secs(3)).await;
             ending()
         });
@@ -119,7 +119,7 @@ async fn a_task_that_does_not_stop_delays_no_other_task() {
     let mut supervisor = four_stages(&record);
     supervisor.spawn(
         "deaf",
-        Stage::Serving,
+        ShutdownStage::Serving,
         std::future::pending::<Result<(), Infallible>>(),
     );
     let (signals, receiver) = mpsc::channel(2);
@@ -136,7 +136,7 @@ async fn a_task_that_does_not_stop_delays_no_other_task() {
 async fn a_task_of_a_later_stage_that_fails_during_the_stop_is_reported() {
     let record = Record::new();
     let mut supervisor = four_stages(&record);
-    supervisor.spawn("metrics", Stage::Supporting, async {
+    supervisor.spawn("metrics", ShutdownStage::Supporting, async {
         sleep(Duration::from_millis(5_500)).await;
         Err::<(), TaskError>("lost".into())
     });
@@ -154,8 +154,8 @@ async fn a_task_of_a_later_stage_that_fails_during_the_stop_is_reported() {
 #[tokio::test(start_paused = true)]
 async fn an_error_during_the_stop_is_reported() {
     let mut supervisor = Supervisor::new();
-    let stopping = supervisor.stopping(Stage::Serving);
-    supervisor.spawn("server", Stage::Serving, async move {
+    let stopping = supervisor.stopping(ShutdownStage::Serving);
+    supervisor.spawn("server", ShutdownStage::Serving, async move {
         stopping.cancelled().await;
         Err::<(), TaskError>("2 requests cut off".into())
     });

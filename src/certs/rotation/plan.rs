@@ -37,7 +37,7 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     }
     state.next.take_if(|next| is_invalid(&next.ca));
 
-    if !can_explain(&state, secrets, now) {
+    if !has_all_issuers(&state, secrets, now) {
         let live = live.iter().flat_map(Bundle::certificates);
         let own = live.filter(|ca| ca.can_sign() && ca.common_name() == CA_NAME);
         state.retired.extend(own.cloned());
@@ -88,7 +88,7 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
 
 /// Returns whether the known CAs issued every valid serving certificate. They did not if the CA Secret was lost, damaged or
 /// restored from a backup. Then the CAs of the live bundles stay trusted.
-fn can_explain(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -> bool {
+fn has_all_issuers(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -> bool {
     let bundle = state.bundle();
     state.current.is_some()
         && secrets.iter().all(|secret| {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
-use crate::cli::file::{self, Limit};
+use crate::cli::file::{self, FileLimit};
 
 /// The most bytes that aliases may add to a text.
 const MAX_REPEATED: usize = 256 << 20;
@@ -23,7 +23,7 @@ pub(crate) struct Document {
 }
 
 /// Returns the objects of all files, in their order.
-pub(crate) fn read(files: &[PathBuf], limit: Limit) -> Result<Vec<Document>> {
+pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>> {
     let mut documents = Vec::new();
     for path in files {
         let source = path.display().to_string();

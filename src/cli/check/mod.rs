@@ -30,7 +30,7 @@ use self::{
     source::{SourceArgs, kinds},
 };
 use super::{
-    file::Limit,
+    file::FileLimit,
     output::{self, ColorArgs, ReportFormat},
     print_error, process,
 };
@@ -87,7 +87,7 @@ impl CheckCommand {
 
     /// Prints the report. Returns whether all objects are valid.
     fn check(&self) -> Result<bool> {
-        let documents = input::read(&[&*self.files, &self.filename].concat(), Limit::Objects)?;
+        let documents = input::read(&[&*self.files, &self.filename].concat(), FileLimit::Objects)?;
         let state = self.cluster_state(&documents)?;
         let mut checker = self.source.checker(state);
         let report = CheckReport::new(&mut checker, &documents);

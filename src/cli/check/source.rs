@@ -11,7 +11,7 @@ use super::{
 };
 use crate::cli::{
     client::{ClusterArgs, DEFAULT_NAMESPACE},
-    file::Limit,
+    file::FileLimit,
 };
 
 /// The cluster that objects are compared with.
@@ -45,7 +45,7 @@ impl SourceArgs {
             return Ok(None);
         }
         let mut state = ClusterState::new(self.namespace());
-        for document in input::read(&self.cluster_state, Limit::Dump)? {
+        for document in input::read(&self.cluster_state, FileLimit::Dump)? {
             state.insert(&document.object);
         }
         Ok(Some(state))

@@ -19,7 +19,9 @@ use crate::{
         apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview, finalizers},
         call::call,
     },
-    render::{self, Component, Desired, Facts, Owner, Owners, Registration, Renderer},
+    render::{
+        self, Component, DesiredComponent, Owner, Owners, Registration, RenderInput, Renderer,
+    },
     settings::{CertificateMode, Settings},
     stores::{CONFIG_DAEMON, SWITCHES, node_selector},
 };
@@ -113,7 +115,7 @@ async fn deployment_steps(
     let switches = switches.and_then(|switches| switches["data"][CONFIG_KEY].as_str());
     let start_up = start_up_switches(&settings.admission.injector);
     let platform = &cluster.platform;
-    let facts = Facts {
+    let facts = RenderInput {
         config: &config.spec,
         settings,
         features: &Features::new(config.spec.feature_gates.iter().flatten()),
@@ -132,8 +134,8 @@ async fn deployment_steps(
     let mut steps = Vec::new();
     for (component, desired) in render::all(&renderer, &facts, &owners(cluster, config)) {
         let rendered = match desired {
-            Ok(Desired::On(rendered)) => rendered,
-            Ok(Desired::Off) => render::Rendered::default(),
+            Ok(DesiredComponent::On(rendered)) => rendered,
+            Ok(DesiredComponent::Off) => render::Rendered::default(),
             Err(error) => {
                 report.warnings.push(format!("{component}: {error}"));
                 continue;

@@ -29,7 +29,7 @@ use self::{
 use super::{
     check::input::{self, Document},
     client::ClusterArgs,
-    file::Limit,
+    file::FileLimit,
     output::{self, ColorArgs},
     print_error, process,
 };
@@ -89,7 +89,7 @@ impl DiffCommand {
 
     /// Prints the differences. Returns whether there is one.
     fn diff(&self) -> Result<bool> {
-        let documents = input::read(&[&*self.filename, &self.files].concat(), Limit::Objects)?;
+        let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
         let report = process::runtime()?.block_on(self.report(documents))?;
         for warning in &report.warnings {
             output::complain(format_args!("warning: {warning}"));

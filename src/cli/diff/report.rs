@@ -40,7 +40,7 @@ pub(crate) enum DiffFormat {
 /// The change of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-enum Action {
+enum DiffAction {
     Create,
     Change,
     Delete,
@@ -49,7 +49,7 @@ enum Action {
 /// An object that the operator would create, change or delete.
 #[derive(Debug, PartialEq, Serialize)]
 pub(crate) struct ObjectChange {
-    action: Action,
+    action: DiffAction,
     before: Option<Value>,
     after: Option<Value>,
 }
@@ -68,9 +68,9 @@ impl DiffReport {
         let [before, after] = [preview.before, preview.after].map(|it| it.map(without_volatile));
         let action = match (&before, &after) {
             _ if before == after => return,
-            (None, _) => Action::Create,
-            (_, None) => Action::Delete,
-            _ => Action::Change,
+            (None, _) => DiffAction::Create,
+            (_, None) => DiffAction::Delete,
+            _ => DiffAction::Change,
         };
         self.changes.push(ObjectChange {
             action,
@@ -106,9 +106,9 @@ impl ObjectChange {
 
     fn line(&self) -> String {
         let action = match self.action {
-            Action::Create => "create",
-            Action::Change => "change",
-            Action::Delete => "delete",
+            DiffAction::Create => "create",
+            DiffAction::Change => "change",
+            DiffAction::Delete => "delete",
         };
         format!("{action} {}\n", self.name())
     }

@@ -22,7 +22,7 @@ use super::{
         live,
         source::{SourceArgs, kinds},
     },
-    file::Limit,
+    file::FileLimit,
     output::{self, ColorArgs, ReportFormat},
     process,
 };
@@ -57,7 +57,7 @@ pub(crate) struct PlanCommand {
 impl PlanCommand {
     /// Runs the command.
     pub(crate) fn run(&self) -> Result<()> {
-        let documents = input::read(&[&*self.filename, &self.files].concat(), Limit::Objects)?;
+        let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
         let report = match self.source.dumped()? {
             Some(state) => self.report(state, &documents)?,
             None => process::runtime()?.block_on(self.live_report(&documents))?,

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfigSpec},
-    cli::file::{self, Limit},
+    cli::file::{self, FileLimit},
 };
 
 /// The config of a file.
@@ -18,7 +18,7 @@ pub(crate) struct ConfigFile {
 
 impl ConfigFile {
     pub(crate) fn read(path: &Path) -> Result<Self> {
-        let text = file::read(path, Limit::Config)?;
+        let text = file::read(path, FileLimit::Config)?;
         Self::parse(&text).with_context(|| format!("--config {}", path.display()))
     }
 

@@ -24,7 +24,7 @@ use crate::{
     certs::bundle::Bundle,
     cluster::daemon_nodes::linux_workers,
     inject,
-    render::{self, Component, Desired, Facts, Owners, Registration, Renderer},
+    render::{self, Component, DesiredComponent, Owners, Registration, RenderInput, Renderer},
     settings::{CertificateMode, ClusterType, Images, Settings},
 };
 
@@ -137,7 +137,7 @@ impl RenderCommand {
         let features = Features::new(config.spec.feature_gates.iter().flatten());
         let [operator, injector] = registrations(&settings.certificate_mode());
         let condition = inject::match_condition(&start_up_switches(&settings.admission.injector));
-        let facts = Facts {
+        let facts = RenderInput {
             config: &config.spec,
             settings: &settings,
             features: &features,
@@ -173,8 +173,8 @@ impl RenderCommand {
                 continue;
             }
             match desired {
-                Ok(Desired::Off) => {}
-                Ok(Desired::On(made)) => {
+                Ok(DesiredComponent::Off) => {}
+                Ok(DesiredComponent::On(made)) => {
                     objects.extend(made.created_once);
                     objects.extend(made.objects);
                     let warnings = made.warnings.iter();

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{
     components::is_enabled,
-    gather::Gathered,
+    gather::StatusObjects,
     webhooks::{ca_bundle, common_name},
 };
 use crate::{
@@ -44,7 +44,7 @@ pub(crate) struct CertificateDetails {
 
 /// Returns the certificate mode, which follows from the annotations of the webhook configurations, the variables of the operator, and
 /// the Secrets.
-pub(crate) fn mode(gathered: &Gathered) -> &'static str {
+pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
     let annotated = |key: &str| {
         gathered
             .configurations
@@ -78,7 +78,7 @@ pub(crate) fn mode(gathered: &Gathered) -> &'static str {
 }
 
 /// Returns the serving certificates, and the CA of the operator if there is one.
-pub(crate) fn all(gathered: &Gathered) -> Vec<CertificateStatus> {
+pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
     let names = &gathered.secret_names;
     let [operator, injector] = endpoints(&gathered.namespace, &names.operator, &names.injector);
     let operator_webhook = Configuration::OperatorValidating;
@@ -108,7 +108,7 @@ pub(crate) fn all(gathered: &Gathered) -> Vec<CertificateStatus> {
 }
 
 fn serving(
-    gathered: &Gathered,
+    gathered: &StatusObjects,
     endpoint: &Endpoint,
     component: Component,
     configuration: Configuration,

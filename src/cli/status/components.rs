@@ -10,7 +10,7 @@ use k8s_openapi::{
 use kube::ResourceExt;
 use serde::Serialize;
 
-use super::gather::Gathered;
+use super::gather::StatusObjects;
 use crate::{
     cli::part::Part,
     k8s::pod::{has_labels, is_ready, why_not_running},
@@ -67,13 +67,13 @@ impl FailingPod {
 }
 
 /// Returns whether the config enables a component, or `None` if the config cannot be read.
-pub(crate) fn is_enabled(gathered: &Gathered, component: Component) -> Option<bool> {
+pub(crate) fn is_enabled(gathered: &StatusObjects, component: Component) -> Option<bool> {
     let config = gathered.config.read()?.as_ref();
     Some(config.is_some_and(|config| component.is_enabled(&config.spec)))
 }
 
 /// Returns the operator and the components.
-pub(crate) fn all(gathered: &Gathered) -> Vec<ComponentStatus> {
+pub(crate) fn all(gathered: &StatusObjects) -> Vec<ComponentStatus> {
     let deployments = gathered.deployments.as_ref();
     let operator = ComponentStatus {
         name: "operator",

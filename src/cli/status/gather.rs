@@ -46,7 +46,7 @@ const MAX_LOGS: usize = 5;
 
 /// The objects from which the report is created. Those without a comment are in the namespace of the operator.
 #[derive(Clone, Debug)]
-pub(crate) struct Gathered {
+pub(crate) struct StatusObjects {
     pub(crate) now: Timestamp,
     pub(crate) namespace: String,
     pub(crate) secret_names: SecretNames,
@@ -78,7 +78,10 @@ pub(crate) struct Gathered {
 pub(crate) type Metadata = PartialObjectMeta<DynamicObject>;
 
 /// Reads everything.
-pub(crate) async fn gather(cluster: &ConnectedCluster, secret_names: &SecretNames) -> Gathered {
+pub(crate) async fn gather(
+    cluster: &ConnectedCluster,
+    secret_names: &SecretNames,
+) -> StatusObjects {
     let client = &cluster.client;
     let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
     let secrets = secrets.map(async |name| (name.to_owned(), get_own(cluster, name).await));
@@ -131,7 +134,7 @@ pub(crate) async fn gather(cluster: &ConnectedCluster, secret_names: &SecretName
         held_nodes::read(cluster),
     );
     let now = Timestamp::now();
-    Gathered {
+    StatusObjects {
         now,
         daemon_logs: read_logs(cluster, now, &node_states, &pods).await,
         namespace: cluster.namespace.clone(),

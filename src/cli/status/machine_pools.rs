@@ -4,7 +4,7 @@ use kube::{ResourceExt, api::DynamicObject};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::gather::Gathered;
+use super::gather::StatusObjects;
 use crate::{
     cli::part::{Part, UNKNOWN_KIND},
     drain::{STATE, pause::PAUSED},
@@ -23,7 +23,7 @@ pub(crate) struct MachinePoolStatus {
 }
 
 /// Returns the pools, or `None` if the API server does not know the kind.
-pub(crate) fn all(gathered: &Gathered) -> Option<Part<Vec<MachinePoolStatus>>> {
+pub(crate) fn all(gathered: &StatusObjects) -> Option<Part<Vec<MachinePoolStatus>>> {
     let status = |pool: &DynamicObject| {
         let name = pool.name_any();
         let offload = machine_config_name(&name);

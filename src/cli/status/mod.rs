@@ -28,7 +28,7 @@ use std::{
 use anyhow::Result;
 
 use self::{
-    gather::{Gathered, gather},
+    gather::{StatusObjects, gather},
     report::StatusReport,
 };
 use super::{
@@ -106,7 +106,7 @@ impl StatusCommand {
 }
 
 impl StatusReport {
-    fn new(gathered: &Gathered) -> Self {
+    fn new(gathered: &StatusObjects) -> Self {
         let mut report = Self::without_problems(gathered);
         report.problems = problems::find(&report);
         report

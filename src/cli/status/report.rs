@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::{
     certificates::{self, CertificateStatus},
     components::{self, ComponentStatus},
-    gather::Gathered,
+    gather::StatusObjects,
     machine_pools::{self, MachinePoolStatus},
     networks::{self, NetworkStatus},
     nodes::NodesStatus,
@@ -64,8 +64,8 @@ pub(crate) struct StatusProblem {
 
 impl StatusReport {
     /// Returns the report without its problems.
-    pub(super) fn without_problems(gathered: &Gathered) -> Self {
-        let Gathered { now, .. } = *gathered;
+    pub(super) fn without_problems(gathered: &StatusObjects) -> Self {
+        let StatusObjects { now, .. } = *gathered;
         let config = gathered.config.as_ref();
         let lease = gathered.lease.as_ref();
         Self {

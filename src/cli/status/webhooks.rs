@@ -12,7 +12,7 @@ use k8s_openapi::{
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{components::is_enabled, gather::Gathered};
+use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
     certs::{
         bundle::Bundle,
@@ -72,7 +72,7 @@ pub(crate) enum WebhookAccess {
 }
 
 /// Returns the status of each webhook configuration.
-pub(crate) fn all(gathered: &Gathered) -> Vec<WebhookStatus> {
+pub(crate) fn all(gathered: &StatusObjects) -> Vec<WebhookStatus> {
     let status = |configuration: Configuration| {
         let (component, service) = match configuration {
             Configuration::Injector => (Component::Injector, INJECTOR_SERVICE),
@@ -119,7 +119,7 @@ pub(crate) fn common_name(name: &str) -> String {
     if name.is_empty() { "unnamed" } else { name }.to_owned()
 }
 
-fn backend(gathered: &Gathered, name: &str) -> Part<WebhookBackend> {
+fn backend(gathered: &StatusObjects, name: &str) -> Part<WebhookBackend> {
     gathered.services.as_ref().and_then(|services| {
         let is_called = |service: &&Service| service.metadata.name.as_deref() == Some(name);
         let service = services.iter().find(is_called);
@@ -141,7 +141,7 @@ fn backend(gathered: &Gathered, name: &str) -> Part<WebhookBackend> {
 }
 
 /// Returns who can connect to the pods that serve webhooks, or `None` if there is no such pod.
-pub(crate) fn access(gathered: &Gathered) -> Part<Option<WebhookAccess>> {
+pub(crate) fn access(gathered: &StatusObjects) -> Part<Option<WebhookAccess>> {
     gathered.network_policies.as_ref().and_then(|policies| {
         gathered.pods.as_ref().map(|pods| {
             let serving = pods.iter().filter(|pod| webhook_port(pod).is_some());

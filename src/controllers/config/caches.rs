@@ -21,7 +21,7 @@ pub(crate) type CachedConfig = Arc<Cached<SriovOperatorConfig>>;
 
 /// The goal of the controller.
 #[derive(Clone, Debug)]
-pub(crate) enum Goal {
+pub(crate) enum ConfigGoal {
     /// Nothing, because the watch has not shown yet if there is a config.
     Unknown,
     /// Deploy the components that this config enables.
@@ -92,20 +92,20 @@ impl ConfigCaches {
     }
 
     /// Returns what the controller has to do.
-    pub(crate) fn goal(&self) -> Goal {
+    pub(crate) fn goal(&self) -> ConfigGoal {
         if !self.config.health().is_filled() {
-            return Goal::Unknown;
+            return ConfigGoal::Unknown;
         }
         let Some(config) = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME) else {
-            return Goal::Remove(None);
+            return ConfigGoal::Remove(None);
         };
         let namespace = self.namespace();
         if config.metadata.deletion_timestamp.is_some()
             || namespace.is_some_and(|namespace| namespace.is_terminating())
         {
-            return Goal::Remove(Some(config).filter(|config| finalizer::is_present(config)));
+            return ConfigGoal::Remove(Some(config).filter(|config| finalizer::is_present(config)));
         }
-        Goal::Deploy(config)
+        ConfigGoal::Deploy(config)
     }
 }
 

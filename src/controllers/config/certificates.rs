@@ -14,7 +14,7 @@ use crate::{
         bundle::Bundle,
         lifetimes::Validity,
         names::{self, EXPORTER_SERVICE, Endpoint, ServiceName},
-        published::{Configuration, Published},
+        published::{Configuration, PublishedWebhooks},
         secrets::{
             CertificateChange, NewIssuer, SecretError, SecretInput, SecretOutcome, SecretReconciler,
         },
@@ -60,7 +60,7 @@ impl CaBundle {
 
 /// The certificates of the webhooks.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Issued {
+pub(crate) struct IssuedCertificates {
     pub(crate) operator: CaBundle,
     pub(crate) injector: CaBundle,
     /// The components whose new issuer cannot issue yet. Their webhooks stay as they are.
@@ -137,11 +137,11 @@ impl Certificates {
     pub(crate) async fn reconcile(
         &self,
         owner: &OwnerReference,
-        published: &Published,
+        published: &PublishedWebhooks,
         with_exporter: bool,
         now: Timestamp,
         report: &mut KeyReport,
-    ) -> Issued {
+    ) -> IssuedCertificates {
         let live: Vec<Bundle> = Configuration::ALL
             .into_iter()
             .filter_map(|configuration| Some(published.get(configuration)?.bundle()))
@@ -152,7 +152,7 @@ impl Certificates {
             endpoints: &self.endpoints(with_exporter),
             live: &live,
         };
-        let mut issued = Issued {
+        let mut issued = IssuedCertificates {
             operator: CaBundle::Others(Bundle::default()),
             injector: CaBundle::Others(Bundle::default()),
             blocked: Vec::new(),
@@ -256,7 +256,7 @@ impl Certificates {
     async fn blocked_by_secrets(
         &self,
         input: SecretInput<'_>,
-        published: &Published,
+        published: &PublishedWebhooks,
         report: &mut KeyReport,
     ) -> Vec<Component> {
         let [operator, injector] = &self.endpoints;

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{
     caches::ConfigCaches,
-    certificates::Issued,
+    certificates::IssuedCertificates,
     events::ConfigEvents,
     report::KeyReport,
     teardown,
@@ -22,7 +22,7 @@ use crate::{
         apply::{Applied, Applier, Error, ObjectRef},
         events::Reason,
     },
-    render::{Component, ComponentError, Desired, Facts, Owner, Owners, Rendered},
+    render::{Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput, Rendered},
     stores::{CONFIG_DAEMON, node_selector},
 };
 
@@ -42,7 +42,7 @@ impl Deployer {
         &self,
         config: &SriovOperatorConfig,
         component: Component,
-        issued: Option<&Issued>,
+        issued: Option<&IssuedCertificates>,
     ) -> Option<KeyReport> {
         let webhook = if is_webhook(component) && component.is_enabled(&config.spec) {
             self.webhooks.plan(component, issued?).await?
@@ -53,11 +53,11 @@ impl Deployer {
         let started = Instant::now();
         let mut report = KeyReport::default();
         let deployed = match self.render(config, component, &webhook) {
-            Ok(Desired::Off) => {
-                let has_deleted = self.delete_others(component, &[], &mut report).await;
+            Ok(DesiredComponent::Off) => {
+                let has_deleted = self.delete_unrendered(component, &[], &mut report).await;
                 Some((false, has_deleted))
             }
-            Ok(Desired::On(rendered)) => {
+            Ok(DesiredComponent::On(rendered)) => {
                 let has_created = self
                     .apply_all(config, component, &webhook, rendered, &mut report)
                     .await;
@@ -95,7 +95,7 @@ impl Deployer {
         config: &SriovOperatorConfig,
         component: Component,
         webhook: &WebhookPlan,
-    ) -> Result<Desired, ComponentError> {
+    ) -> Result<DesiredComponent, ComponentError> {
         let Context {
             settings,
             renderer,
@@ -112,7 +112,7 @@ impl Deployer {
         let deployed = daemon
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
-        let facts = Facts {
+        let facts = RenderInput {
             has_control_plane_nodes: cluster.look(|cluster| cluster.nodes().has_control_plane()),
             default_nodes: &cluster.look(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
             config: &config.spec,
@@ -182,7 +182,7 @@ impl Deployer {
             kept.push(reference);
         }
         if webhook.can_delete_old_objects() {
-            self.delete_others(component, &kept, report).await;
+            self.delete_unrendered(component, &kept, report).await;
         }
         has_created
     }
@@ -231,7 +231,7 @@ impl Deployer {
     }
 
     /// Deletes the objects of a component that are not in `kept`. Returns whether there was one.
-    async fn delete_others(
+    async fn delete_unrendered(
         &self,
         component: Component,
         kept: &[ObjectRef],

@@ -38,12 +38,12 @@ use tokio::{sync::watch, time::sleep};
 
 pub use self::key::ConfigKey;
 use self::{
-    caches::{ConfigCaches, Goal},
+    caches::{ConfigCaches, ConfigGoal},
     certificates::Certificates,
     component::Deployer,
     events::ConfigEvents,
     pods::Pods,
-    progress::Progress,
+    progress::ConfigProgress,
     status::ConfigStatusWriter,
     webhooks::Webhooks,
 };
@@ -71,7 +71,7 @@ pub struct ConfigController {
     deployer: Deployer,
     status: ConfigStatusWriter,
     events: Arc<ConfigEvents>,
-    progress: Mutex<Progress>,
+    progress: Mutex<ConfigProgress>,
     queue: Queue<ConfigKey>,
 }
 
@@ -164,7 +164,7 @@ impl Controller for ConfigController {
             lists: inputs.lists().clone(),
             applier,
             events,
-            progress: Mutex::new(Progress::new()),
+            progress: Mutex::new(ConfigProgress::new()),
             queue,
         }
     }
@@ -191,13 +191,17 @@ impl Controller for ConfigController {
     async fn reconcile(&self, key: &ConfigKey) -> Result<Outcome, Error> {
         let goal = self.caches.goal();
         let (config, report) = match &goal {
-            Goal::Unknown => return Ok(Outcome::Done),
-            Goal::Deploy(config) if *key == ConfigKey::Status => return self.report(config).await,
-            Goal::Remove(Some(config)) if *key == ConfigKey::Status => {
+            ConfigGoal::Unknown => return Ok(Outcome::Done),
+            ConfigGoal::Deploy(config) if *key == ConfigKey::Status => {
+                return self.report(config).await;
+            }
+            ConfigGoal::Remove(Some(config)) if *key == ConfigKey::Status => {
                 return self.report_removal(config).await;
             }
-            Goal::Deploy(config) => (Some(config), self.deploy(*key, config).await?),
-            Goal::Remove(config) => (config.as_ref(), self.remove(*key, config.as_deref()).await?),
+            ConfigGoal::Deploy(config) => (Some(config), self.deploy(*key, config).await?),
+            ConfigGoal::Remove(config) => {
+                (config.as_ref(), self.remove(*key, config.as_deref()).await?)
+            }
         };
         let Some(report) = report else {
             return Ok(Outcome::Done);

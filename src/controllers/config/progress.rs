@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{ConfigKey, certificates::Issued, report::KeyReport};
+use super::{ConfigKey, certificates::IssuedCertificates, report::KeyReport};
 use crate::api::SriovOperatorConfig;
 
 /// The uid and the generation of a config.
@@ -17,14 +17,14 @@ fn generation(config: &SriovOperatorConfig) -> Generation {
 }
 
 /// The progress of one leadership.
-pub(crate) struct Progress {
+pub(crate) struct ConfigProgress {
     began: Instant,
     /// This is the only installation in the cluster.
     pub(crate) is_alone: bool,
     /// The uid of the config that passed the checks of [`ConfigKey::Config`].
     pub(crate) accepted_config: Option<String>,
     /// How the webhook configurations can be registered. None before the first reconcile of [`ConfigKey::Certificates`].
-    pub(crate) issued: Option<Arc<Issued>>,
+    pub(crate) issued: Option<Arc<IssuedCertificates>>,
     /// The last report of each key, and the generation that it is about.
     reports: BTreeMap<ConfigKey, (Generation, KeyReport)>,
     /// The keys that have deleted everything since they last deployed something.
@@ -33,7 +33,7 @@ pub(crate) struct Progress {
     observed: (Generation, Instant),
 }
 
-impl Progress {
+impl ConfigProgress {
     pub(crate) fn new() -> Self {
         let now = Instant::now();
         Self {

@@ -17,7 +17,7 @@ use crate::{
     cluster::label_selector::Selector,
     controllers::Error,
     drain::{
-        pause::{self, Before},
+        pause::{self, PauseStep},
         protocol::{is_asking, is_busy},
     },
     k8s::call::found,
@@ -85,9 +85,9 @@ impl MachinePools {
             live => live?,
         };
         match pause::before(live.view()) {
-            Before::Go => {}
-            Before::Pause => self.writer.pause_pool(&pool, &live, true).await?,
-            Before::Wait => {
+            PauseStep::Go => {}
+            PauseStep::Pause => self.writer.pause_pool(&pool, &live, true).await?,
+            PauseStep::Wait => {
                 let view = live.view();
                 let name = |configuration: Option<&str>| configuration.unwrap_or("none").to_owned();
                 return Ok(PoolPause::Updating(format!(

@@ -158,8 +158,8 @@ impl Drains {
         match step {
             DrainStep::Begin(request) => return self.begin(name, state, request).await,
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
-            DrainStep::Rest => self.stop(name),
-            DrainStep::Initialise {
+            DrainStep::Idle => self.stop(name),
+            DrainStep::Initialize {
                 wanted,
                 current,
                 desired,

@@ -138,7 +138,7 @@ impl Networks {
                 }
             }
         } else if let Some(wanted) = plan.wanted.filter(|_| ready.status) {
-            self.drift.is_as_wanted(network, fingerprint(&wanted));
+            self.drift.record_unchanged(network, fingerprint(&wanted));
         }
         let last_namespace = match &plan.last_namespace {
             LastNamespaceChange::None => None,

@@ -16,7 +16,7 @@ type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 pub(super) struct DeletedStates(Arc<Mutex<StatesByNode>>);
 
 impl DeletedStates {
-    /// Takes in the change of a node state.
+    /// Records the change of a node state.
     pub(super) fn record(&self, change: &Change<'_, NodeStateSummary>) {
         let name = &change.key.name;
         match (change.before, change.after) {

@@ -123,7 +123,7 @@ impl NodePolicies {
             let written = written.await?;
             self.outdated_requests.record_written(name);
             match cause {
-                None => self.drift.is_as_wanted(&node, spec_hash),
+                None => self.drift.record_unchanged(&node, spec_hash),
                 Some(cause) => self.drift.written(&node, spec_hash, cause, None),
             }
             if let Some(state) = written {

@@ -17,12 +17,12 @@ use crate::{
 };
 
 /// Sends the requests.
-pub(crate) struct Calls {
+pub(crate) struct PoolCalls {
     client: Client,
     namespace: String,
 }
 
-impl Calls {
+impl PoolCalls {
     pub(crate) fn new(client: Client, namespace: &str) -> Self {
         Self {
             client,

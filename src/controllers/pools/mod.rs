@@ -17,7 +17,7 @@ use std::{
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
-use self::calls::Calls;
+use self::calls::PoolCalls;
 use super::{
     Context, Controller, Error, Inputs, Outcome,
     calls::reference,
@@ -45,7 +45,7 @@ type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
 pub struct Pools {
     pools: Cache<StoredPool>,
     openshift: Option<OpenShift>,
-    calls: Calls,
+    calls: PoolCalls,
     events: Events,
     /// The last recorded problem of each pool.
     problems: Mutex<BTreeMap<Box<str>, String>>,
@@ -120,7 +120,7 @@ impl Controller for Pools {
         Self {
             pools,
             openshift: is_openshift.then(|| OpenShift::new(caches, inputs)),
-            calls: Calls::new(context.client.clone(), caches.namespace()),
+            calls: PoolCalls::new(context.client.clone(), caches.namespace()),
             events: context.events.clone(),
             problems: Mutex::default(),
             drift: Drift::new("pools", &context.metrics),
@@ -268,7 +268,7 @@ impl Pools {
                 None => self.calls.is_current(&name).await?,
             };
             if let Some(machine_pool) = machine_pool_of(&name).filter(|_| is_current) {
-                self.drift.is_as_wanted(&machine_pool.to_owned(), ());
+                self.drift.record_unchanged(&machine_pool.to_owned(), ());
             }
             let checked = CheckedConfig {
                 version,

@@ -64,7 +64,7 @@ impl NodeTable {
         }
     }
 
-    /// Takes in the change of a node state. Returns true if the readiness of the node has changed.
+    /// Records the change of a node state. Returns true if the readiness of the node has changed.
     pub(super) fn record_state(&self, change: &Change<'_, NodeStateSummary>) -> bool {
         let name = &change.key.name;
         let is_working = |state: &NodeStateSummary| state.is_in_progress;

@@ -15,10 +15,10 @@ const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 
 /// The repairs of each object. `K` is the name of an object.
 #[derive(Debug)]
-pub struct Repairs<K>(BTreeMap<K, Repaired>);
+pub struct Repairs<K>(BTreeMap<K, RepairHistory>);
 
 #[derive(Debug)]
-struct Repaired {
+struct RepairHistory {
     count: u32,
     last: Instant,
     manager: Option<String>,
@@ -67,11 +67,14 @@ impl<K: Clone + Ord> Repairs<K> {
 
     /// Counts a successful repair. `manager` is the field manager that had changed the object, if it is known.
     pub fn repaired(&mut self, object: &K, manager: Option<String>, now: Instant) {
-        let repaired = self.0.entry(object.clone()).or_insert_with(|| Repaired {
-            count: 0,
-            last: now,
-            manager: None,
-        });
+        let repaired = self
+            .0
+            .entry(object.clone())
+            .or_insert_with(|| RepairHistory {
+                count: 0,
+                last: now,
+                manager: None,
+            });
         if now.duration_since(repaired.last) > FORGOTTEN_AFTER {
             repaired.count = 0;
         }

@@ -4,7 +4,7 @@ use std::ops::Deref;
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::k8s::{call::CallError, object::Seen};
+use crate::k8s::{call::CallError, object::RawObject};
 
 /// An object in a cache. It dereferences to the part that is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ impl<T: DeserializeOwned> Cached<T> {
     pub fn read(answer: &impl Serialize) -> Result<Self, CallError> {
         let decode = || {
             let text = serde_json::to_string(answer)?;
-            let Seen { uid, version, .. } = Seen::parse(&text)?;
+            let RawObject { uid, version, .. } = RawObject::parse(&text)?;
             let body = serde_json::from_str(&text)?;
             Ok(Self { uid, version, body })
         };

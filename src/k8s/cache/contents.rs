@@ -12,7 +12,7 @@ use tracing::warn;
 use super::{Cached, Change, subscription::Subscriber};
 use crate::k8s::{
     health::Health,
-    object::{Key, Seen},
+    object::{Key, RawObject},
     versions::Versions,
     watch::AnyCache,
 };
@@ -24,12 +24,12 @@ pub(super) struct Contents<T> {
     pub(super) decode: Box<Decode<T>>,
     pub(super) objects: RwLock<BTreeMap<Key, Arc<Cached<T>>>>,
     /// Locked while an object changes, so that subscribers see the changes in the right order.
-    pub(super) order: Mutex<Order<T>>,
+    pub(super) order: Mutex<CacheWriteState<T>>,
     pub(super) changed: watch::Sender<()>,
 }
 
 /// The state that changes together with the objects.
-pub(super) struct Order<T> {
+pub(super) struct CacheWriteState<T> {
     pub(super) versions: Versions,
     pub(super) subscribers: Vec<Weak<Subscriber<T>>>,
     /// Versions of objects that cannot be decoded, so that each is logged once.
@@ -48,7 +48,7 @@ impl<T: Send + Sync + 'static> Contents<T> {
             health: Health::new(),
             decode: Box::new(decode),
             objects: RwLock::default(),
-            order: Mutex::new(Order {
+            order: Mutex::new(CacheWriteState {
                 versions: Versions::default(),
                 subscribers: Vec::new(),
                 malformed: HashMap::new(),
@@ -58,7 +58,7 @@ impl<T: Send + Sync + 'static> Contents<T> {
     }
 
     /// Changes an object and tells the subscribers.
-    pub(super) fn set(&self, order: &mut Order<T>, key: &Key, after: Option<Cached<T>>) {
+    pub(super) fn set(&self, order: &mut CacheWriteState<T>, key: &Key, after: Option<Cached<T>>) {
         let after = after.map(Arc::new);
         let before = {
             let mut objects = self.objects.write();
@@ -85,9 +85,9 @@ impl<T: Send + Sync + 'static> Contents<T> {
         self.changed.send_replace(());
     }
 
-    /// Decodes an object that counts. One that does not decode counts as deleted.
-    fn take(&self, order: &mut Order<T>, seen: Seen) {
-        let Seen {
+    /// Decodes and stores an object. Removes the object if it cannot be decoded.
+    fn take(&self, order: &mut CacheWriteState<T>, seen: RawObject) {
+        let RawObject {
             key,
             uid,
             version,
@@ -115,7 +115,7 @@ impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
         self.order.lock().versions.begin_list();
     }
 
-    fn put_listed(&self, object: Seen) {
+    fn put_listed(&self, object: RawObject) {
         let mut order = self.order.lock();
         let is_known = self
             .objects
@@ -147,7 +147,7 @@ impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
         order.versions.end_list(version);
     }
 
-    fn put(&self, object: Seen) {
+    fn put(&self, object: RawObject) {
         let mut order = self.order.lock();
         if order
             .versions
@@ -157,7 +157,7 @@ impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
         }
     }
 
-    fn remove(&self, object: &Seen) {
+    fn remove(&self, object: &RawObject) {
         let mut order = self.order.lock();
         order.malformed.remove(&object.key);
         if order.versions.record_deletion(&object.key, object.version) {

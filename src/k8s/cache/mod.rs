@@ -32,7 +32,7 @@ use self::{contents::Contents, subscription::Subscriber};
 use super::{
     collection::Collection,
     health::Health,
-    object::{Key, Seen},
+    object::{Key, RawObject},
     watch::{AnyCache, run},
 };
 
@@ -129,7 +129,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         }
     }
 
-    /// Takes in the object that the API server returned for a write of this process. The cache has it from now on,
+    /// Records the object that the API server returned for a write of this process. The cache has it from now on,
     /// unless the watch has shown it already, or a newer version.
     pub fn record_write(&self, answer: &impl Serialize) {
         self.record_written_text(&serde_json::to_string(answer).unwrap_or_default());
@@ -137,7 +137,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Like [`Self::record_write`], with the JSON text of the object.
     pub fn record_written_text(&self, text: &str) {
-        let seen = Seen::parse(text).map_err(|error| error.to_string());
+        let seen = RawObject::parse(text).map_err(|error| error.to_string());
         let decoded = seen.and_then(|seen| {
             let body = (self.0.decode)(text)?;
             Ok((seen.key, seen.uid, seen.version, body))
@@ -162,7 +162,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         }
     }
 
-    /// Takes in that this process has deleted the object with this uid, and that nothing delays its end.
+    /// Records that this process has deleted the object with this uid, and that nothing delays its end.
     pub fn record_deletion(&self, namespace: &str, name: &str, uid: &str) {
         let key = Key::new(namespace, name);
         let mut order = self.0.order.lock();
@@ -179,7 +179,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         self.0.health.count_ignored();
     }
 
-    /// How the watch is.
+    /// Returns the health of the watch.
     pub fn health(&self) -> &Health {
         &self.0.health
     }

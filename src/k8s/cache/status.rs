@@ -21,7 +21,7 @@ pub struct CacheStatus {
     pub ignored: u64,
     /// Why the API server does not show the objects at the moment.
     pub error: Option<CallError>,
-    /// The task that the process cannot do without the objects.
+    /// The tasks that need this cache, such as `drain nodes`.
     pub duties: Vec<&'static str>,
 }
 

@@ -54,7 +54,7 @@ pub enum Leadership {
 /// Takes part in the election for as long as it runs.
 pub struct Elector {
     /// The replica, and the watch of the Lease. `None` if there is no election.
-    candidate: Option<(Candidate, BoxFuture<'static, Infallible>)>,
+    candidate: Option<(LeaseCandidate, BoxFuture<'static, Infallible>)>,
     leadership: watch::Sender<Leadership>,
 }
 
@@ -69,7 +69,7 @@ impl Elector {
     ) -> Self {
         let leases = Collection::of::<Lease>(Some(namespace)).named(LEASE_NAME);
         let (cache, watch) = Cache::new(&client, leases, from_json);
-        let candidate = Candidate {
+        let candidate = LeaseCandidate {
             api: Api::namespaced(client, namespace),
             namespace: namespace.to_owned(),
             cache,
@@ -124,7 +124,7 @@ impl Elector {
     }
 }
 
-struct Candidate {
+struct LeaseCandidate {
     api: Api<Lease>,
     namespace: String,
     /// The Lease as the watch shows it, or as this replica has read or written it since.
@@ -137,7 +137,7 @@ struct Candidate {
     has_written: bool,
 }
 
-impl Candidate {
+impl LeaseCandidate {
     async fn run(mut self, leadership: &watch::Sender<Leadership>, shutdown: CancellationToken) {
         let mut changes = self.cache.changes();
         let patience = self.election.retry_period();

@@ -9,7 +9,7 @@ mod selection;
 use serde::Serialize;
 
 use self::selection::{NameMatch, NodeDevices, ParsedSelectors, normalized, range_list};
-use super::merge::{Group, Merged};
+use super::merge::{Group, MergedNic};
 use crate::{
     cluster::{
         ParsedPolicy, net_filter::NetFilter, nic_selector::Nic, supported_nics::NicIds,
@@ -127,7 +127,7 @@ fn terse(resource: &Resource) -> Resource {
 }
 
 /// Returns the resources of a node, in the order of their weakest policies.
-pub(crate) fn resources(nics: &[Nic], merged: &[Merged<'_>], ids: &NicIds) -> Vec<Resource> {
+pub(crate) fn resources(nics: &[Nic], merged: &[MergedNic<'_>], ids: &NicIds) -> Vec<Resource> {
     let mut parts: Vec<ResourceVfs<'_>> = Vec::new();
     for merged in merged {
         for group in &merged.groups {
@@ -369,7 +369,7 @@ fn add_missing(all: &mut Vec<String>, more: Vec<String>) {
 pub(crate) fn is_exact_selection(
     resource: &Resource,
     nics: &[Nic],
-    merged: &[Merged<'_>],
+    merged: &[MergedNic<'_>],
     ids: &NicIds,
 ) -> bool {
     let devices = NodeDevices { nics, merged, ids };

@@ -1,13 +1,13 @@
 //! Computes which virtual functions of a node the device plugin selects. A device must match all fields of the selectors. In a list
 //! of names or addresses, the first matching entry decides.
 
-use super::{Merged, Selectors};
+use super::{MergedNic, Selectors};
 use crate::cluster::{nic_selector::Nic, supported_nics::NicIds, vf_range::VfRange};
 
 /// The devices that the device plugin of a node will find.
 pub(crate) struct NodeDevices<'a> {
     pub(crate) nics: &'a [Nic],
-    pub(crate) merged: &'a [Merged<'a>],
+    pub(crate) merged: &'a [MergedNic<'a>],
     pub(crate) ids: &'a NicIds,
 }
 
@@ -118,7 +118,7 @@ impl NodeDevices<'_> {
             })
     }
 
-    fn configured(&self, nic: &Nic) -> Option<&Merged<'_>> {
+    fn configured(&self, nic: &Nic) -> Option<&MergedNic<'_>> {
         self.merged
             .iter()
             .find(|merged| std::ptr::eq(merged.nic, nic))

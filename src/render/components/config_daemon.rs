@@ -3,10 +3,10 @@
 use crate::{
     api::RESERVED_VARIABLES,
     render::{
-        ComponentError, Facts, Warning,
+        ComponentError, RenderInput, Warning,
         catalogue::{APPS, object},
         context::require_image,
-        definition::{Definition, Enabled},
+        definition::{ComponentValues, Definition},
     },
 };
 
@@ -18,7 +18,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     enabled,
 };
 
-fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
+fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &facts.settings.components.images;
     require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
     require_image(&images.sriov_cni, "SRIOV_CNI_IMAGE")?;
@@ -27,9 +27,9 @@ fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
     let (reserved, variables): (Vec<_>, Vec<_>) =
         variables.partition(|(name, _)| RESERVED_VARIABLES.contains(&name.as_str()));
     let warnings = reserved.into_iter().map(|(name, _)| name.clone());
-    let enabled = Enabled {
+    let enabled = ComponentValues {
         warnings: warnings.map(Warning::ReservedVariable).collect(),
-        ..Enabled::default()
+        ..ComponentValues::default()
     };
     Ok(Some(enabled.with("variables", variables)?))
 }

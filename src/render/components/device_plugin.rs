@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, features::Feature},
     render::{
-        ComponentError, Facts,
+        ComponentError, RenderInput,
         catalogue::{APPS, CORE, RBAC, object},
         context::require_image,
-        definition::{Definition, Enabled},
+        definition::{ComponentValues, Definition},
     },
 };
 
@@ -29,7 +29,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     enabled,
 };
 
-fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
+fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &facts.settings.components.images;
     let gate = Feature::BlockDevicePluginUntilConfigured;
     if facts.features.is_enabled(gate) {
@@ -42,6 +42,6 @@ fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
         .unwrap_or_else(|| BTreeMap::from([("kubernetes.io/os".to_owned(), "linux".to_owned())]));
     node_selector.insert(DEVICE_PLUGIN_LABEL.to_owned(), "Enabled".to_owned());
     Ok(Some(
-        Enabled::default().with("node_selector", node_selector)?,
+        ComponentValues::default().with("node_selector", node_selector)?,
     ))
 }

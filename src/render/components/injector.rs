@@ -6,10 +6,10 @@ use super::webhook::Webhook;
 use crate::{
     api::features::Feature,
     render::{
-        ComponentError, Facts,
+        ComponentError, RenderInput,
         catalogue::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
         conditions::MatchCondition,
-        definition::{Definition, Enabled},
+        definition::{ComponentValues, Definition},
     },
     settings::{FailurePolicy, InjectorSettings},
 };
@@ -47,7 +47,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     enabled,
 };
 
-fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
+fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let settings = &facts.settings.components;
     let webhook = Webhook {
         secret_name: &facts.settings.admission.secret_names.injector,

@@ -1,9 +1,9 @@
 //! The systemd units that configure the NICs at boot on OpenShift, as a MachineConfig.
 
 use crate::render::{
-    ComponentError, Facts,
+    ComponentError, RenderInput,
     catalogue::{MACHINE_CONFIGURATION, object},
-    definition::{Definition, Enabled},
+    definition::{ComponentValues, Definition},
 };
 
 pub(crate) const DEFINITION: Definition = Definition {
@@ -18,7 +18,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     enabled,
 };
 
-fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
+fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     if !facts.is_openshift() {
         return Ok(None);
     }
@@ -34,5 +34,5 @@ fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
         "machineconfiguration.openshift.io/role".to_owned(),
         "worker".to_owned(),
     );
-    Ok(Some(Enabled::default().with("labels", labels)?))
+    Ok(Some(ComponentValues::default().with("labels", labels)?))
 }

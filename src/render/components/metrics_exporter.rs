@@ -3,10 +3,10 @@
 use crate::{
     api::features::{Feature, Features},
     render::{
-        ComponentError, Facts, Warning,
+        ComponentError, RenderInput, Warning,
         catalogue::{APPS, CORE, MONITORING, RBAC, object},
         context::require_image,
-        definition::{Definition, Enabled},
+        definition::{ComponentValues, Definition},
     },
 };
 
@@ -49,7 +49,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     enabled,
 };
 
-fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
+fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &facts.settings.components.images;
     require_image(&images.metrics_exporter, "METRICS_EXPORTER_IMAGE")?;
     require_image(
@@ -57,9 +57,9 @@ fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
         "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE",
     )?;
     let (arguments, warnings) = facts.tls().proxy_arguments();
-    let enabled = Enabled {
+    let enabled = ComponentValues {
         warnings: warnings.into_iter().map(Warning::ProxyTls).collect(),
-        ..Enabled::default()
+        ..ComponentValues::default()
     };
     Ok(Some(enabled.with("proxy_tls_arguments", arguments)?))
 }

@@ -3,10 +3,10 @@
 use super::webhook::Webhook;
 use crate::{
     render::{
-        ComponentError, Facts,
+        ComponentError, RenderInput,
         catalogue::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
         conditions,
-        definition::{Definition, Enabled},
+        definition::{ComponentValues, Definition},
     },
     settings::FailurePolicy,
 };
@@ -45,7 +45,7 @@ pub(crate) const DEFINITION: Definition = Definition {
     enabled,
 };
 
-fn enabled(facts: &Facts<'_>) -> Result<Option<Enabled>, ComponentError> {
+fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let webhook = Webhook {
         secret_name: &facts.settings.admission.secret_names.operator,
         image: &facts.settings.components.images.operator_webhook,

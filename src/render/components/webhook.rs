@@ -3,7 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::{
-    render::{ComponentError, Facts, Registration, context::require_image, definition::Enabled},
+    render::{
+        ComponentError, Registration, RenderInput, context::require_image,
+        definition::ComponentValues,
+    },
     settings::{CertificateMode, FailurePolicy, LogFormat, format_duration},
 };
 
@@ -21,7 +24,10 @@ pub(super) struct Webhook<'a> {
 }
 
 impl Webhook<'_> {
-    pub(super) fn enabled(self, facts: &Facts<'_>) -> Result<Enabled, ComponentError> {
+    pub(super) fn enabled(
+        self,
+        facts: &RenderInput<'_>,
+    ) -> Result<ComponentValues, ComponentError> {
         let settings = facts.settings;
         if facts.is_dedicated() {
             require_image(self.image, self.image_variable)?;
@@ -56,7 +62,7 @@ impl Webhook<'_> {
                 (Value::Null, Value::Null)
             }
         };
-        Enabled::default()
+        ComponentValues::default()
             .with("port", DEDICATED_PORT)?
             .with("secret_name", secret_name)?
             .with("arguments", arguments)?

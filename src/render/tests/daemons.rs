@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    super::{Component, ComponentError, Desired},
+    super::{Component, ComponentError, DesiredComponent},
     World, arguments, pod,
 };
 use crate::settings::tls::TlsOptions;
@@ -84,7 +84,7 @@ fn systemd_mode() {
     assert!(arguments(&pod(&daemon_set)["containers"][0]).contains(&"--use-systemd-service"));
     assert_eq!(
         kubernetes.outcome(Component::MachineConfig),
-        Ok(Desired::Off)
+        Ok(DesiredComponent::Off)
     );
 
     let openshift = World::new()
@@ -104,7 +104,7 @@ fn systemd_mode() {
     let daemon_mode = hypershift.config("configurationMode", json!("daemon"));
     assert_eq!(
         daemon_mode.outcome(Component::MachineConfig),
-        Ok(Desired::Off)
+        Ok(DesiredComponent::Off)
     );
 }
 

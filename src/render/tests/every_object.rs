@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::{
     super::{
-        Component, ComponentError, Desired, MANAGED_BY, MANAGED_BY_LABEL, ObjectName, Owners,
-        RenderError, Renderer, SWITCHES,
+        Component, ComponentError, DesiredComponent, MANAGED_BY, MANAGED_BY_LABEL, ObjectName,
+        Owners, RenderError, Renderer, SWITCHES,
     },
     World, variants,
 };
@@ -17,7 +17,7 @@ fn a_new_cluster_gets_webhooks_daemon_and_device_plugin() {
     let on: Vec<Component> = World::new()
         .all()
         .into_iter()
-        .filter(|(_, outcome)| matches!(outcome, Ok(Desired::On(_))))
+        .filter(|(_, outcome)| matches!(outcome, Ok(DesiredComponent::On(_))))
         .map(|(component, _)| component)
         .collect();
     assert_eq!(on, &Component::ALL[..4]);
@@ -39,7 +39,7 @@ fn the_catalogue_lists_exactly_the_rendered_objects() {
     };
     for (_, world) in variants::all() {
         for (component, outcome) in world.all() {
-            if let Ok(Desired::On(rendered)) = outcome {
+            if let Ok(DesiredComponent::On(rendered)) = outcome {
                 seen.entry(component)
                     .or_default()
                     .extend(rendered.objects.iter().map(key));
@@ -85,7 +85,7 @@ fn every_object_has_the_label_and_the_owner() {
     for (variant, mut world) in variants::all() {
         world.owners = World::new().owners;
         for (component, outcome) in world.all() {
-            let Ok(Desired::On(rendered)) = outcome else {
+            let Ok(DesiredComponent::On(rendered)) = outcome else {
                 continue;
             };
             for object in rendered.objects.iter().chain(&rendered.created_once) {

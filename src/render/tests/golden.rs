@@ -4,17 +4,17 @@ use std::{env, fmt::Write as _, fs, path::Path};
 
 use serde_json::Value;
 
-use super::{ComponentError, Desired, World, variants};
+use super::{ComponentError, DesiredComponent, World, variants};
 
 /// The objects of a variant as YAML documents, in the order in which they are applied.
 fn documents(world: &World) -> String {
     let mut text = String::new();
     for (component, outcome) in world.all() {
         match outcome {
-            Ok(Desired::Off) => writeln!(text, "# {component}: off").unwrap(),
+            Ok(DesiredComponent::Off) => writeln!(text, "# {component}: off").unwrap(),
             Err(ComponentError::Render(error)) => panic!("{error}"),
             Err(error) => writeln!(text, "# {component}: {error}").unwrap(),
-            Ok(Desired::On(rendered)) => {
+            Ok(DesiredComponent::On(rendered)) => {
                 for warning in &rendered.warnings {
                     writeln!(text, "# {component}: warning: {warning}").unwrap();
                 }
@@ -87,7 +87,9 @@ fn every_golden_document_reads_back() {
             .all()
             .iter()
             .map(|(_, outcome)| match outcome {
-                Ok(Desired::On(rendered)) => rendered.objects.len() + rendered.created_once.len(),
+                Ok(DesiredComponent::On(rendered)) => {
+                    rendered.objects.len() + rendered.created_once.len()
+                }
                 _ => 0,
             })
             .sum();

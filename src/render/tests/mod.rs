@@ -107,11 +107,11 @@ impl World {
         self.with("CLUSTER_TYPE", "openshift")
     }
 
-    fn all(&self) -> Vec<(Component, Result<Desired, ComponentError>)> {
+    fn all(&self) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
         let spec: SriovOperatorConfigSpec = serde_json::from_value(self.config.clone()).unwrap();
         let settings = Settings::from_variables(self.environment.clone()).unwrap();
         let features = Features::new(spec.feature_gates.iter().flatten());
-        let facts = Facts {
+        let facts = RenderInput {
             config: &spec,
             settings: &settings,
             features: &features,
@@ -127,7 +127,7 @@ impl World {
         all(&Renderer::embedded().unwrap(), &facts, &self.owners)
     }
 
-    fn outcome(&self, component: Component) -> Result<Desired, ComponentError> {
+    fn outcome(&self, component: Component) -> Result<DesiredComponent, ComponentError> {
         let mut all = self.all();
         let index = all.iter().position(|(each, _)| *each == component).unwrap();
         all.swap_remove(index).1
@@ -135,8 +135,8 @@ impl World {
 
     fn rendered(&self, component: Component) -> Rendered {
         match self.outcome(component).unwrap() {
-            Desired::On(rendered) => rendered,
-            Desired::Off => panic!("{component} is off"),
+            DesiredComponent::On(rendered) => rendered,
+            DesiredComponent::Off => panic!("{component} is off"),
         }
     }
 

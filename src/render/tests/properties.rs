@@ -10,7 +10,7 @@ use super::World;
 use crate::{
     api::{SriovOperatorConfigSpec, features::Features},
     cluster::daemon_nodes::linux_workers,
-    render::{Facts, Registration},
+    render::{Registration, RenderInput},
     settings::Settings,
 };
 
@@ -92,7 +92,7 @@ fn contexts() -> Vec<(Component, Value)> {
     let spec: SriovOperatorConfigSpec = serde_json::from_value(world.config.clone()).unwrap();
     let settings = Settings::from_variables(world.environment.clone()).unwrap();
     let registration = Registration::default();
-    let facts = Facts {
+    let facts = RenderInput {
         config: &spec,
         settings: &settings,
         features: &Features::new(spec.feature_gates.iter().flatten()),

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{super::Desired, World};
+use super::{super::DesiredComponent, World};
 
 /// A text that is valid as image, name, path and prefix, and that no template contains.
 const MARK: &str = "mark-3f";
@@ -23,7 +23,7 @@ fn world() -> World {
 fn places(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (_, outcome) in world.all() {
-        let Desired::On(rendered) = outcome.unwrap() else {
+        let DesiredComponent::On(rendered) = outcome.unwrap() else {
             continue;
         };
         for object in rendered.objects.iter().chain(&rendered.created_once) {
@@ -165,7 +165,7 @@ fn pods_of_a_daemon_set() {
 fn limited(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (_, outcome) in world.all() {
-        let Desired::On(rendered) = outcome.unwrap() else {
+        let DesiredComponent::On(rendered) = outcome.unwrap() else {
             continue;
         };
         for object in rendered

@@ -10,7 +10,7 @@ use tracing::{Instrument as _, debug_span};
 
 use super::{
     Cache, Caches, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool, SupportedNics,
-    recent::Recent,
+    recent::RecentPolicies,
 };
 use crate::{
     api::SriovOperatorConfig,
@@ -42,7 +42,7 @@ pub struct ClusterStores {
     policies: Cache<StoredPolicy>,
     nics: Cache<SupportedNics>,
     cluster: Arc<RwLock<Cluster>>,
-    recent: Arc<Recent>,
+    recent: Arc<RecentPolicies>,
     policy_list: SharedCall<Result<(), String>>,
     _subscriptions: [Subscription; 6],
 }
@@ -51,7 +51,7 @@ impl ClusterStores {
     /// Follows the caches.
     pub fn new(caches: &Caches) -> Arc<Self> {
         let cluster: Arc<RwLock<Cluster>> = Arc::default();
-        let recent = Arc::new(Recent::default());
+        let recent = Arc::new(RecentPolicies::default());
         let (nodes, states) = (caches.nodes(), caches.node_states());
         let (policies, nics) = (caches.policies(), caches.supported_nics());
         let subscriptions = [
@@ -200,7 +200,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>
 fn follow_policies(
     policies: &Cache<StoredPolicy>,
     cluster: Arc<RwLock<Cluster>>,
-    recent: Arc<Recent>,
+    recent: Arc<RecentPolicies>,
 ) -> Subscription {
     let cache = policies.clone();
     policies.subscribe(move |change| {

@@ -91,7 +91,7 @@ fn command(line: &[&str]) -> CheckCommand {
 /// Returns the report about these documents in the cluster of the tests.
 fn report(documents: &[Value]) -> CheckReport {
     let mut state = ClusterState::new(NAMESPACE);
-    for document in input::read(&[data("seed.yaml")], Limit::Dump).unwrap() {
+    for document in input::read(&[data("seed.yaml")], FileLimit::Dump).unwrap() {
         state.insert(&document.object);
     }
     let documents: Vec<Document> = documents.iter().map(document).collect();

@@ -44,7 +44,7 @@ fn a_report_does_not_control_the_terminal() {
 #[test]
 fn input_has_a_size_limit() {
     let zeros = ["/dev/zero".into()];
-    let error = input::read(&zeros, Limit::Objects).unwrap_err();
+    let error = input::read(&zeros, FileLimit::Objects).unwrap_err();
     assert_eq!(
         error.to_string(),
         "/dev/zero is larger than 64 MiB, which is the limit"

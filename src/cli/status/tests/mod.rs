@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Gathered, StatusReport};
+use super::{StatusObjects, StatusReport};
 use crate::{
     certs::{
         bundle::Bundle,
@@ -63,7 +63,7 @@ fn operator_pod() -> Value {
 }
 
 /// An installation without problems. The operator serves the operator webhook, and the injector is disabled.
-fn world() -> Gathered {
+fn world() -> StatusObjects {
     let issuer = ca();
     let serving = serving_certificate(&issuer);
     let bundle = STANDARD.encode(issuer.certificate().to_pem());
@@ -83,7 +83,7 @@ fn world() -> Gathered {
         json!({"metadata": {}, "data": Value::Object(entries.collect())})
     };
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
-    Gathered {
+    StatusObjects {
         held_nodes: Part::Read(Vec::new()),
         now: now(),
         namespace: "sriov".to_owned(),
@@ -199,7 +199,7 @@ fn lease(holder: &str, renewed: Timestamp) -> Value {
 }
 
 /// Returns the problems after a change. Each line has a problem and its remedy.
-fn problems(change: impl FnOnce(&mut Gathered)) -> Vec<String> {
+fn problems(change: impl FnOnce(&mut StatusObjects)) -> Vec<String> {
     let mut world = world();
     change(&mut world);
     let problems = StatusReport::new(&world).problems;
@@ -210,7 +210,7 @@ fn problems(change: impl FnOnce(&mut Gathered)) -> Vec<String> {
 }
 
 /// Asserts that there is one problem, which says all of this.
-fn one_problem(said: &[&str], change: impl FnOnce(&mut Gathered)) {
+fn one_problem(said: &[&str], change: impl FnOnce(&mut StatusObjects)) {
     let problems = problems(change);
     assert_eq!(problems.len(), 1, "{problems:#?}");
     for said in said {

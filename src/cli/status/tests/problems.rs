@@ -41,7 +41,7 @@ fn the_config() {
 
 #[test]
 fn a_config_that_is_stuck_in_deletion() {
-    let deleting = |world: &mut Gathered| {
+    let deleting = |world: &mut StatusObjects| {
         let mut deleting = config(&[condition("Ready", "True", "")]);
         deleting["metadata"]["deletionTimestamp"] = json!("2027-01-15T07:30:00Z");
         world.config = Part::Read(Some(object(deleting)));

@@ -122,7 +122,7 @@ impl Backends {
             let (name, error) = report.first_error()?;
             return Some(format!("this process to be ready: {name}: {error}"));
         };
-        // Then the old pods belong to the same DaemonSet. They do not have the port that the Service will use.
+        // The DaemonSet of the upstream operator has the same name, but its pods lack the new port.
         let replaces_pods = old.is_some_and(|old| !old.is_in_process);
         let live = daemon_sets.get(&self.namespace, component.daemon_set()?);
         let live = live.as_ref().and_then(|live| live.as_daemon_set());

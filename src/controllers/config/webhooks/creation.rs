@@ -29,14 +29,14 @@ impl Webhooks {
         &self,
         webhook: &DeployedWebhook<'_>,
         service: Option<&LiveService>,
-        renewed: &Result<(), String>,
+        certificate_check: &Result<(), String>,
         state: &mut WebhookState,
         plan: &mut WebhookPlan,
     ) {
         let missing = webhook.missing();
         let mut registered = webhook.registered();
         let needs_policy = !webhook.ca_bundle.is_own()
-            && renewed.is_ok()
+            && certificate_check.is_ok()
             && !state.is_reachable
             && registered.any(|(_, live)| live.ignores_failures);
         if missing.is_empty() && !needs_policy {
@@ -46,7 +46,7 @@ impl Webhooks {
         let lacks = if matches!(plan.step, BackendStep::Blocked | BackendStep::Preparing) {
             Some("the new backend".to_owned())
         } else {
-            self.missing_answer(webhook, service, renewed, state, plan)
+            self.missing_answer(webhook, service, certificate_check, state, plan)
                 .await
         };
         if let Some(lacks) = lacks.filter(|_| !missing.is_empty()) {
@@ -60,14 +60,14 @@ impl Webhooks {
         &self,
         webhook: &DeployedWebhook<'_>,
         service: Option<&LiveService>,
-        renewed: &Result<(), String>,
+        certificate_check: &Result<(), String>,
         state: &mut WebhookState,
         plan: &mut WebhookPlan,
     ) -> Option<String> {
         // Another issuer needs the configuration to write its bundle. Until then, the API server ignores the webhook.
-        let is_ignored = !webhook.ca_bundle.is_own() && renewed.is_err();
+        let is_ignored = !webhook.ca_bundle.is_own() && certificate_check.is_err();
         if !is_ignored {
-            if let Err(missing) = renewed {
+            if let Err(missing) = certificate_check {
                 return Some(missing.clone());
             }
             if let Some(missing) = self.missing_backend(webhook, None, plan).await {

@@ -31,7 +31,7 @@ use self::{
 };
 use super::{
     ConfigKey,
-    certificates::{CaBundle, Issued},
+    certificates::{CaBundle, IssuedCertificates},
 };
 use crate::{
     certs::{
@@ -71,7 +71,11 @@ impl Webhooks {
 
     /// Plans what can change now about the webhook of a component. Returns `None` while the serving Secrets are not read. Their
     /// first list triggers a reconcile.
-    pub(crate) async fn plan(&self, component: Component, issued: &Issued) -> Option<WebhookPlan> {
+    pub(crate) async fn plan(
+        &self,
+        component: Component,
+        issued: &IssuedCertificates,
+    ) -> Option<WebhookPlan> {
         if !self.context.serving.is_filled() {
             return None;
         }
@@ -131,8 +135,8 @@ impl Webhooks {
             plan.wait_for("a node for its DaemonSet, whose tolerations --daemon-sets can extend");
         }
         let mut inherited = webhook.inherited_cas(&state.published);
-        let renewed = webhook.check_certificate(&inherited);
-        let is_accepted = renewed.is_ok() && webhook.is_accepted();
+        let certificate_check = webhook.check_certificate(&inherited);
+        let is_accepted = certificate_check.is_ok() && webhook.is_accepted();
         let settle_time = self.context.settings.lifetimes.settle_time;
         let settles_in = state.settles_in(is_accepted, &inherited, settle_time);
 
@@ -142,8 +146,15 @@ impl Webhooks {
             webhook.registered().next().is_some() && self.backends.is_other(service)
         });
         if let Some(service) = old_backend {
-            self.plan_move(webhook, service, &renewed, settles_in, state, &mut plan)
-                .await;
+            self.plan_move(
+                webhook,
+                service,
+                &certificate_check,
+                settles_in,
+                state,
+                &mut plan,
+            )
+            .await;
         } else {
             let moved_for = state.moved_at.map(|at| at.elapsed());
             let remaining =
@@ -170,9 +181,9 @@ impl Webhooks {
             }
         }
 
-        self.plan_creation(webhook, service, &renewed, state, &mut plan)
+        self.plan_creation(webhook, service, &certificate_check, state, &mut plan)
             .await;
-        let is_working = renewed.is_ok() && state.is_reachable;
+        let is_working = certificate_check.is_ok() && state.is_reachable;
         for (configuration, live) in &webhook.live {
             let registration = webhook.registration(*live, &inherited, is_working);
             plan.registrations.insert(*configuration, registration);
@@ -181,7 +192,7 @@ impl Webhooks {
             inherited.extend(bundle.certificates().iter().cloned());
             state.published = inherited;
         }
-        if let Err(missing) = renewed {
+        if let Err(missing) = certificate_check {
             plan.wait_for(missing);
         }
         plan
@@ -192,13 +203,13 @@ impl Webhooks {
         &self,
         webhook: &DeployedWebhook<'_>,
         service: &LiveService,
-        renewed: &Result<(), String>,
+        certificate_check: &Result<(), String>,
         settles_in: Option<Duration>,
         state: &mut WebhookState,
         plan: &mut WebhookPlan,
     ) {
         plan.step = BackendStep::Preparing;
-        let missing = if let Err(missing) = renewed {
+        let missing = if let Err(missing) = certificate_check {
             // The replicas serve a certificate of the operator's CA only after the configurations contain this CA. So the
             // configurations change first, if the API server still accepts the old certificate.
             let has_own_ca =
