@@ -24,7 +24,7 @@ use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
 };
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tracing::{Instrument, Level, debug, debug_span, enabled, error, info, warn};
 
 use super::{
@@ -49,10 +49,6 @@ const MAX_LOGGED_REASON: usize = 4096;
 
 /// Reviews with more bytes wait for each other, and not for the smaller ones, so that these are always fast.
 const LARGE_REVIEW: usize = 256 * 1024;
-
-/// The number of smaller reviews that run or are ready to run at the same time. Each can need a few milliseconds, and a probe waits for
-/// all of them. With fewer, the reviews of an API server would wait for each other while the process is busy with new connections.
-const SMALL_REVIEWS: usize = 64;
 
 /// The most log lines about requests in a second. Everybody who reaches the port can send requests.
 const LINES_PER_SECOND: u32 = 200;
@@ -92,7 +88,6 @@ struct RouterState {
     budget: BodyBudget,
     responses: BodyBudget,
     reviews: Semaphore,
-    small_reviews: Turns,
     large_reviews: Turns,
     /// The reviews of expensive webhooks.
     expensive_reviews: Turns,
@@ -150,7 +145,6 @@ pub fn router(
         budget: BodyBudget::new(limits.body_bytes),
         responses: BodyBudget::new(limits.response_bytes),
         reviews: Semaphore::new(limits.reviews.min(Semaphore::MAX_PERMITS)),
-        small_reviews: Turns::new(SMALL_REVIEWS),
         large_reviews: Turns::new(1),
         expensive_reviews: Turns::new(1),
         lines: LineLimit::new(),
@@ -224,23 +218,41 @@ impl WebhookRoute {
         let in_time = deadline.min(started + limits.body_time);
         let limit = limits.review_bytes;
         let body = body::read(body, limit, &self.shared.budget, client, in_time).await?;
-        let shared = &self.shared;
-        let is_large = body.bytes.len() > LARGE_REVIEW;
-        let turns = if self.webhook.is_expensive() {
-            &shared.expensive_reviews
-        } else if is_large {
-            &shared.large_reviews
-        } else {
-            &shared.small_reviews
-        };
-        let answer = pin!(self.answer_review(&body, started));
+        let (body, shared) = (Arc::new(body), &self.shared);
         tokio::select! {
             biased;
-            answer = turns.run(client, run_beside_other_tasks(is_large, answer)) => answer,
+            answer = self.answer_in_turn(&body, client, started) => answer,
             () = body.evicted() => Err(HttpError::Overloaded),
             () = shared.stop.cancelled() => Err(HttpError::Stopping),
             () = sleep_until(deadline) => Err(HttpError::Deadline),
         }
+    }
+
+    /// Answers a small review of a pod at once. The other reviews can need much time and memory, so they wait for each other.
+    async fn answer_in_turn(
+        &self,
+        body: &Arc<ReceivedBody>,
+        client: IpAddr,
+        started: Instant,
+    ) -> Result<Vec<u8>, HttpError> {
+        let is_large = body.bytes.len() > LARGE_REVIEW;
+        let turns = if self.webhook.is_expensive() {
+            self.shared.expensive_reviews.clone()
+        } else if is_large {
+            self.shared.large_reviews.clone()
+        } else {
+            return self.answer_review(body, started).await;
+        };
+        // The task of the connection must not get the turn, because it can wait for all other connections of its client.
+        let (route, body) = (self.clone(), Arc::clone(body));
+        let task = tokio::spawn(async move {
+            let answer = pin!(route.answer_review(&body, started));
+            turns
+                .run(client, run_beside_other_tasks(is_large, answer))
+                .await
+        });
+        let answer = AbortOnDropHandle::new(task).await;
+        answer.unwrap_or_else(|error| Err(HttpError::Unavailable(error.to_string())))
     }
 
     /// Decodes a review, and returns the JSON text of the response.

@@ -1,4 +1,4 @@
-//! Runs only a few reviews at the same time, and lets the client addresses take turns.
+//! Runs only a few large or expensive reviews at the same time, and lets the client addresses take turns.
 //!
 //! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
 //! API server, a probe and the Lease would wait for all of them. With turns, a client waits for at most one review of each other client.
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
     sync::oneshot,
-    task::block_in_place,
+    task::{block_in_place, yield_now},
 };
 
 /// The turns of reviews. Clones share the turns.
@@ -74,10 +74,13 @@ impl Turns {
     }
 
     /// Runs `work`. It has a turn only while it computes, and not while it waits, for example for the API server.
+    /// Each call needs its own task, because it takes a turn whenever the task wakes up.
     pub(super) async fn run<T>(&self, client: IpAddr, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
             let turn = self.next(client).await;
+            // Meanwhile, other tasks run, and the other reviews that are ready to run enter the queue.
+            yield_now().await;
             let polled = poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await;
             drop(turn);
             if let Poll::Ready(output) = polled {
@@ -263,8 +266,12 @@ mod tests {
     async fn work_that_waits_has_no_turn() {
         let turns = Turns::new(1);
         let begun = Instant::now();
-        let wait = || turns.run(client(1), sleep(Duration::from_secs(1)));
-        futures::join!(wait(), wait(), wait());
+        let wait = |turns: Turns| {
+            tokio::spawn(async move { turns.run(client(1), sleep(Duration::from_secs(1))).await })
+        };
+        for task in [(); 3].map(|()| wait(turns.clone())) {
+            task.await.unwrap();
+        }
         assert_eq!(begun.elapsed(), Duration::from_secs(1));
         assert!(turns.next(client(1)).now_or_never().is_some());
     }

@@ -2,7 +2,7 @@
 //!
 //! The loop of hyper is not sufficient, because it has one time limit for a slow request and an idle connection.
 
-use std::{io, net::IpAddr, sync::Arc, time::Duration};
+use std::{io, net::IpAddr, pin::pin, sync::Arc, time::Duration};
 
 use axum::Router;
 use futures::FutureExt;
@@ -188,7 +188,7 @@ pub async fn serve(
     info!(%address, tls = server.tls.is_some(), "listening");
 
     let mut warned: Option<Instant> = None;
-    let mut stop = std::pin::pin!(shutdown.stop.cancelled());
+    let mut stop = pin!(shutdown.stop.cancelled());
     loop {
         tokio::select! {
             () = &mut stop => break,
@@ -260,7 +260,9 @@ impl Server {
         let server = self.clone();
         tasks.spawn(async move {
             let _open = InProgress::enter(&server.metrics.open);
-            let reason = server.run(stream, &permit).await;
+            let connection = pin!(server.run(stream, &permit));
+            let give_up = server.wait_for_end(&permit, EVICTED_ANSWER_WITHIN);
+            let reason = permit.time_share.run(connection, give_up).await;
             server
                 .metrics
                 .ended
@@ -312,14 +314,9 @@ impl Server {
         permit: &ConnectionPermit,
         after_eviction: Duration,
     ) -> Result<T, CloseReason> {
-        let evicted = async {
-            permit.evicted().await;
-            sleep(after_eviction).await;
-        };
         let result = tokio::select! {
             result = timeout_at(deadline, step) => result,
-            () = evicted => return Err(CloseReason::Evicted),
-            () = self.stages.over.cancelled() => return Err(CloseReason::Shutdown),
+            reason = self.wait_for_end(permit, after_eviction) => return Err(reason),
         };
         match result {
             Ok(Ok(done)) => Ok(done),
@@ -332,6 +329,22 @@ impl Server {
                 Err(CloseReason::HandshakeFailed)
             }
             Err(_) => Err(CloseReason::SlowHandshake),
+        }
+    }
+
+    /// Waits until the server stops, or until the connection has been evicted for `after_eviction`.
+    async fn wait_for_end(
+        &self,
+        permit: &ConnectionPermit,
+        after_eviction: Duration,
+    ) -> CloseReason {
+        let evicted = async {
+            permit.evicted().await;
+            sleep(after_eviction).await;
+        };
+        tokio::select! {
+            () = evicted => CloseReason::Evicted,
+            () = self.stages.over.cancelled() => CloseReason::Shutdown,
         }
     }
 

@@ -20,6 +20,8 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
+use super::time_share::TimeShare;
+
 /// The number of client addresses in the log. Administrators need the addresses of the API servers for a NetworkPolicy.
 const MAX_LOGGED_ADDRESSES: usize = 100;
 
@@ -38,6 +40,8 @@ struct Connections {
     new: ConnectionPool,
     served: ConnectionPool,
     logged_addresses: HashSet<IpAddr>,
+    /// The processor time of each address, and the number of its open connections.
+    time_shares: HashMap<IpAddr, (Arc<TimeShare>, usize)>,
 }
 
 /// The connections of one kind by client address, with the least recently used one first.
@@ -55,6 +59,7 @@ pub(super) struct ConnectionPermit {
     /// The second of the last use, counted from 1. It is 0 for a new connection.
     last_used: AtomicU64,
     eviction: CancellationToken,
+    pub(super) time_share: Arc<TimeShare>,
 }
 
 impl ConnectionLimit {
@@ -68,6 +73,7 @@ impl ConnectionLimit {
                 new: ConnectionPool::new(new),
                 served: ConnectionPool::new(served),
                 logged_addresses: HashSet::new(),
+                time_shares: HashMap::new(),
             }),
         }))
     }
@@ -80,7 +86,10 @@ impl ConnectionLimit {
         let mut connections = self.0.connections.lock();
         let order = connections.next_order();
         connections.new.insert(address, order, eviction.clone());
+        let (time_share, open) = connections.time_shares.entry(address).or_default();
+        *open += 1;
         ConnectionPermit {
+            time_share: Arc::clone(time_share),
             shared: Arc::clone(&self.0),
             address,
             order: AtomicU64::new(order),
@@ -222,6 +231,10 @@ impl Drop for ConnectionPermit {
             &mut connections.served
         };
         pool.remove(self.address, *self.order.get_mut());
+        match connections.time_shares.get_mut(&self.address) {
+            Some((_, open)) if *open > 1 => *open -= 1,
+            _ => drop(connections.time_shares.remove(&self.address)),
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 //! [`serve`] serves any [`axum::Router`]. The certificates come from a [`rustls::server::ResolvesServerCert`].
 //!
 //! ```text
-//! listener -> connection limit -> TLS handshake -> connection (time limits) -> router
+//! listener -> connection limit -> time share -> TLS handshake -> connection (time limits) -> router
 //! ```
 
 mod accept;
@@ -11,6 +11,7 @@ mod client_auth;
 mod connection;
 mod connection_limit;
 mod listener;
+mod time_share;
 pub mod tls;
 
 pub use accept::{ListenerMetrics, ServerOptions, ServerShutdown, serve};

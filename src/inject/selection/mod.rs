@@ -4,7 +4,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap, net::IpAddr};
 
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
 use super::json_object::JsonObject;
@@ -161,7 +161,9 @@ fn json_element(element: &str) -> Result<SelectedNetwork, String> {
             "bandwidth" => check("bandwidth", value, BANDWIDTH, |rates: Members| {
                 rates.iter().all(has_right_type)
             })?,
-            "cni-args" => check("cni-args", value, "an object", |_: Members| true)?,
+            "cni-args" => check("cni-args", value, "an object", |IgnoredAny| {
+                value.starts_with('{')
+            })?,
             _ => {}
         }
     }

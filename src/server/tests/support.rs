@@ -1,6 +1,13 @@
 //! A test server, and a client that can send incomplete requests.
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
 
 use arc_swap::ArcSwap;
 use axum::{Router, routing::post};
@@ -112,7 +119,16 @@ pub(super) struct TestServer {
 
 /// Creates the routes: `/echo` returns the body, `/slow` needs 300 ms, and `/never` responds after `give_up` is cancelled.
 fn routes(give_up: CancellationToken) -> Router {
+    let calls = Arc::new(AtomicUsize::new(0));
     Router::new()
+        // Blocks the thread, and returns the number of the earlier calls.
+        .route(
+            "/busy",
+            post(|| async move {
+                std::thread::sleep(Duration::from_millis(10));
+                calls.fetch_add(1, Ordering::Relaxed).to_string()
+            }),
+        )
         .route("/echo", post(|body: String| async { body }))
         .route(
             "/slow",
