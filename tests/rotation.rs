@@ -225,18 +225,18 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
         scene.operator.start()?;
         scene.operator.ready().await?;
     }
-    eventually(PATIENCE, "the removal of the first CA", async || {
+    // The next rotation can retire the successor before the test reads the Secret.
+    let data = eventually(PATIENCE, "the removal of the first CA", async || {
         let data = ca_data(&scene).await?;
         ensure!(
-            !data["retired.crt"].is_string(),
+            data["retired.crt"] != first,
             "the Secret still has the old CA"
         );
-        Ok(())
+        Ok(data)
     })
     .await?;
-    let data = ca_data(&scene).await?;
     ensure!(
-        data["ca.crt"] == successor || data["next.crt"].is_string(),
+        data["ca.crt"] == successor || data["retired.crt"] == successor,
         "the successor is not in force"
     );
     let (kind, name) = CONFIGURATIONS[0];
