@@ -4,11 +4,13 @@ use std::fmt;
 
 use crate::{
     names::{check_label_key, check_label_value},
-    text::{ShortList, one_line, quote, quote_value},
+    text::{ShortList, one_line, quote, quote_value, shorten},
 };
 
 /// The most errors in the message of a denial.
 const MAX_IN_MESSAGE: usize = 20;
+/// The longest field or reason in bytes. The error of a library can repeat a whole value.
+const MAX_PART: usize = 4096;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FieldErrorKind {
@@ -64,10 +66,10 @@ impl FieldError {
         detail: impl Into<String>,
     ) -> Self {
         Self {
-            field: one_line(&field.into()),
+            field: one_line(&shorten(&field.into(), MAX_PART)),
             kind,
             value,
-            detail: one_line(&detail.into()),
+            detail: one_line(&shorten(&detail.into(), MAX_PART)),
         }
     }
 
@@ -194,6 +196,13 @@ pub(crate) fn entry_path(map: &str, key: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_part_of_an_error_is_long() {
+        let long = "x".repeat(1_000_000);
+        let error = FieldError::invalid(&long, &long, &long);
+        assert!(error.to_string().len() < 3 * MAX_PART);
+    }
 
     #[test]
     fn errors_have_the_format_of_kubernetes() {
