@@ -323,15 +323,16 @@ async fn an_api_server_is_answered_during_a_connection_flood_from_the_same_addre
 async fn a_client_does_not_wait_for_all_busy_connections_of_another_address() {
     let (server, _metrics) = start_without_tls(ServerOptions::default());
     let mut clients = Vec::new();
-    for address in [2; 100].into_iter().chain([1]) {
+    // In the middle, because the runtime can begin with the first or the last connection.
+    for address in [2; 60].into_iter().chain([1]).chain([2; 60]) {
         clients.push(connect_from(address, server).await.unwrap());
     }
     for client in &mut clients {
         client.write(&request("/busy", "")).await.unwrap();
     }
-    let response = clients.pop().unwrap().read().await.unwrap();
+    let response = clients.remove(60).read().await.unwrap();
     let earlier_calls: usize = response.body.parse().unwrap();
-    assert!(earlier_calls < 50, "{earlier_calls}");
+    assert!(earlier_calls < 30, "{earlier_calls}");
     for client in &mut clients {
         assert_eq!(client.read().await.unwrap().code, 200);
     }
