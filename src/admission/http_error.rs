@@ -20,6 +20,8 @@ pub(super) enum HttpError {
     Method(Method),
     #[error("Content-Type {0} is not supported; send admission reviews as application/json")]
     ContentType(String),
+    #[error("Transfer-Encoding is not supported; send admission reviews with Content-Length")]
+    TransferEncoding,
     #[error("the review has {size} bytes, but the limit is {limit} bytes")]
     TooLarge { size: usize, limit: usize },
     #[error("{0}")]
@@ -47,6 +49,7 @@ impl HttpError {
             Self::Path(_) => (StatusCode::NOT_FOUND, "NotFound"),
             Self::Method(_) => (StatusCode::METHOD_NOT_ALLOWED, "MethodNotAllowed"),
             Self::ContentType(_) => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "UnsupportedMediaType"),
+            Self::TransferEncoding => (StatusCode::LENGTH_REQUIRED, "BadRequest"),
             Self::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "RequestEntityTooLarge"),
             Self::InvalidReview(_) | Self::IncompleteBody => {
                 (StatusCode::BAD_REQUEST, "BadRequest")

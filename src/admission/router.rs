@@ -17,7 +17,11 @@ use axum::{
     routing::any,
 };
 use futures::FutureExt;
-use http::{HeaderValue, Method, header::CONTENT_TYPE, request::Parts};
+use http::{
+    HeaderValue, Method,
+    header::{CONTENT_TYPE, TRANSFER_ENCODING},
+    request::Parts,
+};
 use http_body::Body as _;
 use parking_lot::Mutex;
 use tokio::{
@@ -422,6 +426,10 @@ fn encode(uid: &str, decision: &Decision) -> Result<Vec<u8>, HttpError> {
 fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError> {
     if parts.method != Method::POST {
         return Err(HttpError::Method(parts.method.clone()));
+    }
+    // An API server always sends the length. The sizes of chunks can be endless, and the limits of a body do not count them.
+    if parts.headers.contains_key(TRANSFER_ENCODING) {
+        return Err(HttpError::TransferEncoding);
     }
     let media_type = parts.headers.get(CONTENT_TYPE);
     let media_type = media_type.map_or(&b""[..], |value| value.as_bytes());

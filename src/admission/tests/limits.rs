@@ -236,3 +236,12 @@ async fn long_names_are_shortened_in_the_log() {
     assert_eq!(log.matches("denied").count(), 2, "{log}");
     assert!(log.contains("nnn...") && log.len() < 5000, "{}", log.len());
 }
+
+#[tokio::test]
+async fn a_body_in_chunks_is_not_read() {
+    let request = HttpRequest::post("/mutate")
+        .header("content-type", "application/json")
+        .header("transfer-encoding", "chunked");
+    let answer = usual().send(request.body(Body::from("{}")).unwrap()).await;
+    assert!(answer.http_error(411).contains("Content-Length"));
+}
