@@ -10,7 +10,7 @@ use std::{path::PathBuf, time::Duration};
 use kube::{Api, Client, api::ListParams};
 use tokio::{
     sync::watch,
-    time::{Instant, sleep},
+    time::{Instant, sleep, timeout},
 };
 use tracing::{error, info};
 
@@ -18,7 +18,7 @@ use super::client;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     health::CheckResult,
-    k8s::call::call_within,
+    k8s::error_message,
     stores::Cache,
 };
 
@@ -62,7 +62,8 @@ async fn follow_with<C>(
         let silence = silence.unwrap_or_else(|| started.elapsed());
         let is_cut_off = silence >= SILENCE && {
             let asked = async { ask(new_client().await?, namespace).await };
-            let answer = asked.await;
+            let answer = timeout(ANSWER_WITHIN, asked).await;
+            let answer = answer.unwrap_or_else(|_| Err("no answer".to_owned()));
             if let Err(error) = &answer {
                 info!(error, "the API server does not answer a new client either");
             }
@@ -89,9 +90,8 @@ async fn ask(client: Client, namespace: &str) -> Result<(), String> {
     let only = ListParams::default()
         .fields(&format!("metadata.name={DEFAULT_CONFIG_NAME}"))
         .limit(1);
-    let listed = configs.list_metadata(&only);
-    let listed = call_within(ANSWER_WITHIN, "list", "the config", listed).await;
-    listed.map(drop).map_err(|error| error.to_string())
+    let listed = configs.list_metadata(&only).await;
+    listed.map(drop).map_err(|error| error_message(&error))
 }
 
 #[cfg(test)]
