@@ -82,6 +82,14 @@ pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>
     template.spec.as_ref()?.node_selector.as_ref()
 }
 
+/// Returns whether Kubernetes has found no node for the pods of a `DaemonSet`.
+pub fn has_no_node(daemon_set: &DaemonSet) -> bool {
+    let status = daemon_set.status.as_ref();
+    status.is_some_and(|status| {
+        status.observed_generation.is_some() && status.desired_number_scheduled == 0
+    })
+}
+
 /// The caches of a process. Clones are the same caches.
 ///
 /// The first call of a function starts the watch, which lasts as long as the process. So a replica watches what only the

@@ -15,7 +15,7 @@ use crate::{
     cli::part::Part,
     k8s::pod::{has_labels, is_ready, why_not_running},
     render::Component,
-    stores::node_selector,
+    stores::{has_no_node, node_selector},
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -126,7 +126,6 @@ fn daemon_set(live: &DaemonSet, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
     let labels: Vec<String> = labels
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
-    let selects_none = status.observed_generation.is_some() && status.desired_number_scheduled == 0;
     WorkloadStatus {
         name: format!("DaemonSet {}", live.name_any()),
         desired: status.desired_number_scheduled,
@@ -134,7 +133,7 @@ fn daemon_set(live: &DaemonSet, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
         outdated: (status.current_number_scheduled
             - status.updated_number_scheduled.unwrap_or_default())
         .max(0),
-        selects_no_node: selects_none.then(|| labels.join(",")),
+        selects_no_node: has_no_node(live).then(|| labels.join(",")),
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
     }
 }

@@ -17,7 +17,7 @@ use crate::{
     k8s::apply::{LiveObject, is_managed},
     render::Component,
     settings::AdmissionServing,
-    stores::Cache,
+    stores::{Cache, has_no_node},
 };
 
 /// The label in the selector of a Service that leads to the pods of the operator.
@@ -103,12 +103,7 @@ impl Backends {
     pub(super) fn has_no_node(&self, component: Component) -> bool {
         let wanted = self.daemon_sets.as_ref().zip(component.daemon_set());
         let live = wanted.and_then(|(all, name)| all.get(&self.namespace, name));
-        let status = live
-            .as_ref()
-            .and_then(|live| live.as_daemon_set()?.status.as_ref());
-        status.is_some_and(|status| {
-            status.observed_generation.is_some() && status.desired_number_scheduled == 0
-        })
+        live.is_some_and(|live| live.as_daemon_set().is_some_and(has_no_node))
     }
 
     /// Returns what the wanted backend lacks to answer calls. `old` is the Service while it leads to another backend.
