@@ -11,12 +11,18 @@ use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, Scene, both_web
 use crate::support::wait::{eventually, throughout};
 use crate::support::{NAMESPACE, world};
 
-#[tokio::test]
-async fn separate_workloads_serve_the_webhooks() -> Result<()> {
+/// Starts an operator with dedicated serving, and without a config.
+async fn start_dedicated() -> Result<Scene> {
     let mut scene = Scene::installed().await?;
     chart::grant(scene.admin(), "dedicated").await?;
     scene.operator.set("ADMISSION_SERVING", "dedicated");
     scene.operator.start()?;
+    Ok(scene)
+}
+
+#[tokio::test]
+async fn separate_workloads_serve_the_webhooks() -> Result<()> {
+    let mut scene = start_dedicated().await?;
     scene.configure(&both_webhooks()).await?;
 
     // The operator registers a webhook only after its server responds.
@@ -80,10 +86,7 @@ async fn separate_workloads_serve_the_webhooks() -> Result<()> {
 
 #[tokio::test]
 async fn after_a_change_to_in_process_the_workloads_are_deleted() -> Result<()> {
-    let mut scene = Scene::installed().await?;
-    chart::grant(scene.admin(), "dedicated").await?;
-    scene.operator.set("ADMISSION_SERVING", "dedicated");
-    scene.operator.start()?;
+    let mut scene = start_dedicated().await?;
     scene
         .configure(&json!({ "enableOperatorWebhook": true, "enableInjector": false }))
         .await?;
@@ -122,10 +125,7 @@ async fn after_a_change_to_in_process_the_workloads_are_deleted() -> Result<()> 
 
 #[tokio::test]
 async fn the_keys_stay_on_the_control_plane_if_it_has_nodes() -> Result<()> {
-    let mut scene = Scene::installed().await?;
-    chart::grant(scene.admin(), "dedicated").await?;
-    scene.operator.set("ADMISSION_SERVING", "dedicated");
-    scene.operator.start()?;
+    let scene = start_dedicated().await?;
     scene.configure(&both_webhooks()).await?;
     for label in [None, Some(""), None] {
         let labels = json!({ "node-role.kubernetes.io/control-plane": label });
@@ -147,10 +147,7 @@ async fn the_keys_stay_on_the_control_plane_if_it_has_nodes() -> Result<()> {
 
 #[tokio::test]
 async fn the_condition_names_a_workload_without_a_node() -> Result<()> {
-    let mut scene = Scene::installed().await?;
-    chart::grant(scene.admin(), "dedicated").await?;
-    scene.operator.set("ADMISSION_SERVING", "dedicated");
-    scene.operator.start()?;
+    let scene = start_dedicated().await?;
     scene.configure(&both_webhooks()).await?;
     let status = json!({ "observedGeneration": 1, "desiredNumberScheduled": 0 });
     eventually(Duration::from_secs(20), "the condition", async || {
