@@ -102,7 +102,7 @@ pub fn find_placement<'a>(
         return DaemonPlacement::Unselected { has_label };
     };
     let (rdma_mode, rdma_note) = match rdma::mode(pools, |key| node.label(key)) {
-        RdmaMode::DesiredComponent(mode) => (mode, None),
+        RdmaMode::Desired(mode) => (mode, None),
         RdmaMode::Unchanged(why) => (rdma_mode, Some(why)),
     };
     DaemonPlacement::Selected(Box::new(SelectedNode {

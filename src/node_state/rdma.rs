@@ -6,7 +6,7 @@ use crate::cluster::pool::Pool;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RdmaMode<'a> {
     /// The mode of the pool, or `None` if no pool sets one.
-    DesiredComponent(Option<&'a str>),
+    Desired(Option<&'a str>),
     /// The node keeps its mode for this reason, because a change of the mode reboots the node.
     Unchanged(String),
 }
@@ -34,8 +34,8 @@ pub fn mode<'a, 'l>(
         }
     }
     match (selecting, invalid) {
-        (Some(pool), _) => RdmaMode::DesiredComponent(pool.rdma_mode()),
-        (None, None) => RdmaMode::DesiredComponent(None),
+        (Some(pool), _) => RdmaMode::Desired(pool.rdma_mode()),
+        (None, None) => RdmaMode::Desired(None),
         (None, Some(pool)) => {
             RdmaMode::Unchanged(format!("pool {} has an invalid selector", pool.name()))
         }
@@ -64,36 +64,36 @@ mod tests {
         let vm = || json!({"matchLabels": {"role": "vm"}});
         let of = |selector: Value, mode: &str| json!({"nodeSelector": selector, "rdmaMode": mode});
         for (pools, expected) in [
-            (vec![], RdmaMode::DesiredComponent(None)),
+            (vec![], RdmaMode::Desired(None)),
             (
                 vec![pool("a", of(bm(), "exclusive"))],
-                RdmaMode::DesiredComponent(Some("exclusive")),
+                RdmaMode::Desired(Some("exclusive")),
             ),
             (
                 vec![pool("a", of(vm(), "exclusive"))],
-                RdmaMode::DesiredComponent(None),
+                RdmaMode::Desired(None),
             ),
             (
                 vec![pool("a", json!({"rdmaMode": "shared"}))],
-                RdmaMode::DesiredComponent(Some("shared")),
+                RdmaMode::Desired(Some("shared")),
             ),
             (
                 vec![pool("a", json!({"nodeSelector": bm()}))],
-                RdmaMode::DesiredComponent(None),
+                RdmaMode::Desired(None),
             ),
             (
                 vec![
                     pool("a", of(vm(), "shared")),
                     pool("b", of(bm(), "exclusive")),
                 ],
-                RdmaMode::DesiredComponent(Some("exclusive")),
+                RdmaMode::Desired(Some("exclusive")),
             ),
             (
                 vec![pool(
                     "a",
                     json!({"ovsHardwareOffloadConfig": {"name": "w"}, "rdmaMode": "shared"}),
                 )],
-                RdmaMode::DesiredComponent(None),
+                RdmaMode::Desired(None),
             ),
         ] {
             assert_eq!(rdma_mode(&pools), expected, "{pools:?}");
@@ -120,7 +120,7 @@ mod tests {
         );
         assert_eq!(
             rdma_mode(&[broken(), any()]),
-            RdmaMode::DesiredComponent(Some("shared"))
+            RdmaMode::Desired(Some("shared"))
         );
         assert!(broken().unwrap().selector_error().unwrap().contains("Like"));
     }

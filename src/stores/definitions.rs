@@ -181,7 +181,7 @@ impl StoredDefinition {
     }
 
     /// Returns whether the fields that the operator owns are as wanted. Users can add other fields.
-    pub(crate) fn record_unchanged(&self, wanted: &NetworkDefinition) -> bool {
+    pub(crate) fn is_as_wanted(&self, wanted: &NetworkDefinition) -> bool {
         let has_resource = match &wanted.resource {
             Some(name) => self.resource == ResourceName::Named(fingerprint(name.as_str())),
             // A user can add a resource. The upstream operator wrote the prefix alone.
@@ -356,12 +356,12 @@ mod tests {
             wanted(&[("team", "a")], &[]),
         ];
         for operation in ["Update", "Apply"] {
-            assert!(stored(&plain, operation).record_unchanged(&plain));
-            assert!(!stored(&plain, operation).record_unchanged(&labeled));
+            assert!(stored(&plain, operation).is_as_wanted(&plain));
+            assert!(!stored(&plain, operation).is_as_wanted(&labeled));
             let labeled_object = stored(&labeled, operation);
-            assert!(labeled_object.record_unchanged(&labeled));
+            assert!(labeled_object.is_as_wanted(&labeled));
             for other in &others {
-                assert!(!labeled_object.record_unchanged(other), "{other:?}");
+                assert!(!labeled_object.is_as_wanted(other), "{other:?}");
             }
             assert_eq!(labeled_object.needs_adoption, operation == "Update");
             assert!(!stored(&plain, operation).needs_adoption);

@@ -231,8 +231,8 @@ fn alerts_and_dashboard_use_existing_metrics() -> Result<()> {
     for expression in strings(rules).into_iter().chain(strings(&dashboard)) {
         let words =
             expression.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-        let managed = ["sriov_operator_", "controller_runtime_", "leader_election_"];
-        used.extend(words.filter(|word| managed.iter().any(|prefix| word.starts_with(prefix))));
+        let prefixes = ["sriov_operator_", "controller_runtime_", "leader_election_"];
+        used.extend(words.filter(|word| prefixes.iter().any(|prefix| word.starts_with(prefix))));
     }
     ensure!(used.len() > 10, "found {used:?}");
     for name in used {

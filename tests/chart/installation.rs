@@ -246,11 +246,11 @@ async fn a_release_of_the_upstream_chart_is_upgraded_in_place() -> Result<()> {
     let deployment = admin.must_get(DEPLOYMENT, RELEASE).await?;
     let config = admin.must_get(CONFIG, "default").await?;
 
-    let managed = [
+    let arguments = [
         "--reset-then-reuse-values",
         "--set=images.operator=example.com/sriov-operator:test",
     ];
-    run("upgrade", &chart(), &managed)?;
+    run("upgrade", &chart(), &arguments)?;
     let upgraded = admin.must_get(DEPLOYMENT, RELEASE).await?;
     ensure!(upgraded["metadata"]["uid"] == deployment["metadata"]["uid"]);
     let environment = environment(&upgraded["spec"]["template"]["spec"])?;

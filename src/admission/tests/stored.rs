@@ -47,7 +47,7 @@ fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'s
     (webhooks, run.boxed())
 }
 
-async fn is_filled(api: &FakeApi) -> Webhooks {
+async fn filled(api: &FakeApi) -> Webhooks {
     let (webhooks, run) = webhooks_for(api, FailurePolicy::Fail);
     tokio::spawn(run);
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -91,7 +91,7 @@ fn node_policy(num_vfs: u32) -> Value {
 async fn a_pod_gets_the_resources_of_its_networks() {
     let api = FakeApi::default();
     api.put(NADS, nad("net"));
-    let webhooks = is_filled(&api).await;
+    let webhooks = filled(&api).await;
     let answer = webhooks.ask("/mutate", &pod("net")).await;
     let patch = answer.response()["patch"].as_str().unwrap();
     let patch: json_patch::Patch =
@@ -111,7 +111,7 @@ async fn a_pod_gets_the_resources_of_its_networks() {
 #[tokio::test(start_paused = true)]
 async fn the_webhook_lists_the_nads_before_it_denies_a_missing_network() {
     let api = FakeApi::default();
-    let webhooks = is_filled(&api).await;
+    let webhooks = filled(&api).await;
     let answer = webhooks.ask("/mutate", &pod("missing")).await;
     assert_eq!(answer.response()["allowed"], false);
     let message = answer.response()["status"]["message"].as_str().unwrap();
@@ -122,7 +122,7 @@ async fn the_webhook_lists_the_nads_before_it_denies_a_missing_network() {
 #[tokio::test(start_paused = true)]
 async fn if_the_list_of_nads_fails_the_client_must_try_again() {
     let api = FakeApi::default();
-    let webhooks = is_filled(&api).await;
+    let webhooks = filled(&api).await;
     api.fail(
         "network-attachment-definitions?&limit",
         Some(http::StatusCode::INTERNAL_SERVER_ERROR),
@@ -138,7 +138,7 @@ async fn if_the_list_of_nads_fails_the_client_must_try_again() {
 
 #[tokio::test(start_paused = true)]
 async fn a_policy_gets_defaults_and_is_validated() {
-    let webhooks = is_filled(&FakeApi::default()).await;
+    let webhooks = filled(&FakeApi::default()).await;
     let answer = webhooks
         .ask("/mutating-custom-resource", &node_policy(4))
         .await;

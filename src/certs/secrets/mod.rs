@@ -190,7 +190,7 @@ impl SecretReconciler {
     ) -> Result<(), SecretError> {
         let wanted = object::ca_secret(&self.namespace, input.owner, planned.state.encode());
         match live {
-            Some(live) if object::record_unchanged(live, &wanted, &ALL_KEYS) => return Ok(()),
+            Some(live) if object::is_as_wanted(live, &wanted, &ALL_KEYS) => return Ok(()),
             Some(live) if !object::has_immutable_change(live, &wanted) => {
                 let patch = Patch::Merge(object::ca_patch(live, &wanted));
                 let params = patch_params();
@@ -236,7 +236,7 @@ impl SecretReconciler {
         };
         let mut wanted = object::serving_secret(secret, &self.namespace, input.owner, data);
         match live {
-            Some(live) if object::record_unchanged(live, &wanted, &object::SERVING_KEYS) => {}
+            Some(live) if object::is_as_wanted(live, &wanted, &object::SERVING_KEYS) => {}
             Some(live) if !object::has_immutable_change(live, &wanted) => {
                 let version = &live.metadata.resource_version;
                 wanted.metadata.resource_version.clone_from(version);

@@ -129,7 +129,7 @@ pub(super) fn ca_patch(live: &Secret, wanted: &Secret) -> Value {
 }
 
 /// Returns whether `live` has the type, the labels and the owners of `wanted`, and the same data under `keys`. Others can add more.
-pub(super) fn record_unchanged(live: &Secret, wanted: &Secret, keys: &[&str]) -> bool {
+pub(super) fn is_as_wanted(live: &Secret, wanted: &Secret, keys: &[&str]) -> bool {
     let (have, want) = (&live.metadata, &wanted.metadata);
     let labels = want.labels.iter().flatten().all(|(key, value)| {
         have.labels

@@ -40,7 +40,7 @@ impl Scene {
         }
     }
 
-    async fn is_filled(api: FakeApi) -> Self {
+    async fn filled(api: FakeApi) -> Self {
         let scene = Self::start(api, Collection::new(NODES));
         scene.cache.health().wait_filled().await;
         scene
@@ -93,7 +93,7 @@ fn api(nodes: &[(&str, u8)]) -> FakeApi {
 
 #[tokio::test(start_paused = true)]
 async fn the_first_list_fills_a_cache_and_events_follow() {
-    let scene = Scene::is_filled(api(&[("a", 1), ("b", 2)])).await;
+    let scene = Scene::filled(api(&[("a", 1), ("b", 2)])).await;
     scene.until(&[("a", 1), ("b", 2)]).await;
     scene.api.put(NODES, node("c", 3));
     scene.api.put(NODES, node("a", 9));
@@ -109,7 +109,7 @@ async fn a_long_list_is_read_in_pages() {
     for index in 0..600 {
         api.put(NODES, node(&format!("n{index:03}"), 1));
     }
-    let scene = Scene::is_filled(api).await;
+    let scene = Scene::filled(api).await;
     assert_eq!(scene.cache.list().len(), 600);
     assert_eq!(scene.api.requests("limit=100").len(), 6);
 }
@@ -139,7 +139,7 @@ async fn callers_share_one_watch_of_a_collection() {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_list_drops_deleted_objects_and_the_cache_is_never_empty() {
-    let scene = Scene::is_filled(api(&[("a", 1), ("b", 2), ("c", 3)])).await;
+    let scene = Scene::filled(api(&[("a", 1), ("b", 2), ("c", 3)])).await;
     let fewest = Arc::new(AtomicUsize::new(usize::MAX));
     let _subscription = scene.cache.subscribe({
         let (cache, fewest) = (scene.cache.clone(), Arc::clone(&fewest));
@@ -157,7 +157,7 @@ async fn a_new_list_drops_deleted_objects_and_the_cache_is_never_empty() {
 
 #[tokio::test(start_paused = true)]
 async fn a_watch_continues_where_the_last_one_ended() {
-    let scene = Scene::is_filled(api(&[("a", 1)])).await;
+    let scene = Scene::filled(api(&[("a", 1)])).await;
     for size in 2..5 {
         sleep(Duration::from_secs(30)).await;
         scene.api.end_watches();
@@ -218,7 +218,7 @@ async fn a_missing_right_is_reported_and_fills_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn an_unavailable_server_makes_a_cache_stale_and_the_cache_recovers() {
-    let scene = Scene::is_filled(api(&[("a", 1), ("b", 2)])).await;
+    let scene = Scene::filled(api(&[("a", 1), ("b", 2)])).await;
     scene
         .api
         .fail("GET", Some(StatusCode::INTERNAL_SERVER_ERROR));
@@ -237,7 +237,7 @@ async fn an_unavailable_server_makes_a_cache_stale_and_the_cache_recovers() {
 async fn lists_become_rare_if_only_watches_fail() {
     let api = api(&[("a", 1)]);
     api.fail("watch=true", Some(StatusCode::BAD_GATEWAY));
-    let scene = Scene::is_filled(api).await;
+    let scene = Scene::filled(api).await;
     sleep(Duration::from_secs(60)).await;
     let lists = scene.api.requests("limit=").len();
     assert!((3..=20).contains(&lists), "{lists} lists in a minute");
@@ -245,7 +245,7 @@ async fn lists_become_rare_if_only_watches_fail() {
 
 #[tokio::test(start_paused = true)]
 async fn a_dead_connection_is_noticed() {
-    let scene = Scene::is_filled(api(&[("a", 1)])).await;
+    let scene = Scene::filled(api(&[("a", 1)])).await;
     scene.api.set_silent(true);
     scene.api.put(NODES, node("a", 2));
     sleep(Duration::from_secs(100)).await;
@@ -256,7 +256,7 @@ async fn a_dead_connection_is_noticed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_refresh_lists_at_once_although_the_watch_is_interrupted() {
-    let scene = Scene::is_filled(api(&[("a", 1)])).await;
+    let scene = Scene::filled(api(&[("a", 1)])).await;
     scene
         .api
         .fail("watch=true", Some(StatusCode::TOO_MANY_REQUESTS));
@@ -273,7 +273,7 @@ async fn a_refresh_lists_at_once_although_the_watch_is_interrupted() {
 async fn a_malformed_object_is_ignored_and_counted_once_for_each_version() {
     let api = api(&[("a", 1), ("b", 2)]);
     api.put(NODES, node("odd", "huge"));
-    let scene = Scene::is_filled(api).await;
+    let scene = Scene::filled(api).await;
     scene.until(&[("a", 1), ("b", 2)]).await;
     scene.api.compact(|api| {
         api.put("/api/v1/pods", node("elsewhere", 1));
@@ -293,7 +293,7 @@ type Heard = Vec<(Option<u8>, Option<u8>)>;
 
 #[tokio::test(start_paused = true)]
 async fn a_subscriber_hears_of_existing_objects_and_of_changes_until_it_leaves() {
-    let scene = Scene::is_filled(api(&[("a", 1)])).await;
+    let scene = Scene::filled(api(&[("a", 1)])).await;
     let heard: Arc<Mutex<Heard>> = Arc::default();
     let subscription = scene.cache.subscribe({
         let heard = Arc::clone(&heard);
@@ -317,7 +317,7 @@ async fn a_subscriber_hears_of_existing_objects_and_of_changes_until_it_leaves()
 
 #[tokio::test(start_paused = true)]
 async fn own_writes_are_visible_immediately_and_are_never_undone() {
-    let scene = Scene::is_filled(api(&[("a", 1)])).await;
+    let scene = Scene::filled(api(&[("a", 1)])).await;
     let answer = |version: u64, size: u8| json!({"metadata": {"name": "a", "uid": "a", "resourceVersion": version.to_string()}, "size": size});
     scene.cache.record_write(&answer(2, 2));
     assert_eq!(scene.held(), [("a".to_owned(), 2)]);

@@ -240,8 +240,8 @@ impl NetworkView<'_> {
                     (None, NetworkReady::failed(reason, message))
                 }
                 DefinitionOwner::ThisNetwork => {
-                    let record_unchanged = stored.record_unchanged(&wanted);
-                    let write = (!record_unchanged).then_some(DefinitionWrite::Change(stored));
+                    let is_as_wanted = stored.is_as_wanted(&wanted);
+                    let write = (!is_as_wanted).then_some(DefinitionWrite::Change(stored));
                     (write, NetworkReady::provisioned(target))
                 }
             },
