@@ -16,7 +16,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     k8s::{
         call::{call, call_within},
-        responses::create_client,
+        client::create_client,
     },
 };
 

@@ -3,6 +3,7 @@
 pub mod apply;
 pub mod cache;
 pub mod call;
+pub mod client;
 pub mod collection;
 pub(crate) mod events;
 #[cfg(test)]
@@ -13,7 +14,8 @@ mod missing_kind;
 pub(crate) mod object;
 pub(crate) mod pod;
 pub mod reflectors;
-pub mod responses;
+mod requests;
+mod responses;
 pub(crate) mod shared_call;
 mod versions;
 pub mod watch;

@@ -11,8 +11,6 @@ use futures::{StreamExt, stream};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
-use kube::{Client, Config, client::ClientBuilder};
-use tower::util::MapResponseLayer;
 
 use crate::json_scan::{MAX_VALUES, Scanner, elements, has_more_levels, has_more_values};
 
@@ -21,14 +19,10 @@ const KEY: &str = "\"managedFields\":";
 /// The most levels of an entry. `serde_json` allows 128 levels, including those of the object and its list.
 const MAX_DEPTH: usize = 64;
 
-/// Creates a client whose responses are decodable.
-pub fn create_client(config: Config) -> Result<Client, kube::Error> {
-    let layer = MapResponseLayer::new(|response: http::Response<_>| response.map(clean_body));
-    Ok(ClientBuilder::try_from(config)?.with_layer(&layer).build())
-}
-
 /// Cleans a body line by line. A line contains a whole response, or one event of a watch.
-fn clean_body<B: Body<Data = Bytes>>(body: B) -> impl Body<Data = Bytes, Error = B::Error> {
+pub(super) fn clean_body<B: Body<Data = Bytes>>(
+    body: B,
+) -> impl Body<Data = Bytes, Error = B::Error> {
     let mut unfinished = Vec::new();
     let chunks = body.into_data_stream().map(Some);
     StreamBody::new(chunks.chain(stream::iter([None])).map(move |chunk| {

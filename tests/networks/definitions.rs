@@ -212,7 +212,8 @@ async fn a_correct_definition_is_not_written_and_events_are_recorded_once() -> R
 async fn unusual_names_and_texts_are_supported() -> Result<()> {
     let scene = scene(&["123"]).await?;
     let admin = scene.admin();
-    let text = "a \"quoted\" 'text' \\ with: {{ braces }}\nand # lines é";
+    let text = "a \"quoted\" 'text' \\ with: {{ braces }}\nand # lines é \
+                \u{7f} \u{85} \u{9b} \u{2028} \u{2029} \u{feff} \u{fffe} \u{ffff} \u{1f600}";
     for name in ["123", "true", "null", "1e3", "on"] {
         let mut object = network(NETWORK, name, "123");
         object["spec"]["logFile"] = text.into();
@@ -236,6 +237,14 @@ async fn unusual_names_and_texts_are_supported() -> Result<()> {
             "{config}"
         );
     }
+    // A change is a server-side apply, whose body the API server parses as YAML.
+    let annotated = json!({ "metadata": { "annotations": { "note": text } } });
+    admin.merge(NETWORK, "on", &annotated).await?;
+    has_definition(admin, "123/on", |definition| {
+        ensure!(definition["metadata"]["annotations"]["note"] == text);
+        Ok(())
+    })
+    .await?;
     scene.was_allowed_everything()
 }
 
