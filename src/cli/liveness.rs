@@ -10,7 +10,7 @@ use std::{path::PathBuf, time::Duration};
 use kube::{Api, Client, api::ListParams};
 use tokio::{
     sync::watch,
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 use tracing::{error, info};
 
@@ -18,7 +18,7 @@ use super::client;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     health::CheckResult,
-    k8s::error_message,
+    k8s::call::call_within,
     stores::Cache,
 };
 
@@ -37,13 +37,7 @@ pub(crate) async fn follow(
     namespace: String,
     finding: watch::Sender<CheckResult>,
 ) {
-    let new_client = || {
-        let kubeconfig = kubeconfig.clone();
-        async move {
-            let client = client::connect(&kubeconfig).await;
-            client.map_err(|error| format!("{error:#}"))
-        }
-    };
+    let new_client = || client::connect(&kubeconfig);
     follow_with(&config, new_client, &namespace, finding).await;
 }
 
@@ -53,7 +47,7 @@ async fn follow_with<C>(
     namespace: &str,
     finding: watch::Sender<CheckResult>,
 ) where
-    C: Future<Output = Result<Client, String>>,
+    C: Future<Output = anyhow::Result<Client>>,
 {
     let started = Instant::now();
     loop {
@@ -61,11 +55,11 @@ async fn follow_with<C>(
         let silence = config.health().silence(Instant::now());
         let silence = silence.unwrap_or_else(|| started.elapsed());
         let is_cut_off = silence >= SILENCE && {
-            let asked = async { ask(new_client().await?, namespace).await };
-            let answer = timeout(ANSWER_WITHIN, asked).await;
-            let answer = answer.unwrap_or_else(|_| Err("no answer".to_owned()));
+            let request = list_config(new_client(), namespace);
+            let answer =
+                call_within(ANSWER_WITHIN, "list", "the SriovOperatorConfig", request).await;
             if let Err(error) = &answer {
-                info!(error, "the API server does not answer a new client either");
+                info!(%error, "the API server does not answer a new client either");
             }
             answer.is_ok()
         };
@@ -84,14 +78,18 @@ async fn follow_with<C>(
     }
 }
 
-/// Sends the request that the watch begins with.
-async fn ask(client: Client, namespace: &str) -> Result<(), String> {
+/// Waits for the client, and sends the request that the watch begins with.
+async fn list_config(
+    new_client: impl Future<Output = anyhow::Result<Client>>,
+    namespace: &str,
+) -> Result<(), kube::Error> {
+    let client = new_client.await;
+    let client = client.map_err(|error| kube::Error::Service(error.into()))?;
     let configs = Api::<SriovOperatorConfig>::namespaced(client, namespace);
     let only = ListParams::default()
         .fields(&format!("metadata.name={DEFAULT_CONFIG_NAME}"))
         .limit(1);
-    let listed = configs.list_metadata(&only).await;
-    listed.map(drop).map_err(|error| error_message(&error))
+    configs.list_metadata(&only).await.map(drop)
 }
 
 #[cfg(test)]

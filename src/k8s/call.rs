@@ -240,6 +240,19 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn an_unreachable_server_is_reported_with_the_reason() {
+        // Fails only if another test was first.
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let mut config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
+        config.default_retry = false;
+        let client = kube::Client::try_from(config).unwrap();
+        let answer = call("read", "the version", client.apiserver_version()).await;
+        let message = answer.unwrap_err().to_string();
+        assert!(message.contains("Connection refused"), "{message}");
+        assert_eq!(message.matches("client error (Connect)").count(), 1);
+    }
+
+    #[tokio::test]
     async fn an_error_names_the_verb_the_object_and_the_answer() {
         let error = answered(json!({
             "code": 429, "reason": "TooManyRequests", "message": "Cannot evict pod\nas it would violate the budget.",
