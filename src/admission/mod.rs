@@ -12,6 +12,7 @@ mod body;
 mod custom_resources;
 mod decision;
 mod http_error;
+mod line_limit;
 mod metrics;
 mod pods;
 mod review;

@@ -23,7 +23,6 @@ use http::{
     request::Parts,
 };
 use http_body::Body as _;
-use parking_lot::Mutex;
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
@@ -36,6 +35,7 @@ use super::{
     body::{self, BodyBudget, ReceivedBody},
     decision::{Decision, Denial, Undecided},
     http_error::HttpError,
+    line_limit::LineLimit,
     metrics::WebhookMetrics,
     review::{self, AdmissionRequest, InvalidReview},
     turns::{Turns, run_beside_other_tasks},
@@ -53,9 +53,6 @@ const MAX_LOGGED_REASON: usize = 4096;
 
 /// Reviews with more bytes wait for each other, and not for the smaller ones, so that these are always fast.
 const LARGE_REVIEW: usize = 256 * 1024;
-
-/// The most log lines about requests in a second. Everybody who reaches the port can send requests.
-const LINES_PER_SECOND: u32 = 200;
 
 /// The limits for all webhooks of a process together.
 #[derive(Clone, Copy, Debug)]
@@ -97,38 +94,6 @@ struct RouterState {
     expensive_reviews: Turns,
     lines: LineLimit,
     stop: CancellationToken,
-}
-
-/// Limits the log lines about requests, so that a flood of requests does not fill the disk of the node.
-struct LineLimit {
-    started: Instant,
-    /// A second since the start, and the number of its lines.
-    current: Mutex<(u64, u32)>,
-}
-
-impl LineLimit {
-    fn new() -> Self {
-        Self {
-            started: Instant::now(),
-            current: Mutex::new((0, 0)),
-        }
-    }
-
-    /// Returns true if the log can have another line now.
-    fn can_log(&self) -> bool {
-        let now = self.started.elapsed().as_secs();
-        let count = {
-            let mut current = self.current.lock();
-            let (second, count) = *current;
-            let count = if second == now { count } else { 0 };
-            *current = (now, count.saturating_add(1));
-            count
-        };
-        if count == LINES_PER_SECOND {
-            warn!("too many requests, omitting log lines for the rest of this second");
-        }
-        count < LINES_PER_SECOND
-    }
 }
 
 #[derive(Clone)]
@@ -466,15 +431,6 @@ fn time_limit(query: Option<&str>) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn the_number_of_log_lines_is_limited() {
-        let limit = LineLimit::new();
-        let lines = || (0..1000).filter(|_| limit.can_log()).count();
-        assert_eq!((lines(), lines()), (200, 0));
-        tokio::time::advance(Duration::from_secs(1)).await;
-        assert_eq!(lines(), 200);
-    }
 
     #[test]
     fn the_time_limit_is_shorter_than_the_timeout_of_the_api_server() {
