@@ -1,4 +1,4 @@
-//! Runs only a few large or expensive reviews at the same time, and lets the client addresses take turns.
+//! Runs large or expensive reviews one at a time, and lets the client addresses take turns.
 //!
 //! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
 //! API server, a probe and the Lease would wait for all of them. With turns, a client waits for at most one review of each other client.
@@ -21,12 +21,13 @@ use tokio::{
 };
 
 /// The turns of reviews. Clones share the turns.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Turns(Arc<Mutex<WaitingReviews>>);
 
+#[derive(Default)]
 struct WaitingReviews {
-    /// The number of reviews that can begin now. Nobody waits if there is one.
-    free: usize,
+    /// True while a review has the turn. Otherwise, nobody waits.
+    is_taken: bool,
     /// The waiting reviews of each client address by number. The first address is next, with its first review.
     clients: VecDeque<(IpAddr, BTreeMap<u64, oneshot::Sender<Turn>>)>,
     /// The number of the last review that had to wait.
@@ -42,24 +43,15 @@ struct QueuedReview<'a> {
 }
 
 /// The turn of a review, which ends when this is dropped.
-pub(super) struct Turn(Option<Turns>);
+struct Turn(Option<Turns>);
 
 impl Turns {
-    /// Lets this number of reviews run at the same time.
-    pub(super) fn new(reviews: usize) -> Self {
-        Self(Arc::new(Mutex::new(WaitingReviews {
-            free: reviews,
-            clients: VecDeque::new(),
-            last: 0,
-        })))
-    }
-
     /// Waits for a turn.
-    pub(super) async fn next(&self, client: IpAddr) -> Turn {
+    async fn next(&self, client: IpAddr) -> Turn {
         let (number, turn) = {
             let mut waiting = self.0.lock();
-            if let Some(free) = waiting.free.checked_sub(1) {
-                waiting.free = free;
+            if !waiting.is_taken {
+                waiting.is_taken = true;
                 return Turn(Some(self.clone()));
             }
             waiting.add(client)
@@ -163,7 +155,7 @@ impl WaitingReviews {
                 return Some(next);
             }
         }
-        self.free += 1;
+        self.is_taken = false;
         None
     }
 }
@@ -198,7 +190,7 @@ mod tests {
 
     #[tokio::test]
     async fn client_addresses_take_turns() {
-        let turns = Turns::new(1);
+        let turns = Turns::default();
         let first = turns.next(client(1)).await;
         let mut flood: Vec<_> = (0..3).map(|_| Box::pin(turns.next(client(1)))).collect();
         assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
@@ -219,7 +211,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_review_that_gives_up_leaves_the_queue() {
-        let turns = Turns::new(1);
+        let turns = Turns::default();
         let running = turns.next(client(1)).await;
         let mut waiting = Box::pin(turns.next(client(1)));
         assert!((&mut waiting).now_or_never().is_none());
@@ -237,18 +229,6 @@ mod tests {
         assert!(count().is_empty());
     }
 
-    #[tokio::test]
-    async fn several_reviews_can_have_a_turn() {
-        let turns = Turns::new(2);
-        for _ in 0..2 {
-            let running = [turns.next(client(1)).await, turns.next(client(1)).await];
-            let mut waiting = Box::pin(turns.next(client(1)));
-            assert!((&mut waiting).now_or_never().is_none());
-            drop(running);
-            assert!(waiting.now_or_never().is_some());
-        }
-    }
-
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn other_tasks_run_during_long_work() {
         let work = run_beside_other_tasks(
@@ -264,7 +244,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn work_that_waits_has_no_turn() {
-        let turns = Turns::new(1);
+        let turns = Turns::default();
         let begun = Instant::now();
         let wait = |turns: Turns| {
             tokio::spawn(async move { turns.run(client(1), sleep(Duration::from_secs(1))).await })
