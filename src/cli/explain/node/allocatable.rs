@@ -11,6 +11,7 @@ use crate::{
         devices::devices,
         explanation::{Evidence, Explanation},
     },
+    field_error::annotation_path,
     k8s::pod::why_not_running,
     render::DEVICE_PLUGIN_CONFIG,
 };
@@ -91,11 +92,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
     if let Some(value) = annotations.and_then(|annotations| annotations.get(WAIT_FOR_CONFIG)) {
         return (
             "The device plugin waits until the config daemon allows it to start.",
-            Evidence::new(
-                &object,
-                &format!("metadata.annotations[{WAIT_FOR_CONFIG}]"),
-                value,
-            ),
+            Evidence::new(&object, &annotation_path(WAIT_FOR_CONFIG), value),
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
         );
     }

@@ -10,6 +10,7 @@ use crate::{
         CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAINING, EXTERNAL_DRAINER,
         protocol::{is_asking, is_daemon_next},
     },
+    field_error::annotation_path,
 };
 
 /// A node drains again and again if there are so many drains within an hour. After this time, the API server deletes an Event.
@@ -33,7 +34,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     }
     let object = facts.state_name();
     let show = |key: &str| {
-        let field = format!("metadata.annotations[{key}]");
+        let field = annotation_path(key);
         Evidence::new(&object, &field, annotation(key).unwrap_or("missing"))
     };
     let mut evidence = vec![show(DESIRED_STATE), show(CURRENT_STATE)];

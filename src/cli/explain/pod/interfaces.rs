@@ -1,7 +1,10 @@
 //! The pod runs. Did Multus add the interfaces of its networks?
 
 use super::{PodFacts, annotation};
-use crate::cli::explain::explanation::{Evidence, Explanation};
+use crate::{
+    cli::explain::explanation::{Evidence, Explanation},
+    field_error::annotation_path,
+};
 
 /// The annotation in which Multus lists the interfaces of a pod.
 const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
@@ -20,7 +23,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         ),
         vec![Evidence::new(
             &facts.object(),
-            &format!("metadata.annotations[{NETWORK_STATUS}]"),
+            &annotation_path(NETWORK_STATUS),
             "missing",
         )],
         format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}"),

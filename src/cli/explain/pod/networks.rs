@@ -9,12 +9,13 @@ use crate::{
         },
         part::Part,
     },
+    field_error::annotation_path,
     inject::NETWORKS,
     network_definition::RESOURCE_ANNOTATION,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    let field = format!("metadata.annotations[{NETWORKS}]");
+    let field = annotation_path(NETWORKS);
     let value = annotation(&facts.pod, NETWORKS);
     let show = |value: &str| vec![Evidence::new(&facts.object(), &field, value)];
     match selected_networks(&facts.pod) {
@@ -52,7 +53,7 @@ fn explain_definitions(facts: &PodFacts) -> Vec<Explanation> {
                 ),
                 vec![Evidence::new(
                     &object,
-                    &format!("metadata.annotations[{RESOURCE_ANNOTATION}]"),
+                    &annotation_path(RESOURCE_ANNOTATION),
                     "missing",
                 )],
                 format!("kubectl -n {namespace} get network-attachment-definition {name} -o yaml"),
