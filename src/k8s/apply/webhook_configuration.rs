@@ -4,7 +4,7 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
-use super::FIELD_MANAGER;
+use super::ownership::applied_entry;
 
 /// This annotation asks OpenShift's service CA to write the bundle.
 const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
@@ -64,19 +64,17 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
 /// Returns whether the operator owns the `caBundle` of a webhook. Another field manager owns it after a change.
 fn has_own_bundle(object: &DynamicObject, webhook: &Value) -> bool {
     let key = format!("k:{}", json!({ "name": webhook }));
-    let entries = object.metadata.managed_fields.iter().flatten();
-    entries
-        .filter(|entry| {
-            entry.manager.as_deref() == Some(FIELD_MANAGER)
-                && entry.operation.as_deref() == Some("Apply")
+    applied_entry(&object.metadata)
+        .and_then(|entry| entry.fields_v1.as_ref())
+        .is_some_and(|fields| {
+            !fields.0["f:webhooks"][&key]["f:clientConfig"]["f:caBundle"].is_null()
         })
-        .filter_map(|entry| entry.fields_v1.as_ref())
-        .any(|fields| !fields.0["f:webhooks"][&key]["f:clientConfig"]["f:caBundle"].is_null())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::k8s::apply::FIELD_MANAGER;
 
     fn configuration(webhooks: &Value, manager: &str, operation: &str) -> DynamicObject {
         let fields = json!({ "f:webhooks": { "k:{\"name\":\"a\"}": {
