@@ -154,7 +154,7 @@ impl std::error::Error for FieldError {}
 
 /// Returns the first errors on one line, and the number of the rest. `unlisted` counts further errors that were not kept.
 pub fn join_errors(errors: &[FieldError], unlisted: usize) -> String {
-    let mut list = ShortList::new(MAX_IN_MESSAGE).with_plural("errors");
+    let mut list = ShortList::new(MAX_IN_MESSAGE).with_noun("error");
     list.extend(errors);
     list.add_unlisted(unlisted);
     list.join("; ")

@@ -139,7 +139,7 @@ pub struct ShortList {
     max: usize,
     shown: Vec<String>,
     more: usize,
-    plural: Option<&'static str>,
+    noun: Option<&'static str>,
 }
 
 impl ShortList {
@@ -149,7 +149,7 @@ impl ShortList {
             max,
             shown: Vec::new(),
             more: 0,
-            plural: None,
+            noun: None,
         }
     }
 
@@ -167,10 +167,10 @@ impl ShortList {
         self.more += items;
     }
 
-    /// Names the items that are not shown, as in `and 3 more nodes`.
+    /// Names the items that are not shown, as in `and 3 more nodes`. The noun is in the singular.
     #[must_use]
-    pub fn with_plural(mut self, plural: &'static str) -> Self {
-        self.plural = Some(plural);
+    pub fn with_noun(mut self, noun: &'static str) -> Self {
+        self.noun = Some(noun);
         self
     }
 
@@ -184,8 +184,9 @@ impl ShortList {
         let mut text = self.shown.join(separator);
         if self.more > 0 {
             let _ = write!(text, "{separator}and {} more", self.more);
-            if let Some(plural) = self.plural {
-                let _ = write!(text, " {plural}");
+            if let Some(noun) = self.noun {
+                let ending = if self.more == 1 { "" } else { "s" };
+                let _ = write!(text, " {noun}{ending}");
             }
         }
         text
@@ -328,5 +329,14 @@ mod tests {
         assert!(warnings.iter().all(|warning| warning.len() <= 256));
         assert!(warnings[0].starts_with("a é") && warnings[0].ends_with("é..."));
         assert_eq!(warnings[10], "and 2 more warnings");
+    }
+
+    #[test]
+    fn the_noun_of_a_list_follows_the_number() {
+        let mut list = ShortList::new(1).with_noun("node");
+        list.extend(["a", "b"]);
+        assert_eq!(list.join(", "), "a, and 1 more node");
+        list.add_unlisted(1);
+        assert_eq!(list.join(", "), "a, and 2 more nodes");
     }
 }

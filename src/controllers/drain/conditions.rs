@@ -37,7 +37,7 @@ pub(crate) fn changed_conditions(
             .then(|| Condition::new(before, type_, status, reason, message, generation, now))
     };
     let draining = if !blocked.is_empty() {
-        let mut reasons = ShortList::new(LISTED_NODES).with_plural("nodes");
+        let mut reasons = ShortList::new(LISTED_NODES).with_noun("node");
         for (node, reason) in blocked {
             reasons.add(|| format!("{node}: {reason}"));
         }

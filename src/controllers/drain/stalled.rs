@@ -53,7 +53,7 @@ pub(crate) struct StalledNode {
 impl StalledNodes {
     /// Describes the nodes in one line.
     pub(crate) fn message(&self) -> String {
-        let mut nodes = ShortList::new(self.listed.len()).with_plural("nodes");
+        let mut nodes = ShortList::new(self.listed.len()).with_noun("node");
         for node in &self.listed {
             nodes.add(|| format!("{}: {}", node.name, node.description));
         }
