@@ -16,10 +16,13 @@ use tracing_subscriber::{
 use crate::{settings::LogFormat, text::escape_control};
 
 /// The target of the log lines of this crate.
-const OUR_TARGET: &str = env!("CARGO_CRATE_NAME");
+const OWN_TARGET: &str = env!("CARGO_CRATE_NAME");
 
 /// The module of the Kubernetes client whose warnings contain complete responses, such as Secrets.
 const QUOTES_BODIES: &str = "kube_client::client";
+
+/// The TLS library. Its warnings repeat the input of untrusted clients without a limit. The server logs failed handshakes itself.
+const QUOTES_CLIENTS: &str = "rustls";
 
 /// The log level of the operator's own code. Dependencies always log at `warn`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -53,7 +56,8 @@ impl Verbosity {
         Targets::new()
             .with_default(LevelFilter::WARN)
             .with_target(QUOTES_BODIES, LevelFilter::ERROR)
-            .with_target(OUR_TARGET, own_level)
+            .with_target(QUOTES_CLIENTS, LevelFilter::OFF)
+            .with_target(OWN_TARGET, own_level)
     }
 }
 
@@ -200,10 +204,11 @@ mod tests {
     }
 
     #[test]
-    fn a_warning_that_quotes_a_body_is_not_logged() {
+    fn a_warning_that_quotes_a_body_or_a_client_is_not_logged() {
         let text = logged(LogFormat::Text, |level| {
             level.set(Verbosity::Trace);
             tracing::warn!(target: "kube_client::client", "tls.key: c2VjcmV0");
+            tracing::warn!(target: "rustls::msgs::handshake", "Illegal SNI hostname received");
         });
         assert_eq!(text, "");
     }

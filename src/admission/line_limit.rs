@@ -8,14 +8,14 @@ use tracing::warn;
 const LINES_PER_SECOND: u32 = 200;
 
 /// Counts the lines of the current second.
-pub(super) struct LineLimit {
+pub(crate) struct LineLimit {
     started: Instant,
     /// A second since the start, and the number of its lines.
     current: Mutex<(u64, u32)>,
 }
 
 impl LineLimit {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             started: Instant::now(),
             current: Mutex::new((0, 0)),
@@ -23,7 +23,7 @@ impl LineLimit {
     }
 
     /// Returns true if the log can have another line now.
-    pub(super) fn can_log(&self) -> bool {
+    pub(crate) fn can_log(&self) -> bool {
         let now = self.started.elapsed().as_secs();
         let count = {
             let mut current = self.current.lock();

@@ -22,6 +22,7 @@ mod webhook;
 
 pub use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
 pub use decision::{Decision, Denial, StatusDetails, Undecided};
+pub(crate) use line_limit::LineLimit;
 pub use pods::{PodWebhook, new_pod};
 pub use review::{AdmissionRequest, Operation, ReviewObject};
 pub use router::{ReviewLimits, router};

@@ -14,7 +14,7 @@ use tokio::{
 };
 use tokio_rustls::{LazyConfigAcceptor, server::TlsStream};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tracing::{debug, info, warn};
+use tracing::{Level, debug, enabled, info, warn};
 
 use super::{
     connection::{
@@ -24,7 +24,11 @@ use super::{
     connection_limit::{ConnectionLimit, ConnectionPermit},
     tls::SharedTlsConfig,
 };
-use crate::metrics::{InProgress, LabeledMetric, Metrics};
+use crate::{
+    admission::LineLimit,
+    metrics::{InProgress, LabeledMetric, Metrics},
+    text::shorten,
+};
 
 /// The idle connections of one API server for one webhook path and one CA bundle.
 const IDLE_PER_PATH: usize = 25;
@@ -151,6 +155,8 @@ const LINGER: Duration = Duration::from_secs(1);
 const GIVE_UP_WITHIN: Duration = Duration::from_secs(1);
 /// The pause after a failed accept. Without a free file descriptor or memory, an immediate retry would fail again.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
+/// The longest error of a handshake in the log, in bytes.
+const MAX_LOGGED_ERROR: usize = 512;
 /// The time between two warnings about failed accepts.
 const WARNING_PERIOD: Duration = Duration::from_secs(10);
 
@@ -183,6 +189,7 @@ pub async fn serve(
             options.served_connections,
         ),
         options: Arc::new(options),
+        lines: Arc::new(LineLimit::new()),
         metrics,
     };
     info!(%address, tls = server.tls.is_some(), "listening");
@@ -250,6 +257,7 @@ struct Server {
     stages: ShutdownStages,
     limit: ConnectionLimit,
     options: Arc<ServerOptions>,
+    lines: Arc<LineLimit>,
     metrics: ListenerMetrics,
 }
 
@@ -325,7 +333,12 @@ impl Server {
                 Err(CloseReason::Done)
             }
             Ok(Err(error)) => {
-                debug!(%error, "TLS handshake failed");
+                if enabled!(Level::DEBUG) && self.lines.can_log() {
+                    debug!(
+                        error = &*shorten(&error.to_string(), MAX_LOGGED_ERROR),
+                        "failed to complete a TLS handshake"
+                    );
+                }
                 Err(CloseReason::HandshakeFailed)
             }
             Err(_) => Err(CloseReason::SlowHandshake),
