@@ -8,6 +8,7 @@ use std::mem;
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
+use http::{Response, header::CONTENT_TYPE};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
@@ -19,14 +20,25 @@ const KEY: &str = "\"managedFields\":";
 /// The most levels of an entry. `serde_json` allows 128 levels, including those of the object and its list.
 const MAX_DEPTH: usize = 64;
 
-/// Cleans a body line by line. A line contains a whole response, or one event of a watch.
-pub(super) fn clean_body<B: Body<Data = Bytes>>(
+/// Cleans a response line by line. A line contains a whole response, or one event of a watch.
+pub(super) fn clean_response<B: Body<Data = Bytes>>(
+    response: Response<B>,
+) -> Response<impl Body<Data = Bytes, Error = B::Error>> {
+    // The log of a pod comes from its node, which can send an endless line.
+    let media_type = response.headers().get(CONTENT_TYPE);
+    let is_log = media_type.is_some_and(|media_type| media_type == "text/plain");
+    response.map(|body| clean_body(body, is_log))
+}
+
+fn clean_body<B: Body<Data = Bytes>>(
     body: B,
+    is_log: bool,
 ) -> impl Body<Data = Bytes, Error = B::Error> {
     let mut unfinished = Vec::new();
     let chunks = body.into_data_stream().map(Some);
     StreamBody::new(chunks.chain(stream::iter([None])).map(move |chunk| {
         let lines = match chunk {
+            Some(chunk) if is_log => return chunk.map(Frame::data),
             Some(chunk) => take_lines(&mut unfinished, &chunk?),
             None => mem::take(&mut unfinished),
         };
@@ -118,8 +130,17 @@ mod tests {
             let frames = text
                 .chunks(size)
                 .map(|chunk| Ok::<_, Infallible>(Frame::data(Bytes::from(chunk))));
-            let body = clean_body(StreamBody::new(stream::iter(frames)));
+            let body = clean_body(StreamBody::new(stream::iter(frames)), false);
             assert_eq!(body.collect().await.unwrap().to_bytes(), "é\n\u{fffd}\né");
         }
+    }
+
+    #[tokio::test]
+    async fn a_log_does_not_wait_for_the_end_of_a_line() {
+        let body = http_body_util::Full::new(Bytes::from("endless"));
+        let response = Response::builder().header(CONTENT_TYPE, "text/plain");
+        let response = clean_response(response.body(body).unwrap());
+        let first = Box::pin(response.into_data_stream()).next().await;
+        assert_eq!(first.unwrap().unwrap(), "endless");
     }
 }
