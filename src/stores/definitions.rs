@@ -46,9 +46,7 @@ pub struct StoredDefinition {
     controller: Option<Box<str>>,
     /// This operator or the upstream operator has written it.
     is_of_operator: bool,
-    /// An apply would not remove fields that this operator or the upstream operator wrote in another way, so that they have to be
-    /// adopted before a change.
-    pub(crate) needs_adoption: bool,
+    unapplied: UnappliedFields,
     /// [`fingerprint`] of the labels and annotations that this operator wrote for the network.
     metadata: u64,
     /// The field manager other than this operator that wrote last.
@@ -62,7 +60,20 @@ enum ResourceName {
     /// A prefix without a name, such as `openshift.io/`.
     OnlyPrefix,
     /// [`fingerprint`] of the name.
-    Named(u64),
+    Named {
+        name: u64,
+        /// This operator or the upstream operator has written the name.
+        is_of_operator: bool,
+    },
+}
+
+/// The fields that an operator did not write by server-side apply. An apply removes them only after their adoption.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum UnappliedFields {
+    None,
+    /// The fields of a new object without labels and annotations of its network. Only the resource can become unwanted.
+    Basic,
+    Any,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -102,6 +113,19 @@ impl StoredDefinition {
             let mut managers = managers.iter();
             managers.any(|entry| entry.manager == manager && entry.operation == "Update")
         };
+        let operators = || {
+            managers.iter().filter(|entry| {
+                [FIELD_MANAGER, UPSTREAM_FIELD_MANAGER].contains(&entry.manager.as_str())
+            })
+        };
+        let unapplied = match (
+            is_updated_by(UPSTREAM_FIELD_MANAGER),
+            is_updated_by(FIELD_MANAGER),
+        ) {
+            (false, false) => UnappliedFields::None,
+            (false, true) if passed == PassedMetadata::default() => UnappliedFields::Basic,
+            _ => UnappliedFields::Any,
+        };
         let marked = annotation(OWNER_ANNOTATION).filter(|owner| !owner.is_empty());
         Ok(Self {
             nad: Nad::new(resource_keys, annotation),
@@ -113,16 +137,15 @@ impl StoredDefinition {
             resource: match annotation(RESOURCE_ANNOTATION) {
                 None => ResourceName::Missing,
                 Some(name) if name.ends_with('/') => ResourceName::OnlyPrefix,
-                Some(name) => ResourceName::Named(fingerprint(name)),
+                Some(name) => ResourceName::Named {
+                    name: fingerprint(name),
+                    is_of_operator: operators().any(ManagedFields::has_resource),
+                },
             },
             config: spec.and_then(|spec| Some(config_fingerprint(&spec.config?))),
             controller: controller.map(|owner| short(&format!("{} {}", owner.kind, owner.name))),
-            is_of_operator: managers.iter().any(|entry| {
-                entry.manager == FIELD_MANAGER || entry.manager == UPSTREAM_FIELD_MANAGER
-            }),
-            // Other fields of a new object never have to be removed.
-            needs_adoption: is_updated_by(UPSTREAM_FIELD_MANAGER)
-                || is_updated_by(FIELD_MANAGER) && passed != PassedMetadata::default(),
+            is_of_operator: operators().next().is_some(),
+            unapplied,
             metadata: fingerprint(&passed),
             last_other_manager: last_other_manager.map(|entry| entry.manager.as_str().into()),
             owners: owners
@@ -182,10 +205,14 @@ impl StoredDefinition {
 
     /// Returns whether the fields that the operator owns are as wanted. Users can add other fields.
     pub(crate) fn is_as_wanted(&self, wanted: &NetworkDefinition) -> bool {
-        let has_resource = match &wanted.resource {
-            Some(name) => self.resource == ResourceName::Named(fingerprint(name.as_str())),
-            // A user can add a resource. The upstream operator wrote the prefix alone.
-            None => self.resource != ResourceName::OnlyPrefix,
+        let has_resource = match (&wanted.resource, self.resource) {
+            (Some(wanted), ResourceName::Named { name, .. }) => {
+                name == fingerprint(wanted.as_str())
+            }
+            // A user can add a resource.
+            (None, ResourceName::Named { is_of_operator, .. }) => !is_of_operator,
+            (None, ResourceName::Missing) => true,
+            (Some(_), ResourceName::Missing) | (_, ResourceName::OnlyPrefix) => false,
         };
         has_resource
             && self.config == Some(config_fingerprint(&wanted.config))
@@ -195,6 +222,15 @@ impl StoredDefinition {
                 .owner_uid
                 .as_ref()
                 .is_none_or(|uid| self.is_owned_by(&wanted.network, uid))
+    }
+
+    /// Returns whether the operator has to adopt fields first, so that an apply can remove them.
+    pub(crate) fn has_fields_to_adopt(&self, wanted: &NetworkDefinition) -> bool {
+        match self.unapplied {
+            UnappliedFields::None => false,
+            UnappliedFields::Basic => wanted.resource.is_none(),
+            UnappliedFields::Any => true,
+        }
     }
 
     fn is_owned_by(&self, network: &NetworkRef, uid: &str) -> bool {
@@ -261,6 +297,16 @@ struct ManagedFields {
     subresource: Option<String>,
     #[serde(rename = "fieldsV1")]
     fields: Option<FieldSet>,
+}
+
+impl ManagedFields {
+    fn has_resource(&self) -> bool {
+        let mut names = self
+            .fields
+            .iter()
+            .flat_map(|fields| fields.metadata.annotations.keys());
+        names.any(|name| name.strip_prefix("f:") == Some(RESOURCE_ANNOTATION))
+    }
 }
 
 /// The fields of a manager in `metadata`, each with the prefix `f:`.
@@ -363,8 +409,11 @@ mod tests {
             for other in &others {
                 assert!(!labeled_object.is_as_wanted(other), "{other:?}");
             }
-            assert_eq!(labeled_object.needs_adoption, operation == "Update");
-            assert!(!stored(&plain, operation).needs_adoption);
+            assert_eq!(
+                labeled_object.has_fields_to_adopt(&plain),
+                operation == "Update"
+            );
+            assert!(!stored(&plain, operation).has_fields_to_adopt(&plain));
         }
     }
 

@@ -279,3 +279,23 @@ async fn a_field_manager_that_keeps_changing_a_definition_is_named() -> Result<(
     })
     .await
 }
+
+#[tokio::test]
+async fn a_definition_loses_its_resource_with_the_network() -> Result<()> {
+    let scene = scene(&["team"]).await?;
+    let admin = scene.admin();
+    admin.create(&network(NETWORK, "net", "team")).await?;
+    is_provisioned(admin, NETWORK, "net").await?;
+    let empty = json!({ "spec": { "resourceName": "" } });
+    admin.merge(NETWORK, "net", &empty).await?;
+    has_definition(admin, "team/net", |definition| {
+        ensure!(definition["metadata"]["annotations"][RESOURCE].is_null());
+        Ok(())
+    })
+    .await?;
+
+    // The resource of a user stays.
+    let added = json!({ "metadata": { "annotations": { RESOURCE: "example.com/nics" } } });
+    let definition = admin.merge(NAD, "team/net", &added).await?;
+    stays(admin, "team/net", &definition).await
+}

@@ -53,7 +53,7 @@ impl NetworkCalls {
         let object = described(&wanted.namespace, name);
         let api = self.definitions(&wanted.namespace);
         let mut version = live.version.to_string();
-        if live.needs_adoption {
+        if live.has_fields_to_adopt(wanted) {
             version = self.adopt(&api, wanted, &version).await?;
         }
         let mut body = wanted.object();
