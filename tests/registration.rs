@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 use tokio::sync::watch;
 
-use crate::support::kinds::POLICY;
+use crate::support::kinds::{CONFIG, POLICY};
 use crate::support::scene::{BOTH_WEBHOOKS, OPERATOR_WEBHOOKS, Scene, both_webhooks};
 use crate::support::user::User;
 use crate::support::wait::{eventually, throughout};
@@ -86,5 +86,23 @@ async fn a_webhook_that_only_the_operator_cannot_reach_is_registered_after_30_se
     scene
         .records_events(&[("WebhookUnreachable", "operator-webhook is registered")])
         .await?;
+    scene.is_ready().await
+}
+
+#[tokio::test]
+async fn the_webhooks_of_a_second_config_wait_for_a_call_too() -> Result<()> {
+    let mut scene = Scene::registered().await?;
+    scene.admin().delete(CONFIG, "default").await?;
+    scene.is_deleted(CONFIG, "default").await?;
+    let pod = scene.operator.pod();
+    scene.remove(&pod);
+    scene.configure(&both_webhooks()).await?;
+    let waiting = "operator-webhook: waiting for an answer to a call through its Service";
+    scene
+        .is_not_ready("OperatorConfigSyncFailed", &[waiting])
+        .await?;
+    scene.has_webhooks(&[]).await?;
+    scene.add(pod);
+    scene.has_webhooks(&BOTH_WEBHOOKS).await?;
     scene.is_ready().await
 }

@@ -62,6 +62,13 @@ impl ConfigProgress {
         self.deleted.remove(&key);
     }
 
+    /// Forgets the checks and the certificates of a deleted config, so that the next config starts like a new installation.
+    pub(crate) fn forget_config(&mut self) {
+        self.is_alone = false;
+        self.accepted_config = None;
+        self.issued = None;
+    }
+
     /// Records that a key has deleted everything. Returns whether this is new.
     pub(crate) fn record_deletion(&mut self, key: ConfigKey) -> bool {
         self.deleted.insert(key)

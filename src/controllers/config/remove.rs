@@ -15,11 +15,13 @@ impl ConfigController {
         if let Some(uid) = config.and_then(|config| config.metadata.uid.as_ref()) {
             self.applier.set_config_uid(uid);
         }
+        self.progress.lock().forget_config();
         let has_deleted_all =
             |keys: &mut dyn Iterator<Item = ConfigKey>| self.progress.lock().has_deleted_all(keys);
         let mut report = KeyReport::default();
         let next = match key {
             ConfigKey::Component(component) => {
+                self.deployer.webhooks.forget(component);
                 let cluster_type = self.context.settings.components.cluster_type;
                 let objects = teardown::all_objects(component, cluster_type);
                 for error in teardown::remove(&self.applier, objects).await.errors {

@@ -120,7 +120,7 @@ impl Webhooks {
         Some(plan)
     }
 
-    /// Forgets a webhook, because the config disables it.
+    /// Forgets a webhook, because the config disables it or is deleted.
     pub(crate) fn forget(&self, component: Component) {
         self.states.lock().remove(&component);
     }
