@@ -4,13 +4,17 @@
 use std::{collections::HashMap, sync::Arc};
 
 use jiff::{SignedDuration, Timestamp};
+use kube::core::ObjectMeta;
 use serde::Deserialize;
 
 use super::reported_status::ReportedStatus;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
     cluster::{nic_selector::Nic, nics::NicPool},
-    drain::{StateView, protocol::is_daemon_next},
+    drain::{
+        CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
+        StateView, protocol::is_daemon_next,
+    },
     json_scan,
     node_state::hash_spec,
     rollout_hold::CanaryMark,
@@ -169,21 +173,18 @@ impl NodeStateMetadata {
         let applied = entries.filter(|entry| &*entry.operation == "Apply");
         applied.map(|entry| (&*entry.manager, &entry.fields_v1))
     }
+}
 
-    fn drain(&mut self) -> DrainAnnotations {
-        let mut annotation = |name: &str| {
-            self.annotations
-                .remove(&*format!("sriovnetwork.openshift.io/{name}"))
-        };
-        let started = annotation("drain-started");
-        let given_up = annotation("drain-given-up");
-        DrainAnnotations {
-            current: annotation("current-state"),
-            has_desired: annotation("desired-state").is_some(),
-            external: annotation("use-external-drainer").as_deref() == Some("true"),
-            started: started.is_some(),
-            started_at: started.and_then(|time| time.parse().ok()),
-            given_up_at: given_up.and_then(|time| time.parse().ok()),
+impl DrainAnnotations {
+    fn read<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
+        let time = |key| annotation(key)?.parse().ok();
+        Self {
+            current: annotation(CURRENT_STATE).map(Box::from),
+            has_desired: annotation(DESIRED_STATE).is_some(),
+            external: annotation(EXTERNAL_DRAINER) == Some("true"),
+            started: annotation(DRAIN_STARTED).is_some(),
+            started_at: time(DRAIN_STARTED),
+            given_up_at: time(DRAIN_GIVEN_UP),
         }
     }
 }
@@ -234,7 +235,7 @@ impl NodeStateSummary {
                 canary: CanaryMark::read(|key| metadata.annotations.get(key).map(AsRef::as_ref)),
                 ..WrittenState::new(&spec, hash_spec(&spec), owner)
             },
-            drain: metadata.drain(),
+            drain: DrainAnnotations::read(|key| metadata.annotations.get(key).map(AsRef::as_ref)),
         })
     }
 
@@ -251,20 +252,22 @@ impl NodeStateSummary {
             report: DaemonReport::Missing,
             conditions: StoredConditions::default(),
             drain: DrainAnnotations {
-                current: Some(crate::drain::IDLE.into()),
+                current: Some(IDLE.into()),
                 has_desired: true,
                 ..DrainAnnotations::default()
             },
         }
     }
 
-    /// The same state after the operator wrote this.
+    /// The same state after the operator wrote this. A drain can have begun in between, so its progress comes from the `answer`.
     #[must_use]
-    pub fn with_spec(&self, written: WrittenState, generation: Option<i64>) -> Self {
+    pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
+        let annotations = answer.annotations.as_ref();
         let is_new = written.spec_hash != self.written.spec_hash;
         Self {
             written,
-            generation,
+            generation: answer.generation,
+            drain: DrainAnnotations::read(|key| annotations?.get(key).map(String::as_str)),
             report: if is_new {
                 DaemonReport::Outdated
             } else {
@@ -402,5 +405,14 @@ mod tests {
             started_by_us: false,
         };
         assert_eq!(state.view(), expected);
+    }
+
+    #[test]
+    fn a_write_of_the_spec_does_not_hide_a_drain_that_has_just_begun() {
+        let idle = state(&json!({"annotations": {CURRENT_STATE: IDLE}}));
+        let answer = json!({"annotations": {CURRENT_STATE: "Draining"}});
+        let answer = serde_json::from_value(answer).unwrap();
+        let written = idle.with_spec(WrittenState::default(), &answer);
+        assert_eq!(written.current(), Some("Draining"));
     }
 }

@@ -95,7 +95,7 @@ impl NodeWriter {
                 };
                 debug!(node, "writing the node state");
                 let metadata = self.patch_state(node, &patch).await?;
-                let body = state.with_spec(written, metadata.generation);
+                let body = state.with_spec(written, &metadata);
                 (metadata, body)
             }
         };
