@@ -3,7 +3,7 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use kube::core::ObjectMeta;
 use serde::Deserialize;
 
@@ -31,9 +31,6 @@ const MAX_ALT_NAMES: usize = 16;
 /// The longest name or address of a NIC. Linux allows 127 bytes. Messages to users contain these texts.
 const MAX_NIC_TEXT: usize = 127;
 
-/// A node state is created without a status. The config daemon reports within this time.
-const FIRST_REPORT_WITHIN: SignedDuration = SignedDuration::from_mins(5);
-
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStateSummary {
@@ -41,8 +38,6 @@ pub struct NodeStateSummary {
     pub nics: Arc<[Nic]>,
     /// The config daemon configures the node.
     pub is_in_progress: bool,
-    /// The config daemon had enough time for a first report, and there is none.
-    pub is_unreported: bool,
     /// When the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, because the node reports too many or too long names.
@@ -154,11 +149,6 @@ impl NodeStateMetadata {
         }
     }
 
-    fn is_old(&self) -> bool {
-        self.creation_timestamp
-            .is_some_and(|created| Timestamp::now().duration_since(created) >= FIRST_REPORT_WITHIN)
-    }
-
     /// Returns when the config daemon or a controller changed the state last. The conditions only describe the state.
     fn last_change(&self) -> Option<Timestamp> {
         let entries = self.managed_fields.iter();
@@ -189,13 +179,6 @@ impl DrainAnnotations {
     }
 }
 
-fn is_unfinished(report: &DaemonReport) -> bool {
-    matches!(
-        report,
-        DaemonReport::InProgress(_) | DaemonReport::Failed(_) | DaemonReport::Differing(_)
-    )
-}
-
 fn has_short_texts(nic: &Nic) -> bool {
     let texts = [&nic.pci_address, &nic.vendor, &nic.device_id];
     let mut texts = texts.into_iter().map(AsRef::as_ref).chain(nic.names());
@@ -210,8 +193,14 @@ impl NodeStateSummary {
         let text = json_scan::member(text, "status");
         let mut status = ReportedStatus::decode(text).map_err(|error| error.to_string())?;
         let report = status.report(&spec, text);
-        let is_unreported =
-            report == DaemonReport::Missing && status.interfaces.is_empty() && metadata.is_old();
+        let is_unfinished = match report {
+            // No config daemon runs for a node state that is only kept.
+            DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
+            DaemonReport::InProgress(_) | DaemonReport::Failed(_) | DaemonReport::Differing(_) => {
+                true
+            }
+            _ => false,
+        };
         let reported_nics = status.interfaces.len();
         status.interfaces.retain(has_short_texts);
         status.interfaces.truncate(MAX_NICS);
@@ -223,12 +212,11 @@ impl NodeStateSummary {
         }
         Ok(Self {
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
-            unfinished_since: metadata.last_change().filter(|_| is_unfinished(&report)),
+            unfinished_since: metadata.last_change().filter(|_| is_unfinished),
             generation: metadata.generation,
             conditions: StoredConditions::new(&status.conditions, metadata.applied()),
             report,
             nics: nics.share(status.interfaces),
-            is_unreported,
             ignored_nics,
             written: WrittenState {
                 keep_until: metadata.annotations.remove(KEEP_UNTIL),
@@ -244,7 +232,6 @@ impl NodeStateSummary {
         Self {
             nics: Arc::default(),
             is_in_progress: false,
-            is_unreported: false,
             unfinished_since: None,
             ignored_nics: 0,
             written,
@@ -379,6 +366,7 @@ mod tests {
         };
         let last = "2026-01-01T13:00:00Z".parse().ok();
         assert_eq!(unfinished_since("InProgress", json!([])), last);
+        assert_eq!(unfinished_since("", json!([])), last);
         assert_eq!(unfinished_since("Failed", json!([])), last);
         assert_eq!(unfinished_since("Succeeded", json!([])), None);
         let missing = json!([{"pciAddress": "0000:18:00.0", "numVfs": 4}]);

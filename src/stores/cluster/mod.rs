@@ -181,9 +181,6 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>
                 cluster
                     .write()
                     .set_nics(name, &state.nics, state.is_in_progress);
-                if state.is_unreported && change.has_changed(|state| state.is_unreported) {
-                    cache.report_ignored(change.key, "it has no status");
-                }
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!(

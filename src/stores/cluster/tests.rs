@@ -1,5 +1,4 @@
 use http::StatusCode;
-use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -287,25 +286,16 @@ async fn a_malformed_policy_is_ignored() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_old_node_state_without_a_status_is_ignored() {
+async fn a_node_state_without_a_status_has_no_nics() {
     let api = world();
-    let ago = |minutes| (Timestamp::now() - SignedDuration::from_mins(minutes)).to_string();
-    for (name, made) in [("bm-1", ago(1)), ("bm-3", ago(10))] {
-        api.put(NODES, node(name));
-        let metadata = json!({ "name": name, "namespace": NS, "creationTimestamp": made });
-        api.put(&states(), json!({ "metadata": metadata }));
-    }
+    api.put(NODES, node("bm-1"));
+    let metadata = json!({ "name": "bm-1", "namespace": NS });
+    api.put(&states(), json!({ "metadata": metadata }));
     let world = World::start(api).await;
     let nics = |name: &str| world.stores.cluster.read().nics(name).map(<[_]>::len);
     assert_eq!(nics("bm-0"), Some(1));
     assert_eq!(nics("bm-1"), Some(0));
     assert_eq!(nics("bm-2"), None);
-    assert_eq!(nics("bm-3"), Some(0));
-    assert_eq!(
-        world.stores.states.health().ignored(),
-        1,
-        "the one that was made ten minutes ago"
-    );
 }
 
 #[tokio::test(start_paused = true)]
