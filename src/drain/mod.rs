@@ -46,7 +46,7 @@ pub const CURRENT_STATE: &str = "sriovnetwork.openshift.io/current-state";
 pub const EXTERNAL_DRAINER: &str = "sriovnetwork.openshift.io/use-external-drainer";
 /// Annotation of a Node: the operator cordoned it.
 pub const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
-/// Annotation of a node state: the time when the operator began to drain the node.
+/// Annotation of a node state: the time when the operator began to drain the node. Empty while the node waits for its MachineConfigPool.
 pub const DRAIN_STARTED: &str = "sriovnetwork.openshift.io/drain-started";
 /// Annotation of a node state: the time when the operator gave up the drain of the node.
 pub const DRAIN_GIVEN_UP: &str = "sriovnetwork.openshift.io/drain-given-up";

@@ -3,6 +3,7 @@
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
+use super::time_limits::{annotations, guarded_pod};
 use super::*;
 use crate::chart::grant_for;
 use crate::support::kinds::{INFRASTRUCTURE, MACHINE_CONFIG, MACHINE_CONFIG_POOL, POOL};
@@ -201,5 +202,31 @@ async fn the_cleanup_ends_a_drain() -> Result<()> {
     pool_is(&admin, IDLE, false).await?;
     let node = admin.must_get(NODE, "one").await?;
     ensure!(node["spec"]["unschedulable"] != true, "{node}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_time_limit_of_a_cordoned_node_begins_after_the_update_of_its_pool() -> Result<()> {
+    let mut scene = installed().await?;
+    let admin = &scene.admin().clone();
+    workers(admin).await?;
+    guarded_pod(admin, "one").await?;
+    admin
+        .merge(POOL, "all", &annotations("1h", Some("delete-pods")))
+        .await?;
+    let update = json!({ "spec": { "configuration": { "name": "rendered-2" } } });
+    admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
+    let cordon = json!({ "spec": { "unschedulable": true } });
+    admin.merge(NODE, "one", &cordon).await?;
+    ask(admin, "one", DRAIN).await?;
+    let long_ago = json!({ CURRENT: DRAINING, STARTED: "2020-01-01T00:00:00Z" });
+    let long_ago = json!({ "metadata": { "annotations": long_ago } });
+    admin.merge(NODE_STATE, "one", &long_ago).await?;
+    scene.operator.start()?;
+    has_event(admin, "one", "Normal", "DrainWaiting", "rendered-2").await?;
+    reached(admin, "workers", "rendered-2").await?;
+    let denied = "pod default/guarded is not evicted";
+    has_event(admin, "one", "Warning", "DrainBlocked", denied).await?;
+    ensure!(!is_deleted(admin, "guarded").await?, "the pod was deleted");
     Ok(())
 }

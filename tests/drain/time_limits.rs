@@ -12,7 +12,7 @@ use crate::support::world;
 const TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
 const ACTION: &str = "sriovnetwork.openshift.io/drain-timeout-action";
 
-fn annotations(timeout: &str, action: Option<&str>) -> Value {
+pub(super) fn annotations(timeout: &str, action: Option<&str>) -> Value {
     json!({ "metadata": { "annotations": { TIMEOUT: timeout, ACTION: action } } })
 }
 
@@ -25,7 +25,7 @@ async fn pool(admin: &User, timeout: &str, action: Option<&str>) -> Result<()> {
 }
 
 /// Creates a pod that a disruption budget protects.
-async fn guarded_pod(admin: &User, node: &str) -> Result<()> {
+pub(super) async fn guarded_pod(admin: &User, node: &str) -> Result<()> {
     admin.create(&pod("guarded", node)).await?;
     let running = json!({
         "phase": "Running",

@@ -136,7 +136,7 @@ fn drain(state: &SriovNetworkNodeState) -> Option<DrainStatus> {
     (asked != IDLE || current != IDLE).then(|| DrainStatus {
         asked,
         current,
-        since: annotation(DRAIN_STARTED),
+        since: annotation(DRAIN_STARTED).filter(|time| !time.is_empty()),
         external: annotation(EXTERNAL_DRAINER).as_deref() == Some("true"),
     })
 }

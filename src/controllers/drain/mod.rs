@@ -284,7 +284,14 @@ impl Drains {
         state: &Cached<NodeStateSummary>,
         request: Request,
     ) -> Result<Outcome, Error> {
-        match self.machine_pools.pause(name, node).await? {
+        let pause = self.machine_pools.pause(name, node).await?;
+        // The time limit does not contain the time for which the node waits for its MachineConfigPool.
+        let can_evict = pause == PoolPause::Paused;
+        if state.view().started_by_us && can_evict != state.drain_started().is_some() {
+            self.writer.set_start_time(name, state, can_evict).await?;
+            return Ok(Outcome::Again(Duration::ZERO));
+        }
+        match pause {
             PoolPause::Paused => {}
             PoolPause::Updating(note) => {
                 self.events
@@ -305,10 +312,6 @@ impl Drains {
         }
         let limit = self.time_limit(name, state.drain_started());
         if !node.view().unschedulable {
-            if limit.is_some() && self.caches.openshift.is_some() {
-                // The time limit does not contain the time for which the node waited for its MachineConfigPool.
-                self.writer.start_drain(name, state).await?;
-            }
             self.writer.cordon(name, node).await?;
         }
         let left = limit.as_ref().map(|limit| limit.left(Timestamp::now()));

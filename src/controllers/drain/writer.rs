@@ -108,6 +108,18 @@ impl DrainWriter {
         Ok(())
     }
 
+    /// Sets the start of a drain to now, or removes the time while the operator cannot evict pods.
+    pub(crate) async fn set_start_time(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        can_evict: bool,
+    ) -> Result<(), Error> {
+        let time = can_evict.then(time_now).unwrap_or_default();
+        self.patch_state(name, state, json!({ DRAIN_STARTED: time }))
+            .await
+    }
+
     /// Tells the config daemon that the node is drained.
     pub(crate) async fn complete_drain(
         &self,
