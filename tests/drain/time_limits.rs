@@ -150,3 +150,27 @@ async fn an_event_names_an_invalid_time_limit() -> Result<()> {
     .await?;
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn a_new_request_does_not_wait_for_a_drain_that_was_given_up() -> Result<()> {
+    const GIVEN_UP: &str = "sriovnetwork.openshift.io/drain-given-up";
+    let scene = scene().await?;
+    let admin = scene.admin();
+    join(admin, "one", &json!({})).await?;
+    guarded_pod(admin, "one").await?;
+    pool(admin, "4s", Some("give-up")).await?;
+    ask(admin, "one", DRAIN).await?;
+    has_event(admin, "one", "Warning", "DrainGivenUp", "guarded").await?;
+    admin
+        .merge(POOL, "all", &annotations("1h", Some("give-up")))
+        .await?;
+    ask(admin, "one", IDLE).await?;
+    eventually(PATIENCE, "the end of the wait", async || {
+        let state = admin.must_get(NODE_STATE, "one").await?;
+        ensure!(annotation(&state, GIVEN_UP).is_empty(), "{state}");
+        Ok(())
+    })
+    .await?;
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", DRAINING, true).await
+}

@@ -158,7 +158,12 @@ impl Drains {
         match step {
             DrainStep::Begin(request) => return self.begin(name, state, request).await,
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
-            DrainStep::Idle => self.stop(name),
+            DrainStep::Idle => {
+                self.stop(name);
+                if state.drain_given_up().is_some() && !protocol::is_asking(node.wanted()) {
+                    self.writer.forget_given_up(name, state).await?;
+                }
+            }
             DrainStep::Initialize {
                 wanted,
                 current,

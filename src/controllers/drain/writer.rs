@@ -141,6 +141,16 @@ impl DrainWriter {
         self.patch_state(name, state, annotations).await
     }
 
+    /// Removes the record of a drain that was given up, so that another request does not wait.
+    pub(crate) async fn forget_given_up(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<(), Error> {
+        self.patch_state(name, state, json!({ DRAIN_GIVEN_UP: null }))
+            .await
+    }
+
     /// Tells the config daemon that the drain has ended.
     pub(crate) async fn end_drain(
         &self,
