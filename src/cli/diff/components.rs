@@ -90,7 +90,7 @@ fn with_finalizer(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Previe
     if !finalizer::is_present(config)
         && let Some(after) = &mut after
         && let Some(patch) = finalizers::addition(
-            config.metadata.uid.as_deref(),
+            None,
             finalizer::finalizers(config),
             OPERATOR_CONFIG_FINALIZER,
         )

@@ -167,7 +167,7 @@ fn with_metadata(object: &Value, view: &Cached<StoredNetwork>, plan: &NetworkPla
     let uid = Some(&*view.uid);
     let patch = match plan.finalizer {
         FinalizerChange::None => None,
-        FinalizerChange::Add => finalizers::addition(uid, current, NETWORK_FINALIZER),
+        FinalizerChange::Add => finalizers::addition(None, current, NETWORK_FINALIZER),
         FinalizerChange::Remove => finalizers::removal(uid, current, NETWORK_FINALIZER),
     };
     if let Some(patch) = patch {

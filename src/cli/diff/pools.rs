@@ -109,13 +109,13 @@ async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, Dynam
 
 fn with_finalizer(pool: &StoredPool, object: &Value, is_added: bool) -> Preview {
     let uid = object["metadata"]["uid"].as_str();
-    let change = if is_added {
-        finalizers::addition
+    let patch = if is_added {
+        finalizers::addition(None, &pool.finalizers, POOL_FINALIZER)
     } else {
-        finalizers::removal
+        finalizers::removal(uid, &pool.finalizers, POOL_FINALIZER)
     };
     let mut after = object.clone();
-    if let Some(patch) = change(uid, &pool.finalizers, POOL_FINALIZER) {
+    if let Some(patch) = patch {
         // The patch was created for this object.
         let _ = json_patch::patch(&mut after, &patch);
     }

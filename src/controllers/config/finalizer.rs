@@ -23,8 +23,8 @@ pub(crate) async fn add(
     api: &Api<SriovOperatorConfig>,
     config: &SriovOperatorConfig,
 ) -> Result<Option<SriovOperatorConfig>, CallError> {
-    let uid = config.metadata.uid.as_deref();
-    let addition = finalizers::addition(uid, finalizers(config), OPERATOR_CONFIG_FINALIZER);
+    let version = config.metadata.resource_version.as_deref();
+    let addition = finalizers::addition(version, finalizers(config), OPERATOR_CONFIG_FINALIZER);
     patch("add the finalizer of", api, addition).await
 }
 

@@ -109,7 +109,11 @@ impl NetworkCalls {
     ) -> Result<Option<DynamicObject>, Error> {
         let (uid, current) = (Some(&*object.uid), object.metadata.finalizers.as_slice());
         let patch: Option<JsonPatch> = if add {
-            finalizers::addition(uid, current, NETWORK_FINALIZER)
+            finalizers::addition(
+                Some(&object.version.to_string()),
+                current,
+                NETWORK_FINALIZER,
+            )
         } else {
             finalizers::removal(uid, current, NETWORK_FINALIZER)
         };

@@ -70,7 +70,7 @@ impl PoolCalls {
     ) -> Result<Option<SriovNetworkPoolConfig>, Error> {
         let (uid, current) = (Some(&*pool.uid), pool.finalizers.as_slice());
         let patch = if add {
-            finalizers::addition(uid, current, POOL_FINALIZER)
+            finalizers::addition(Some(&pool.version.to_string()), current, POOL_FINALIZER)
         } else {
             finalizers::removal(uid, current, POOL_FINALIZER)
         };

@@ -3,19 +3,14 @@
 use json_patch::Patch;
 use serde_json::json;
 
-/// Returns the patch that adds a finalizer to the object with this uid. `current` are its finalizers.
-pub fn addition(uid: Option<&str>, current: &[String], finalizer: &str) -> Option<Patch> {
-    let uid = json!({"op": "test", "path": "/metadata/uid", "value": uid});
-    let patch = if current.is_empty() {
-        json!([uid, {"op": "add", "path": "/metadata/finalizers", "value": [finalizer]}])
-    } else {
-        json!([
-            uid,
-            {"op": "test", "path": "/metadata/finalizers", "value": current},
-            {"op": "add", "path": "/metadata/finalizers/-", "value": finalizer},
-        ])
-    };
-    serde_json::from_value(patch).ok()
+/// Returns the patch that adds a finalizer to this version of an object. `current` are its finalizers. A preview needs no version.
+pub fn addition(version: Option<&str>, current: &[String], finalizer: &str) -> Option<Patch> {
+    let test = version.map(
+        |version| json!({"op": "test", "path": "/metadata/resourceVersion", "value": version}),
+    );
+    let all = [current, &[finalizer.to_owned()]].concat();
+    let add = json!({"op": "add", "path": "/metadata/finalizers", "value": all});
+    serde_json::from_value(test.into_iter().chain([add]).collect()).ok()
 }
 
 /// Returns the patch that removes a finalizer. `None` if the object does not have it.
@@ -43,7 +38,7 @@ mod tests {
     }
 
     fn patched(finalizers: &[&str], patch: &Patch) -> Result<Value, json_patch::PatchError> {
-        let mut object = json!({"metadata": {"uid": "u"}, "spec": {"zero": 0, "no": false}});
+        let mut object = json!({"metadata": {"uid": "u", "resourceVersion": "2"}, "spec": {"zero": 0, "no": false}});
         if !finalizers.is_empty() {
             object["metadata"]["finalizers"] = json!(finalizers);
         }
@@ -55,7 +50,7 @@ mod tests {
     #[test]
     fn a_finalizer_is_added_to_the_others() {
         for (before, after) in [(vec![], vec![OWN]), (vec!["x/y"], vec!["x/y", OWN])] {
-            let patch = addition(Some("u"), &texts(&before), OWN).unwrap();
+            let patch = addition(Some("2"), &texts(&before), OWN).unwrap();
             assert_eq!(patched(&before, &patch).unwrap(), json!(after));
         }
     }
@@ -70,7 +65,7 @@ mod tests {
 
     #[test]
     fn a_patch_fails_if_the_object_has_changed() {
-        let patch = addition(Some("u"), &texts(&["a/b"]), OWN).unwrap();
+        let patch = addition(Some("1"), &[], OWN).unwrap();
         assert!(patched(&["c/d"], &patch).is_err());
         let patch = removal(Some("u"), &texts(&[OWN]), OWN).unwrap();
         assert!(patched(&["c/d", OWN], &patch).is_err());
