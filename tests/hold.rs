@@ -308,6 +308,10 @@ async fn a_held_node_keeps_its_settings_although_its_node_state_is_deleted() -> 
     let node = rollout.admin.must_get(NODE, "w-1").await?;
     let label = &node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"];
     ensure!(label == "Enabled", "the device plugin stopped: {node}");
+    for kind in [POLICY, POOL] {
+        let status = &rollout.admin.list(kind).await?[0]["status"];
+        ensure!(status["matchedNodeCount"] == NODES.len(), "{status}");
+    }
 
     rollout.annotate(&json!({ PAUSED: null })).await?;
     rollout.until(&[8; 5]).await?;

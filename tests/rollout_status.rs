@@ -253,3 +253,18 @@ async fn conditions_of_other_field_managers_survive() -> Result<()> {
     );
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn a_policy_is_not_ready_while_the_node_selector_of_the_config_is_invalid() -> Result<()> {
+    let scene = scene(&["one"], &[]).await?;
+    let admin = scene.admin();
+    let selector = |labels| json!({ "configDaemonNodeSelector": labels });
+    scene.reconfigure(&selector(json!({ "a": "b c" }))).await?;
+    admin.create(&policy(4)).await?;
+    let field = "spec.configDaemonNodeSelector";
+    has(admin, (POLICY, "fast"), ("Ready", "False"), field).await?;
+    scene.reconfigure(&selector(Value::Null)).await?;
+    apply(admin, "one", 4).await?;
+    has(admin, (POLICY, "fast"), ("Ready", "True"), "").await?;
+    Ok(())
+}

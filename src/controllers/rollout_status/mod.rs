@@ -35,6 +35,7 @@ use super::{
     policies::PendingNodes,
 };
 use crate::{
+    api::SriovOperatorConfig,
     cluster::pool::Pool,
     rollout_status::{DrainPhase, NodeHold, StoredConditions},
     stores::{Cache, ClusterStores, Key, NodeSummary, StoredPolicy, StoredPool},
@@ -58,6 +59,7 @@ pub enum StatusKey {
 /// The controller of the status.
 pub struct RolloutStatus {
     namespace: String,
+    config: Cache<SriovOperatorConfig>,
     nodes: Arc<NodeTable>,
     selecting: SelectingObjects,
     held_nodes: HeldNodes,
@@ -116,8 +118,17 @@ impl Controller for RolloutStatus {
         inputs.watch(caches.pools(), |change, queue| {
             queue.add_after(StatusKey::Pool(change.key.name.clone()), GATHER);
         });
+        let config = inputs.watch(caches.config(), {
+            let selecting = selecting.clone();
+            move |change, queue| {
+                if change.has_changed(|config| &config.spec.config_daemon_node_selector) {
+                    selecting.add_all(queue);
+                }
+            }
+        });
         Self {
             namespace: caches.namespace().to_owned(),
+            config,
             nodes,
             selecting,
             held_nodes: context.held_nodes.clone(),

@@ -11,10 +11,10 @@ use super::{
     writer::{POLICY, POOL},
 };
 use crate::{
-    api::node_policy::DEFAULT_POLICY_NAME,
+    api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
     cluster::{Cluster, Node, ParsedPolicy},
     k8s::apply::Kind,
-    node_state::waiting_nics,
+    node_state::{placement::daemon_selector, waiting_nics},
     rollout_status::{NodeReadiness, SelectedNodes},
     stores::{Cached, StoredPolicy, StoredPool, StoredStatus},
 };
@@ -49,6 +49,7 @@ impl RolloutStatus {
         let policies = &self.selecting.policies;
         let policy = policies.get(&self.namespace, name);
         let Some(policy) = policy.filter(|_| name != DEFAULT_POLICY_NAME) else {
+            self.pending_since.lock().remove(key);
             return Ok(Outcome::Done);
         };
         // From here on, the controller of node policies knows this version of the policy.
@@ -76,6 +77,7 @@ impl RolloutStatus {
     pub(super) async fn pool(&self, key: &StatusKey, name: &str) -> Result<Outcome, Error> {
         let pools = &self.selecting.pools;
         let Some(pool) = pools.get(&self.namespace, name) else {
+            self.pending_since.lock().remove(key);
             return Ok(Outcome::Done);
         };
         // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their progress.
@@ -84,7 +86,10 @@ impl RolloutStatus {
         };
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.look(|cluster| {
-            let selected = cluster.daemon_nodes();
+            let selected = cluster
+                .nodes()
+                .names()
+                .filter_map(|name| cluster.nodes().get(name));
             let selected = selected.filter(|node| nodes.selects(|key| node.label(key)));
             self.selection(selected.map(Node::name))
         });
@@ -139,7 +144,9 @@ impl RolloutStatus {
             let hold = self.held_nodes.get(name);
             let is_pending = hold.is_none() && self.is_pending(name);
             let hold = hold.or_else(|| self.held_nodes.get(name));
-            let Some(readiness) = self.nodes.readiness(name) else {
+            // A deleted node state does not return during a hold.
+            let without_state = hold.as_ref().map(|_| NodeReadiness::UNCHECKED);
+            let Some(readiness) = self.nodes.readiness(name).or(without_state) else {
                 continue;
             };
             selection.has_pending |= is_pending;
@@ -176,7 +183,8 @@ impl RolloutStatus {
             Outcome::Done
         };
         let nodes = &selection.nodes;
-        let wanted = nodes.conditions(selection.invalid.as_deref());
+        let invalid = selection.invalid.clone().or_else(|| self.config_error());
+        let wanted = nodes.conditions(invalid.as_deref());
         let now = Timestamp::now();
         let conditions = stored.conditions.next(&wanted, stored.generation, now);
         let status = stored.with(nodes, &conditions);
@@ -193,6 +201,13 @@ impl RolloutStatus {
         });
         let version = self.writer.apply(kind, name, object, &body).await?;
         Ok((outcome, version.map(|version| (version, status))))
+    }
+
+    /// Returns the error of the config because of which the operator changes no node.
+    fn config_error(&self) -> Option<String> {
+        let config = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME)?;
+        let error = daemon_selector(&config).err()?;
+        Some(format!("SriovOperatorConfig {error}"))
     }
 
     /// Returns true if the status waits for pending nodes. Most of them need no change, and the status should not change meanwhile.
