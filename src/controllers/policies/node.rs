@@ -171,11 +171,11 @@ impl NodePolicies {
         self.drift
             .find_cause(&node.into(), &spec_hash)
             .map_err(|conflict| {
-                let FieldManagerConflict { manager, retry_in } = conflict;
+                let FieldManagerConflict { retry_in, .. } = conflict;
                 if let Some(state) = state {
                     let about = self.state_reference(node, state);
                     let note = format!(
-                        "field manager {manager} keeps changing SriovNetworkNodeState {node}"
+                        "another field manager keeps changing SriovNetworkNodeState {node}"
                     );
                     self.events
                         .record_once(&about, Reason::FieldManagerConflict, &note);

@@ -46,13 +46,13 @@ impl PoolCalls {
     }
 
     /// Applies the MachineConfig of a MachineConfigPool.
-    pub(crate) async fn apply(&self, machine_pool: &str) -> Result<(), Error> {
+    pub(crate) async fn apply(&self, machine_pool: &str) -> Result<DynamicObject, Error> {
         let name = machine_config_name(machine_pool);
         let params = PatchParams::apply(FIELD_MANAGER).force();
         let patch = Patch::Apply(machine_config(machine_pool));
         let api = self.machine_configs();
         let applied = api.patch(&name, &params, &patch);
-        call("apply", &described(&name), applied).await.map(drop)
+        call("apply", &described(&name), applied).await
     }
 
     /// Deletes the MachineConfig with this uid.

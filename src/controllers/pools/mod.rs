@@ -14,8 +14,9 @@ use std::{
     time::Duration,
 };
 
+use k8s_openapi::api::core::v1::ObjectReference;
 use parking_lot::Mutex;
-use tracing::{info, warn};
+use tracing::info;
 
 use self::calls::PoolCalls;
 use super::{
@@ -47,8 +48,6 @@ pub struct Pools {
     openshift: Option<OpenShift>,
     calls: PoolCalls,
     events: Events,
-    /// The last recorded problem of each pool.
-    problems: Mutex<BTreeMap<Box<str>, String>>,
     /// The MachineConfigs, by MachineConfigPool.
     drift: Drift<String, ()>,
     /// The MachineConfigs that were read, by name.
@@ -122,7 +121,6 @@ impl Controller for Pools {
             openshift: is_openshift.then(|| OpenShift::new(caches, inputs)),
             calls: PoolCalls::new(context.client.clone(), caches.namespace()),
             events: context.events.clone(),
-            problems: Mutex::default(),
             drift: Drift::new("pools", &context.metrics),
             checked: Mutex::default(),
         }
@@ -170,7 +168,7 @@ impl Pools {
             self.finalize(pools, name, true).await?;
         }
         let mut next_repair: Option<Duration> = None;
-        let mut problems = BTreeMap::new();
+        let mut problems: BTreeMap<Box<str>, String> = BTreeMap::new();
         for (pool, machine_pool) in plan.missing {
             let text = format!(
                 "there is no MachineConfigPool {machine_pool}, which spec.ovsHardwareOffloadConfig.name names"
@@ -187,7 +185,8 @@ impl Pools {
                     let name = machine_config_name(machine_pool);
                     let note = format!("MachineConfig {name} was changed and is repaired");
                     for (pool, stored) in naming {
-                        self.record(pool, stored, Reason::DriftRepaired, &note);
+                        let about = self.reference(pool, stored);
+                        self.events.publish(&about, Reason::DriftRepaired, &note);
                     }
                 }
                 Err(OffloadProblem { text, retry_in }) => {
@@ -210,7 +209,11 @@ impl Pools {
         for name in &plan.remove_finalizer {
             self.finalize(pools, name, false).await?;
         }
-        self.record_problems(pools, problems);
+        for (name, pool) in pools {
+            let (about, problem) = (self.reference(name, pool), problems.get(name));
+            self.events
+                .record_new(&about, Reason::OffloadBlocked, problem.as_slice());
+        }
         Ok(next_repair.map_or(Outcome::Done, Outcome::Again))
     }
 
@@ -232,16 +235,17 @@ impl Pools {
         }
         let cause = match self.drift.find_cause(machine_pool, &()) {
             Ok(cause) => cause,
-            Err(FieldManagerConflict { manager, retry_in }) => {
+            Err(FieldManagerConflict { retry_in, .. }) => {
                 return Ok(Err(OffloadProblem {
-                    text: format!("field manager {manager} keeps changing MachineConfig {name}"),
+                    text: format!("another field manager keeps changing MachineConfig {name}"),
                     retry_in: Some(retry_in),
                 }));
             }
         };
-        if let Err(error) = self.calls.apply(machine_pool).await {
-            self.drift.failed();
-            return Err(error);
+        let applied = self.calls.apply(machine_pool).await;
+        let applied = applied.inspect_err(|_| self.drift.failed())?;
+        if let Some(openshift) = openshift {
+            openshift.machine_configs.record_write(&applied);
         }
         self.drift.written(machine_pool, (), cause, None);
         info!(machine_config = name, ?cause, "enabled hardware offload");
@@ -292,25 +296,9 @@ impl Pools {
         Ok(())
     }
 
-    /// Records an Event for each pool whose problem is new.
-    fn record_problems(&self, pools: &StoredPools, problems: BTreeMap<Box<str>, String>) {
-        let mut before = self.problems.lock();
-        for (name, problem) in &problems {
-            if let Some(pool) = pools
-                .get(name)
-                .filter(|_| before.get(name) != Some(problem))
-            {
-                warn!(pool = name, problem, "failed to enable hardware offload");
-                self.record(name, pool, Reason::OffloadBlocked, problem);
-            }
-        }
-        *before = problems;
-    }
-
-    fn record(&self, name: &str, pool: &Cached<StoredPool>, reason: Reason, note: &str) {
+    fn reference(&self, name: &str, pool: &Cached<StoredPool>) -> ObjectReference {
         let namespace = self.calls.namespace();
-        let about = reference("SriovNetworkPoolConfig", namespace, name, &pool.uid);
-        self.events.publish(&about, reason, note);
+        reference("SriovNetworkPoolConfig", namespace, name, &pool.uid)
     }
 }
 
