@@ -141,7 +141,7 @@ impl CertificateWithKey {
 
 impl PartialEq for CertificateWithKey {
     fn eq(&self, other: &Self) -> bool {
-        self.certificate() == other.certificate() && self.key == other.key
+        self.chain.certificates().eq(other.chain.certificates()) && self.key == other.key
     }
 }
 

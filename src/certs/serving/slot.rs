@@ -145,15 +145,14 @@ impl CertificateSlot {
             if self.is_current(&offered) || self.current.as_ref().is_some_and(is_better) {
                 return Err(error);
             }
-            // No certificate works. The leader publishes the CA of a certificate only when a replica serves it.
+            // No certificate works now, but this one works as soon as the bundles contain its CA.
             verify(&offered, None)?;
         }
         Ok(offered)
     }
 
     fn is_current(&self, other: &CertificateWithKey) -> bool {
-        let current = self.current.as_ref();
-        current.is_some_and(|current| current.certificate() == other.certificate())
+        self.current.as_ref() == Some(other)
     }
 
     fn unusable(&self) -> Option<&UnusableCertificate> {

@@ -250,3 +250,14 @@ fn a_tls_client_gets_the_certificate_of_the_service_that_it_calls() {
     let untrusted_ca = bundle_of([&CertificateWithKey::new_ca(now, HOUR).unwrap()]);
     assert!(call(&operator_service(), &untrusted_ca).is_err());
 }
+
+#[test]
+fn another_chain_of_the_same_certificate_is_served() {
+    let (ca, store) = (ca(), store());
+    let mut secret = data(&serving_certificate(&ca));
+    store.update_secret(OPERATOR, Some(&secret), now());
+    let chain = &mut secret.get_mut(TLS_CRT).unwrap().0;
+    chain.extend(ca.certificate().to_pem().bytes());
+    store.update_secret(OPERATOR, Some(&secret), now());
+    assert_eq!(store.pick(None).unwrap().cert.len(), 2);
+}
