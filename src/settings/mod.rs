@@ -85,6 +85,17 @@ impl Settings {
             "openshift-multus".clone_into(multus_namespace);
         }
         self.admission.check()?;
+        // Only changed templates can mount the file.
+        let is_dedicated = self.components.serving == AdmissionServing::Dedicated;
+        if is_dedicated
+            && self.components.templates_dir.is_none()
+            && self.admission.client_ca().is_some()
+        {
+            return Err(SettingsError(
+                "--client-ca-file (CLIENT_CA_FILE) requires ADMISSION_SERVING=in-process, because dedicated servers do not have the file"
+                    .to_owned(),
+            ));
+        }
         self.leader_election.check()?;
         self.certificates.check()?;
         self.lifetimes.check()?;

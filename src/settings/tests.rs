@@ -243,6 +243,13 @@ fn settings_that_depend_on_each_other() {
             ["--rotation-settle-time", "--certificate-lifetime"],
         ),
         (
+            &[
+                ("CLIENT_CA_FILE", "/ca.crt"),
+                ("ADMISSION_SERVING", "dedicated"),
+            ],
+            ["--client-ca-file", "in-process"],
+        ),
+        (
             &[("CLIENT_ALLOWED_NAMES", "a")],
             ["--client-allowed-names", "--client-ca-file"],
         ),
