@@ -21,6 +21,7 @@ use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
+    controllers::policies::plugin_map::PluginEdit,
     k8s::call::call_within,
     node_state::hash_spec,
     rollout_hold::{
@@ -119,7 +120,7 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
     groups.collect()
 }
 
-/// Returns the change of a node that is not in its node state yet.
+/// Returns the change of a node that the operator has not written yet.
 fn pending_change(
     state: &ClusterState,
     planner: &NodeStatePlanner<'_>,
@@ -129,7 +130,13 @@ fn pending_change(
     let empty = SriovNetworkNodeStateSpec::default();
     let stored = state.node_state_spec(name).unwrap_or(&empty);
     if hash_spec(stored) == hash_spec(&plan.spec) {
-        return None;
+        // Only the configuration of the device plugin can differ.
+        let configured = state.plugins.as_ref()?.get(name)?;
+        let edit = PluginEdit::of_resources(name, &plan.resources?, Some(configured), false);
+        return edit.map(|_| PendingChange {
+            has_new_spec: false,
+            needs_drain: Some(false),
+        });
     }
     let settings = state.cluster.daemon_settings();
     let reported = state.reported(name);

@@ -13,7 +13,7 @@ use crate::{
     api,
     cluster::ParsedPolicy,
     field_error::FieldError,
-    inject::{self, Injection, KnownNads, MULTUS_NAMESPACE, PodReview},
+    inject::{self, Injection, KnownNads, PodReview},
     names::check_dns_subdomain,
     network_definition::{
         NetworkDefinition, NetworkKind, NetworkRef, NetworkSettings, PassedMetadata,
@@ -52,15 +52,15 @@ pub(crate) struct CheckedObject {
 }
 
 impl Checker {
-    pub(crate) fn new(state: ClusterState, resource_prefix: &str, dev_mode: bool) -> Self {
+    pub(crate) fn new(state: ClusterState) -> Self {
         Self {
             rules: Rules {
                 namespace: state.namespace.clone(),
-                dev_mode,
+                dev_mode: state.settings.dev_mode,
             },
             networks: NetworkSettings {
                 operator_namespace: state.namespace.clone(),
-                resource_prefix: resource_prefix.to_owned(),
+                resource_prefix: state.settings.resource_prefix.clone(),
                 resource_name_keys: Vec::new(),
             },
             state,
@@ -219,8 +219,9 @@ impl Checker {
             KnownNads::watched(nads)
         };
         let text = object.to_string();
+        let multus_namespace = &self.state.settings.multus_namespace;
         let injection = PodReview::new(&checked.namespace, &text)
-            .map(|pod| inject::decide(&pod, nads, switches, MULTUS_NAMESPACE));
+            .map(|pod| inject::decide(&pod, nads, switches, multus_namespace));
         match injection {
             Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
             Ok(Injection::Patched { patch, warnings }) => {

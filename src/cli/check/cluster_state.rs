@@ -6,7 +6,7 @@ use kube::core::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::input::Document;
+use super::{input::Document, operator_settings::OperatorSettings};
 use crate::{
     api::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
@@ -14,15 +14,17 @@ use crate::{
     },
     cli::config_daemon::progress::{DaemonProgress, is_degraded},
     cluster::{Cluster, ReportedState, pool::Pool},
+    controllers::policies::plugin_map::PluginMap,
     drain::{
         CURRENT_STATE, DESIRED_STATE,
         protocol::{is_asking, is_busy},
     },
     inject::{CONFIG_KEY, LoadedSwitches, Nad, Nads, Switches},
     network_definition::RESOURCE_ANNOTATION,
+    render::DEVICE_PLUGIN_CONFIG,
     rollout_hold::CanaryMark,
     rollout_plan::ReportedNode,
-    stores::{NodeSummary, SWITCHES},
+    stores::{CONFIG_DAEMON, NodeSummary, SWITCHES},
     validate::ResourceKind,
 };
 
@@ -36,6 +38,11 @@ pub(crate) struct ClusterState {
     pub(crate) is_complete: bool,
     /// False if the nodes only stand for all nodes that the policies select.
     pub(crate) has_nodes: bool,
+    pub(crate) settings: OperatorSettings,
+    /// The node selector of the deployed config daemon.
+    pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
+    /// The ConfigMap of the device plugin.
+    pub(crate) plugins: Option<PluginMap>,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
     pub(crate) switches: Switches,
@@ -70,6 +77,9 @@ impl ClusterState {
             namespace: namespace.to_owned(),
             is_complete: true,
             has_nodes: true,
+            settings: OperatorSettings::default(),
+            daemon_selector: None,
+            plugins: None,
             cluster: Cluster::default(),
             nads: Nads::default(),
             // The content of the ConfigMap that the operator creates.
@@ -130,6 +140,13 @@ impl ClusterState {
                     LoadedSwitches::parse(object["data"][CONFIG_KEY].as_str(), &self.switches);
                 self.switches = loaded.switches;
                 self.ignored.extend(loaded.ignored);
+            }
+            "ConfigMap" if namespace == self.namespace && name == DEVICE_PLUGIN_CONFIG.name => {
+                self.plugins = PluginMap::deserialize(object).ok();
+            }
+            "DaemonSet" if namespace == self.namespace && name == CONFIG_DAEMON => {
+                let selector = &object["spec"]["template"]["spec"]["nodeSelector"];
+                self.daemon_selector = BTreeMap::deserialize(selector).ok();
             }
             "SriovNetworkNodeState" if namespace == self.namespace => {
                 // The cluster reports a spec that cannot be decoded.

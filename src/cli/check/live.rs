@@ -7,13 +7,14 @@ use kube::Client;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{cluster_state::ClusterState, schema::plural};
+use super::{cluster_state::ClusterState, operator_settings::OperatorSettings, schema::plural};
 use crate::{
     api::API_VERSION,
     cli::{client::ConnectedCluster, output::complain},
     cluster::supported_nics,
-    k8s::collection::Collection,
-    stores::SWITCHES,
+    k8s::{apply::Kind, call::call, collection::Collection},
+    render::DEVICE_PLUGIN_CONFIG,
+    stores::{CONFIG_DAEMON, SWITCHES},
     text::json_error,
     validate::ResourceKind,
 };
@@ -25,6 +26,7 @@ pub(crate) async fn read(
 ) -> Result<ClusterState> {
     let mut state = ClusterState::new(&cluster.namespace);
     read_each(cluster, kinds, |object| state.insert(&object)).await?;
+    state.settings = OperatorSettings::read(cluster).await?;
     Ok(state)
 }
 
@@ -78,6 +80,18 @@ pub(crate) async fn read_each(
             add(item);
         })
         .await?;
+    }
+    for (kind, name) in [
+        (&Kind::DAEMON_SET, CONFIG_DAEMON),
+        (&Kind::CONFIG_MAP, DEVICE_PLUGIN_CONFIG.name),
+    ] {
+        let api = kind.api(client, namespace);
+        match call("read", format!("{} {name}", kind.kind), api.get(name)).await {
+            Ok(object) => add(serde_json::to_value(object)?),
+            // These objects only make the answers more exact.
+            Err(error) if error.is_not_found() || error.is_forbidden() => {}
+            Err(error) => return Err(error.into()),
+        }
     }
     Ok(())
 }

@@ -13,6 +13,7 @@ pub(super) mod cluster_state;
 pub(super) mod input;
 pub(super) mod live;
 pub(super) mod node_states;
+pub(crate) mod operator_settings;
 mod report;
 pub mod schema;
 pub(super) mod source;

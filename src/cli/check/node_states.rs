@@ -56,7 +56,8 @@ impl<'a> NodeStatePlanner<'a> {
         let stored = self.state.node_state_spec(node);
         let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
         let (cluster, config) = (&self.state.cluster, Some(&self.config));
-        find_placement(node, cluster, config, &self.pools, rdma_mode, None)
+        let deployed = self.state.daemon_selector.as_ref();
+        find_placement(node, cluster, config, &self.pools, rdma_mode, deployed)
     }
 }
 

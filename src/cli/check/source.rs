@@ -22,10 +22,9 @@ pub(crate) struct SourceArgs {
     /// the flag.
     #[arg(long, value_name = "FILE")]
     cluster_state: Vec<PathBuf>,
-    /// Prefix of the names of SR-IOV resources.
+    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the operator, or openshift.io.
     #[arg(long, env, hide_env_values = true, value_name = "PREFIX")]
-    #[arg(default_value = "openshift.io")]
-    pub(crate) resource_prefix: String,
+    resource_prefix: Option<String>,
     /// Accept NICs that are not in the ConfigMap supported-nic-ids.
     #[arg(long)]
     dev_mode: bool,
@@ -51,9 +50,17 @@ impl SourceArgs {
         Ok(Some(state))
     }
 
+    /// Returns the prefix of the flag, or else that of the cluster.
+    pub(crate) fn resource_prefix(&self, state: &ClusterState) -> String {
+        let given = self.resource_prefix.as_ref();
+        given.unwrap_or(&state.settings.resource_prefix).clone()
+    }
+
     /// Returns a checker for objects in a cluster.
-    pub(crate) fn checker(&self, state: ClusterState) -> Checker {
-        Checker::new(state, &self.resource_prefix, self.dev_mode)
+    pub(crate) fn checker(&self, mut state: ClusterState) -> Checker {
+        state.settings.resource_prefix = self.resource_prefix(&state);
+        state.settings.dev_mode |= self.dev_mode;
+        Checker::new(state)
     }
 }
 

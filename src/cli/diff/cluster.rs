@@ -94,10 +94,9 @@ impl DiffCluster {
         for document in &mut documents {
             self.complete_metadata(&mut document.object);
         }
-        let state = std::mem::replace(&mut self.state, ClusterState::new(&self.namespace));
-        let prefix = &settings.components.resource_prefix;
-        let dev_mode = settings.admission.dev_mode.is_enabled();
-        let mut checker = Checker::new(state, prefix, dev_mode);
+        let mut state = std::mem::replace(&mut self.state, ClusterState::new(&self.namespace));
+        state.settings = settings.into();
+        let mut checker = Checker::new(state);
         checker.accept_all(&documents)?;
         self.state = checker.state;
         Ok(())

@@ -14,7 +14,6 @@ mod networks;
 mod nodes;
 mod pools;
 mod report;
-mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -27,7 +26,10 @@ use self::{
     report::{DiffFormat, DiffReport},
 };
 use super::{
-    check::input::{self, Document},
+    check::{
+        input::{self, Document},
+        operator_settings,
+    },
     client::ClusterArgs,
     file::FileLimit,
     output::{self, ColorArgs},
@@ -101,7 +103,7 @@ impl DiffCommand {
 
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
         let connected = self.cluster.connect().await?;
-        let settings = settings::resolve(&connected, &self.settings, &documents).await?;
+        let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
         let cluster = DiffCluster::read(&connected, &settings, documents).await?;
         let mut report = DiffReport::default();
         components::compare(&cluster, &settings, &mut report).await?;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use jiff::Timestamp;
-use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
+use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::{cluster::DiffCluster, report::DiffReport};
@@ -23,7 +23,7 @@ use crate::{
         placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
     },
     render::DEVICE_PLUGIN_CONFIG,
-    stores::{CONFIG_DAEMON, Cached, NodeStateSummary, WrittenState, node_selector},
+    stores::{Cached, NodeStateSummary, WrittenState},
     text::ShortList,
 };
 
@@ -36,8 +36,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         report.warnings.push(format!("SriovOperatorConfig {error}"));
     }
     let pools = cluster.state.pools();
-    let daemon: Option<DaemonSet> = cluster.get(CONFIG_DAEMON).await?;
-    let deployed = daemon.as_ref().and_then(node_selector);
+    let deployed = cluster.state.daemon_selector.as_ref();
     let live: Option<ConfigMap> = cluster.get(DEVICE_PLUGIN_CONFIG.name).await?;
     let plugins: Option<Cached<PluginMap>> = live.as_ref().map(Cached::read).transpose()?;
     let plugins_of = |node: &str| plugins.as_ref().and_then(|map| map.get(node));

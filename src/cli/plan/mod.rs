@@ -73,9 +73,9 @@ impl PlanCommand {
         kinds.insert(ResourceKind::NodePolicy.as_str());
         let state = live::read(&cluster, &kinds).await;
         let state = state.context("failed to read the cluster")?;
+        let prefix = &self.source.resource_prefix(&state);
         let mut report = self.report(state, documents)?;
         let evictions = report.evictions();
-        let prefix = &self.source.resource_prefix;
         let pods = protected_pods::find(&cluster.client, &evictions, prefix).await;
         match pods {
             Ok(pods) => report.protected_pods = pods,

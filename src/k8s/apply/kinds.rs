@@ -43,7 +43,7 @@ const MACHINES: &str = "machineconfiguration.openshift.io";
 pub(super) static KINDS: [Kind; 14] = [
     Kind::SERVICE,
     Kind::in_namespace("", "ServiceAccount", "serviceaccounts"),
-    Kind::in_namespace("", "ConfigMap", "configmaps"),
+    Kind::CONFIG_MAP,
     Kind::in_namespace(RBAC, "Role", "roles"),
     Kind::in_namespace(RBAC, "RoleBinding", "rolebindings"),
     Kind::in_namespace("networking.k8s.io", "NetworkPolicy", "networkpolicies"),
@@ -59,6 +59,7 @@ pub(super) static KINDS: [Kind; 14] = [
 
 impl Kind {
     pub const NODE: Self = Self::in_cluster("", "Node", "nodes");
+    pub const CONFIG_MAP: Self = Self::in_namespace("", "ConfigMap", "configmaps");
     pub const SERVICE: Self = Self::in_namespace("", "Service", "services");
     pub const DAEMON_SET: Self = Self::in_namespace("apps", "DaemonSet", "daemonsets");
     pub const MUTATING_WEBHOOK_CONFIGURATION: Self = Self::in_cluster(

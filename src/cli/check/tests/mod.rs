@@ -39,7 +39,7 @@ fn checker() -> Checker {
     for object in recorded("world.json")["objects"].as_array().unwrap() {
         state.insert(object);
     }
-    Checker::new(state, "openshift.io", false)
+    Checker::new(state)
 }
 
 fn check(checker: &mut Checker, object: &Value) -> CheckedObject {
@@ -95,7 +95,8 @@ fn report(documents: &[Value]) -> CheckReport {
         state.insert(&document.object);
     }
     let documents: Vec<Document> = documents.iter().map(document).collect();
-    CheckReport::new(&mut Checker::new(state, "example.com", false), &documents)
+    state.settings.resource_prefix = "example.com".into();
+    CheckReport::new(&mut Checker::new(state), &documents)
 }
 
 fn printed(report: &CheckReport, format: ReportFormat) -> String {

@@ -5,7 +5,7 @@ use super::*;
 fn offline(documents: &[Value]) -> CheckReport {
     let documents: Vec<Document> = documents.iter().map(document).collect();
     let state = ClusterState::unknown(NAMESPACE, &documents);
-    CheckReport::new(&mut Checker::new(state, "openshift.io", false), &documents)
+    CheckReport::new(&mut Checker::new(state), &documents)
 }
 
 #[test]

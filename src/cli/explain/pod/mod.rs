@@ -25,7 +25,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig},
     cli::part::Part,
     field_error::join_errors,
-    inject::{DEFAULT_NETWORK, MULTUS_NAMESPACE, NETWORKS, selection},
+    inject::{DEFAULT_NETWORK, NETWORKS, selection},
 };
 
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
@@ -43,6 +43,7 @@ const QUESTIONS: [fn(&PodFacts) -> Vec<Explanation>; 6] = [
 pub(crate) struct PodFacts {
     /// The namespace of the operator.
     operator_namespace: String,
+    multus_namespace: String,
     namespace: String,
     name: String,
     pod: Pod,
@@ -140,10 +141,10 @@ fn annotation<'a>(pod: &'a Pod, key: &str) -> &'a str {
 }
 
 /// Returns the namespace and the name of each network that the pod selects, or the errors in its annotations.
-fn selected_networks(pod: &Pod) -> Result<Vec<(String, String)>, String> {
+fn selected_networks(pod: &Pod, multus_namespace: &str) -> Result<Vec<(String, String)>, String> {
     let own = pod.metadata.namespace.as_deref().unwrap_or_default();
     let mut selected = Vec::new();
-    for (key, namespace) in [(NETWORKS, own), (DEFAULT_NETWORK, MULTUS_NAMESPACE)] {
+    for (key, namespace) in [(NETWORKS, own), (DEFAULT_NETWORK, multus_namespace)] {
         let selections = selection::parse(key, annotation(pod, key))
             .map_err(|errors| join_errors(&errors, 0))?;
         let networks = selections.networks.into_iter();

@@ -18,7 +18,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let field = annotation_path(NETWORKS);
     let value = annotation(&facts.pod, NETWORKS);
     let show = |value: &str| vec![Evidence::new(&facts.object(), &field, value)];
-    match selected_networks(&facts.pod) {
+    match selected_networks(&facts.pod, &facts.multus_namespace) {
         Err(errors) => vec![Explanation::problem(
             &format!("An annotation of the pod is invalid: {errors}"),
             show(value),

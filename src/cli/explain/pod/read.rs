@@ -5,22 +5,21 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
-use kube::{
-    Api,
-    api::{ApiResource, DynamicObject, ListParams},
-};
+use kube::{Api, api::ListParams};
 
 use super::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::published::Configuration,
     cli::{
+        check::operator_settings::OperatorSettings,
         explain::{
             devices::{DeviceCounts, requested_devices},
             reader::FactReader,
         },
         part::Part,
     },
+    k8s::apply::Kind,
     network_definition::RESOURCE_ANNOTATION,
 };
 
@@ -41,6 +40,7 @@ impl PodFacts {
             Part::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
             Part::Unreadable { unreadable } => bail!("{unreadable}"),
         };
+        let settings = OperatorSettings::read(reader.cluster).await?;
         let (configs, webhooks, policies) = (reader.own(), reader.all(), reader.own());
         let events: Api<Event> = Api::namespaced(reader.cluster.client.clone(), namespace);
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
@@ -50,13 +50,14 @@ impl PodFacts {
             reader.get(&configs, DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, Configuration::Injector.name()),
             reader.list(&policies, ListParams::default()),
-            read_networks(reader, &pod),
+            read_networks(reader, &pod, &settings.multus_namespace),
             read_nodes(reader, &pod),
         );
         Ok(Self {
             operator_namespace: reader.cluster.namespace.clone(),
             namespace: namespace.to_owned(),
             name: name.to_owned(),
+            multus_namespace: settings.multus_namespace,
             pod,
             events,
             config,
@@ -69,8 +70,12 @@ impl PodFacts {
 }
 
 /// Reads the resources of the networks that the pod selects. A pod can select a network several times.
-async fn read_networks(reader: &FactReader<'_>, pod: &Pod) -> Vec<PodNetwork> {
-    let selected = selected_networks(pod).unwrap_or_default();
+async fn read_networks(
+    reader: &FactReader<'_>,
+    pod: &Pod,
+    multus_namespace: &str,
+) -> Vec<PodNetwork> {
+    let selected = selected_networks(pod, multus_namespace).unwrap_or_default();
     let mut different = selected.clone();
     different.sort_unstable();
     different.dedup();
@@ -97,15 +102,8 @@ async fn read_resource(
     namespace: &str,
     name: &str,
 ) -> Part<Option<String>> {
-    let kind = ApiResource {
-        group: "k8s.cni.cncf.io".to_owned(),
-        version: "v1".to_owned(),
-        api_version: "k8s.cni.cncf.io/v1".to_owned(),
-        kind: "NetworkAttachmentDefinition".to_owned(),
-        plural: "network-attachment-definitions".to_owned(),
-    };
-    let client = reader.cluster.client.clone();
-    let definitions: Api<DynamicObject> = Api::namespaced_with(client, namespace, &kind);
+    let kind = Kind::NETWORK_ATTACHMENT_DEFINITION;
+    let definitions = kind.api(&reader.cluster.client, namespace);
     let right = format!("get {} in namespace {namespace}", kind.plural);
     let definition = reader.read(&right, definitions.get_metadata_opt(name));
     definition.await.map(|definition| {

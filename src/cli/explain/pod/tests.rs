@@ -18,6 +18,7 @@ pub(super) fn facts() -> PodFacts {
         "failurePolicy": "Ignore", "namespaceSelector": {"matchExpressions": [exempt]},
     });
     PodFacts {
+        multus_namespace: "kube-system".into(),
         operator_namespace: "sriov".to_owned(),
         namespace: "default".to_owned(),
         name: "app".to_owned(),

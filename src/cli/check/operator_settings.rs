@@ -9,10 +9,12 @@ use k8s_openapi::api::{
 };
 use kube::{Api, api::ListParams};
 
+use super::input::Document;
 use crate::{
     certs::published::Configuration,
-    cli::{check::input::Document, client::ConnectedCluster, images::default_images},
-    k8s::call::call,
+    cli::{client::ConnectedCluster, images::default_images, output::complain},
+    inject::MULTUS_NAMESPACE,
+    k8s::call::{CallError, call},
     settings::{
         GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings, flags_among,
         flags_of_variables,
@@ -25,9 +27,58 @@ const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 const OWN_LABEL: (&str, &str) = ("app.kubernetes.io/name", "sriov-operator");
 /// An API group that only OpenShift has.
 const OPENSHIFT: &str = "config.openshift.io";
+/// The default of the chart.
+const RESOURCE_PREFIX: &str = "openshift.io";
+
+/// The settings of the operator on which the answers of `check`, `plan` and `explain` depend.
+#[derive(Clone, Debug)]
+pub(crate) struct OperatorSettings {
+    pub(crate) resource_prefix: String,
+    pub(crate) multus_namespace: String,
+    pub(crate) dev_mode: bool,
+}
+
+impl Default for OperatorSettings {
+    fn default() -> Self {
+        Self {
+            resource_prefix: RESOURCE_PREFIX.to_owned(),
+            multus_namespace: MULTUS_NAMESPACE.to_owned(),
+            dev_mode: false,
+        }
+    }
+}
+
+impl From<&Settings> for OperatorSettings {
+    fn from(settings: &Settings) -> Self {
+        Self {
+            resource_prefix: settings.components.resource_prefix.clone(),
+            multus_namespace: settings.admission.injector.multus_namespace.clone(),
+            dev_mode: settings.admission.dev_mode.is_enabled(),
+        }
+    }
+}
+
+impl OperatorSettings {
+    /// Reads the settings from the Deployment. Returns the defaults of the platform if this fails.
+    pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Self> {
+        let settings = match resolve(cluster, &GivenSettings::default(), &[]).await {
+            Ok(settings) => settings,
+            Err(error) => {
+                // Most users have no rights in the namespace of the operator.
+                if !error.downcast_ref().is_some_and(CallError::is_forbidden) {
+                    complain(format_args!(
+                        "warning: using the default settings: {error:#}"
+                    ));
+                }
+                Settings::from_flags(defaults(cluster).await?)?
+            }
+        };
+        Ok(Self::from(&settings))
+    }
+}
 
 /// Returns the settings with which the operator would start. A Deployment in the files counts instead of that in the cluster.
-pub(super) async fn resolve(
+pub(crate) async fn resolve(
     cluster: &ConnectedCluster,
     given: &GivenSettings,
     documents: &[Document],
@@ -80,7 +131,8 @@ async fn defaults(cluster: &ConnectedCluster) -> Result<Vec<OsString>> {
     };
     Ok(vec![
         format!("--cluster-type={platform}").into(),
-        "--resource-prefix=openshift.io".into(),
+        format!("--resource-prefix={RESOURCE_PREFIX}").into(),
+        format!("--namespace={}", cluster.namespace).into(),
     ])
 }
 
