@@ -51,7 +51,8 @@ impl Cluster {
                     .and_then(|policy| self.insert_policy(&policy))
             }
             "SriovNetworkPoolConfig" if is_managed => {
-                let spec = SriovNetworkPoolConfigSpec::deserialize(&object["spec"]);
+                let spec = Option::<SriovNetworkPoolConfigSpec>::deserialize(&object["spec"]);
+                let spec = spec.map(Option::unwrap_or_default);
                 self.set_pool(name, spec.ok().and_then(|spec| Pool::new(name, &spec)));
                 Ok(())
             }

@@ -131,6 +131,9 @@ impl Checker {
         checked.allowed = checked.errors.is_empty();
         if checked.allowed && custom.is_some() {
             self.state.insert(&object);
+            if let Some(definition) = &checked.definition {
+                self.state.insert(definition);
+            }
         }
         checked
     }

@@ -30,6 +30,8 @@ use crate::{
 
 /// The name of a node that stands for all nodes with some labels begins with this text.
 pub(crate) const ANY_NODE: &str = "selected by ";
+/// The annotation in which `kubectl apply` stores the last file.
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The state of a cluster that admission reads, and the stored custom resources.
 pub(crate) struct ClusterState {
@@ -123,7 +125,7 @@ impl ClusterState {
     pub(crate) fn insert(&mut self, object: &Value) {
         let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
         let name = text("/metadata/name").unwrap_or_default();
-        let namespace = text("/metadata/namespace").unwrap_or_default();
+        let namespace = text("/metadata/namespace").unwrap_or("default");
         match text("/kind").unwrap_or_default() {
             "NetworkAttachmentDefinition" => {
                 let annotations = &object["metadata"]["annotations"];
@@ -228,7 +230,7 @@ impl ClusterState {
         });
         let mut pools: Vec<Pool> = pools
             .filter_map(|((_, _, name), pool)| {
-                let spec = serde_json::from_value(pool["spec"].clone()).ok()?;
+                let spec = Option::deserialize(&pool["spec"]).ok()?.unwrap_or_default();
                 let annotations = serde_json::from_value(pool["metadata"]["annotations"].clone());
                 let pool = Pool::new(name, &spec)?;
                 Some(pool.with_annotations(&annotations.unwrap_or_default()))
@@ -265,15 +267,18 @@ impl DaemonState {
     }
 }
 
-/// Adds the annotations that only the stored object has, as `kubectl apply` does.
+/// Adds the annotations that only the stored object has. Like `kubectl apply`, leaves out those of the last applied file.
 fn keep_annotations(object: &mut Value, stored: &Value) {
-    let kept = stored["metadata"]["annotations"].as_object();
-    for (key, value) in kept.into_iter().flatten() {
-        let annotations = &mut object["metadata"]["annotations"];
-        if annotations[key].is_null() {
-            annotations[key] = value.clone();
-        }
-    }
+    let stored = &stored["metadata"]["annotations"];
+    let Some(mut kept) = stored.as_object().cloned() else {
+        return;
+    };
+    let applied = stored[LAST_APPLIED].as_str().unwrap_or_default();
+    let applied: Value = serde_json::from_str(applied).unwrap_or_default();
+    kept.retain(|key, _| applied["metadata"]["annotations"][key].is_null());
+    let given = object["metadata"]["annotations"].as_object().cloned();
+    kept.extend(given.unwrap_or_default());
+    object["metadata"]["annotations"] = kept.into();
 }
 
 fn resource_id(kind: &str, object: &Value) -> Option<ResourceId> {

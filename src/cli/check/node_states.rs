@@ -104,10 +104,20 @@ pub(crate) fn node_states(
     let states = names.into_iter().filter_map(|name| {
         let node_state = preview(&planner, name)?;
         let is_selected = cluster.nodes().get(name).is_some_and(is_selected);
-        // A pool or the config affects only the nodes that it changes.
-        (is_selected || (has_others && node_state.changes == Some(true))).then_some(node_state)
+        // A policy also affects the nodes that it no longer selects.
+        let is_affected = has_others || has_vfs_of(state.node_state_spec(name), &policies);
+        (is_selected || (is_affected && node_state.changes == Some(true))).then_some(node_state)
     });
     states.collect()
+}
+
+/// Returns whether a spec contains virtual functions of one of these policies.
+fn has_vfs_of(spec: Option<&SriovNetworkNodeStateSpec>, policies: &BTreeSet<&str>) -> bool {
+    let nics = spec
+        .into_iter()
+        .flat_map(|spec| spec.interfaces.iter().flatten());
+    let mut groups = nics.flat_map(|nic| nic.vf_groups.iter().flatten());
+    groups.any(|group| policies.contains(group.policy_name.as_deref().unwrap_or_default()))
 }
 
 fn preview(planner: &NodeStatePlanner<'_>, name: &str) -> Option<NodeStatePreview> {

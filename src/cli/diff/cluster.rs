@@ -105,7 +105,7 @@ impl DiffCluster {
     /// Adds the stored metadata to a custom resource of a file, because `kubectl apply` keeps it.
     fn complete_metadata(&self, object: &mut Value) {
         let kind = object["kind"].as_str().unwrap_or_default();
-        if ResourceKind::parse(kind).is_none() {
+        if ResourceKind::parse(kind).is_none() || !object["metadata"].is_object() {
             return;
         }
         if object["metadata"]["namespace"].is_null() {
@@ -114,6 +114,8 @@ impl DiffCluster {
         let stored = self.state.stored(object);
         let mut metadata =
             stored.map_or_else(|| json!({"uid": NEW_UID}), |it| it["metadata"].clone());
+        // The state decides which annotations stay.
+        json_patch::merge(&mut metadata, &json!({"annotations": null}));
         json_patch::merge(&mut metadata, &object["metadata"]);
         object["metadata"] = metadata;
     }

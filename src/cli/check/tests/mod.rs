@@ -16,6 +16,7 @@ use crate::{
 };
 
 mod agreement;
+mod effects;
 mod offline;
 mod shown;
 mod unusable;

@@ -1,0 +1,82 @@
+//! Tests how the objects of the files change the cluster.
+
+use super::*;
+use crate::api::API_VERSION;
+
+fn pool(annotations: &Value) -> Value {
+    json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetworkPoolConfig",
+        "metadata": {"name": "all", "namespace": NAMESPACE, "annotations": annotations},
+    })
+}
+
+#[test]
+fn a_pod_can_use_the_networks_of_the_files() {
+    let network = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetwork", "metadata": {"name": "new"},
+        "spec": {"resourceName": "fast", "networkNamespace": "default"},
+    });
+    let plain = json!({"kind": "NetworkAttachmentDefinition", "metadata": {"name": "plain"}});
+    let pod = json!({
+        "apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "app"}]},
+        "metadata": {"name": "app", "annotations": {"k8s.v1.cni.cncf.io/networks": "new, plain"}},
+    });
+    let report = report(&[network, plain, pod]);
+    assert!(report.objects[1].patch.is_some(), "{report:?}");
+}
+
+#[test]
+fn a_node_that_a_policy_no_longer_selects_is_shown() {
+    let nic = json!({"pciAddress": "0000:18:00.0", "numVfs": 8, "vfGroups": [{"policyName": "a"}]});
+    let configured = json!({
+        "kind": "SriovNetworkNodeState", "metadata": {"name": "worker-1", "namespace": NAMESPACE},
+        "spec": {"interfaces": [nic]}, "status": {"interfaces": [{"pciAddress": "0000:18:00.0"}]},
+    });
+    let mut policy = policy("a", "ens1f0");
+    policy["spec"]["nodeSelector"] = json!({"kubernetes.io/hostname": "worker-0"});
+    let report = json(&report(&[configured, policy]));
+    assert_eq!(report["nodeStates"][1]["node"], "worker-1", "{report:#}");
+}
+
+#[test]
+fn the_config_daemon_stays_on_the_nodes_of_its_daemon_set() {
+    let mut state = ClusterState::new(NAMESPACE);
+    let worker = [("node-role.kubernetes.io/worker", "")];
+    state.cluster.insert_node("worker", worker, "");
+    let linux = json!({"kubernetes.io/os": "linux"});
+    state.insert(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "plain", "labels": linux}}));
+    let has_daemon = |state: &ClusterState| {
+        node_states::NodeStatePlanner::new(state)
+            .plan("plain")
+            .is_some()
+    };
+    assert!(!has_daemon(&state));
+    state.insert(&json!({
+        "kind": "DaemonSet", "spec": {"template": {"spec": {"nodeSelector": linux}}},
+        "metadata": {"name": "sriov-network-config-daemon", "namespace": NAMESPACE},
+    }));
+    assert!(has_daemon(&state));
+}
+
+#[test]
+fn a_pool_needs_no_spec() {
+    let mut state = ClusterState::new(NAMESPACE);
+    state.insert(&pool(&Value::Null));
+    assert_eq!(state.pools().len(), 1);
+}
+
+#[test]
+fn only_the_annotations_of_the_last_file_are_removed() {
+    for given in [Value::Null, json!(["invalid"])] {
+        let mut state = ClusterState::new(NAMESPACE);
+        state.insert(&pool(&json!({
+            "applied": "a", "added": "b",
+            "kubectl.kubernetes.io/last-applied-configuration": pool(&json!({"applied": "a"})).to_string(),
+        })));
+        let pool = pool(&given);
+        state.insert(&pool);
+        let annotations = &state.stored(&pool).unwrap()["metadata"]["annotations"];
+        assert_eq!(annotations["applied"], Value::Null);
+        assert_eq!(annotations["added"], "b");
+    }
+}
