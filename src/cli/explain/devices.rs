@@ -19,13 +19,15 @@ pub(crate) fn devices<'a>(
         .collect()
 }
 
-/// Returns the devices that a pod requests. An init container uses the devices of the other containers.
+/// Returns the devices that a pod requests. An init container uses the devices of the other containers, unless it is a sidecar.
 pub(crate) fn requested_devices(pod: &Pod) -> DeviceCounts {
     let mut requested = DeviceCounts::new();
     let Some(spec) = &pod.spec else {
         return requested;
     };
-    for container in &spec.containers {
+    let init_containers = spec.init_containers.iter().flatten();
+    let sidecars = init_containers.filter(|it| it.restart_policy.as_deref() == Some("Always"));
+    for container in spec.containers.iter().chain(sidecars) {
         let resources = container.resources.as_ref();
         let requests = resources.and_then(|resources| resources.requests.as_ref());
         for (name, count) in devices(requests.into_iter().flatten()) {
@@ -68,12 +70,15 @@ mod tests {
                 container(json!({"cpu": "1", "openshift.io/a": "1", "openshift.io/b": "2k"})),
                 container(json!({"openshift.io/a": "2"})),
             ],
-            "initContainers": [container(json!({"openshift.io/a": "1", "openshift.io/c": "4"}))],
+            "initContainers": [
+                container(json!({"openshift.io/a": "1", "openshift.io/c": "4"})),
+                {"name": "sidecar", "restartPolicy": "Always", "resources": {"requests": {"openshift.io/b": "1"}}},
+            ],
         }});
         let requested = requested_devices(&serde_json::from_value(pod).unwrap());
         let expected = [
             ("openshift.io/a", 3),
-            ("openshift.io/b", 2000),
+            ("openshift.io/b", 2001),
             ("openshift.io/c", 4),
         ];
         let requested: Vec<(&str, i64)> = requested
