@@ -68,7 +68,13 @@ pub(super) async fn compare(
         report.warnings.push(warning);
     }
     for machine_pool in &plan.apply {
-        let live = live.get(&machine_config_name(machine_pool));
+        let name = machine_config_name(machine_pool);
+        let live = live.get(&name);
+        if live.is_some_and(|live| !is_managed(&live.metadata)) {
+            let warning = format!("MachineConfig {name} is managed by others, and stays as it is");
+            report.warnings.push(warning);
+            continue;
+        }
         report.add(Preview::of_apply(
             live,
             &machine_config(machine_pool),
