@@ -219,6 +219,7 @@ fn check_net_filter(spec: &SriovNetworkNodePolicySpec, validation: &mut Validati
             is_set(selector.root_devices.as_ref()),
         ),
         ("spec.eSwitchMode", has_text(&spec.e_switch_mode)),
+        ("spec.vdpaType", has_text(&spec.vdpa_type)),
         ("spec.bridge.ovs", has_bridge(spec)),
     ] {
         if is_set {
@@ -245,6 +246,10 @@ fn check_modes(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
         let detail = "must be eth or ETH with eSwitchMode switchdev";
         validation.add_error(FieldError::invalid("spec.linkType", link, detail));
     }
+    // With a netFilter, `check_net_filter` already denies vDPA and the bridge.
+    if non_empty(spec.nic_selector.net_filter.as_ref()).is_some() {
+        return;
+    }
     if let Some(vdpa) = non_empty(spec.vdpa_type.as_ref()) {
         if device_type != "netdevice" {
             let detail = format!("must be netdevice with vdpaType {vdpa}");
@@ -256,12 +261,9 @@ fn check_modes(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
             validation.add_error(error);
         }
     }
-    // With a netFilter, `check_net_filter` already denies the bridge.
-    if non_empty(spec.nic_selector.net_filter.as_ref()).is_none() {
-        for error in bridge_errors(spec) {
-            if !validation.has_error_at(error.field()) {
-                validation.add_error(error);
-            }
+    for error in bridge_errors(spec) {
+        if !validation.has_error_at(error.field()) {
+            validation.add_error(error);
         }
     }
 }

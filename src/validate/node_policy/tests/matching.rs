@@ -287,6 +287,15 @@ fn an_externally_managed_nic_must_already_have_the_settings() {
 }
 
 #[test]
+fn a_net_filter_excludes_vdpa_with_one_error() {
+    let nics = json!({"netFilter": "aws/NetworkID:subnet-0abc"});
+    let spec = json!({"nodeSelector": {"role": "ec2"}, "numVfs": 1, "nicSelector": nics, "vdpaType": "virtio"});
+    let validation = validated(spec);
+    assert_denied(&validation, &["spec.vdpaType: Forbidden"]);
+    assert!(!validation.has_error_at("spec.eSwitchMode"));
+}
+
+#[test]
 fn a_net_filter_selects_nics_of_virtual_machines() {
     let vm = |role: &str, filter: &str| {
         validated(
