@@ -80,7 +80,7 @@ pub(crate) struct CleanupCommand {
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = settings::duration)]
     timeout: Duration,
     /// Print what the command would do, and change nothing.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "cert_manager_secrets")]
     dry_run: bool,
     /// Delete only those of these Secrets that contain a certificate of cert-manager. The chart uses this after it has
     /// deleted the Certificates.
