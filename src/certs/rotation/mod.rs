@@ -9,7 +9,8 @@
 //!
 //! Two rules keep every call answered:
 //!
-//! - A CA issues only after every live `caBundle` has contained it for the settle time.
+//! - A CA issues only after every live `caBundle` has contained it for the settle time. The only exception is a lost CA together
+//!   with a Secret that has no valid certificate.
 //! - The bundle contains every CA that has not expired, so it verifies what a slow replica still serves.
 //!
 //! [`plan`] is a function of the time, the Secrets and the live bundles. The CA Secret stores everything that it must

@@ -142,7 +142,14 @@ impl SecretReconciler {
         let serving: Vec<ServingView<'_>> = serving.collect();
 
         let (state, damage) = CaState::decode(&object::data(ca.as_deref()));
-        let secrets: Vec<ServingSecret> = serving.iter().map(|one| one.planned(owner)).collect();
+        let (mut managed, mut errors) = (Vec::new(), Vec::new());
+        for one in &serving {
+            match one.check_ownership(owner) {
+                Ok(()) => managed.push(one),
+                Err(error) => errors.push(error),
+            }
+        }
+        let secrets: Vec<ServingSecret> = managed.iter().map(|one| one.planned()).collect();
         let planned = plan(RotationInput {
             now,
             lifetimes: self.lifetimes,
@@ -157,13 +164,8 @@ impl SecretReconciler {
             changes.push(CertificateChange::Ca(change));
         }
 
-        let mut errors = Vec::new();
-        for (one, action) in serving.iter().zip(&planned.actions) {
-            let written = match one.check_ownership(owner) {
-                Ok(()) => self.write_serving(input, &planned, one, action).await,
-                Err(error) => Err(error),
-            };
-            match written {
+        for (one, action) in managed.iter().zip(&planned.actions) {
+            match self.write_serving(input, &planned, one, action).await {
                 Ok(issued) => changes.extend(issued),
                 Err(error) if error.is_conflict() => return Err(error),
                 Err(error) => errors.push(error),
@@ -353,11 +355,10 @@ impl ServingView<'_> {
         }
     }
 
-    /// The Secret for the rotation. A Secret that others manage counts as missing.
-    fn planned(&self, owner: &OwnerReference) -> ServingSecret {
+    /// The Secret for the rotation.
+    fn planned(&self) -> ServingSecret {
         let secret = self.secret.as_deref();
-        let own = secret.filter(|_| self.check_ownership(owner).is_ok());
-        let data = own.map(|secret| object::data(Some(secret)));
+        let data = secret.map(|secret| object::data(Some(secret)));
         ServingSecret::new(self.endpoint.service.clone(), data.as_ref())
     }
 

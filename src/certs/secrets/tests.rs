@@ -522,3 +522,14 @@ proptest! {
         });
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_secret_of_others_does_not_shorten_the_replacement_of_a_lost_ca() {
+    let api = FakeApi::default();
+    change(&api, INJECTOR, |_| {});
+    let reconciler = start(api.client());
+    let first = reconcile(&reconciler, now(), &[]).await.unwrap().bundle;
+    api.delete(SECRETS, CA);
+    let repaired = reconcile(&reconciler, at(1.0), &[first]).await.unwrap();
+    assert_eq!(repaired.phase, RotationPhase::Publishing);
+}
