@@ -12,7 +12,7 @@ mod tests;
 use std::{convert::Infallible, time::Duration};
 
 use futures::future::BoxFuture;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::{
     api::{authentication::v1::SelfSubjectReview, coordination::v1::Lease},
     apimachinery::pkg::apis::meta::v1::OwnerReference,
@@ -150,7 +150,7 @@ impl LeaseCandidate {
                     () = sleep_until(Instant::from_std(until)) => {}
                 },
                 step => {
-                    let mut request = std::pin::pin!(self.take(step));
+                    let mut request = std::pin::pin!(self.run_step(step));
                     tokio::select! {
                         () = &mut request => {}
                         // The request can make this replica the holder, which then has to release the Lease.
@@ -172,7 +172,7 @@ impl LeaseCandidate {
         leadership.send_replace(Leadership::Following);
         if let Some(end) = release_by.filter(|_| self.has_written) {
             match timeout_at(end, self.release()).await {
-                Ok(Ok(())) => info!("released the Lease"),
+                Ok(Ok(())) => {}
                 Ok(Err(error)) => warn!(%error, "failed to release the Lease, so it expires later"),
                 Err(_) => warn!("failed to release the Lease in time, so it expires later"),
             }
@@ -191,7 +191,7 @@ impl LeaseCandidate {
         }
     }
 
-    async fn take(&mut self, step: ElectionStep) {
+    async fn run_step(&mut self, step: ElectionStep) {
         let asked = Instant::now();
         let result = match step {
             ElectionStep::Wait(_) => Ok(()),
@@ -243,7 +243,7 @@ impl LeaseCandidate {
         let written = if lease.metadata.resource_version.is_some() {
             call_within(
                 limit,
-                "renew",
+                "write",
                 LEASE,
                 api.replace(LEASE_NAME, &params, &lease),
             )
@@ -297,7 +297,7 @@ impl LeaseCandidate {
             match call("release", LEASE, released).await {
                 // A renewal has succeeded although its answer did not arrive.
                 Err(error) if error.is_conflict() => self.read().await?,
-                released => return released.map(drop),
+                released => return released.map(|_| info!("released the Lease")),
             }
         }
         Ok(())
@@ -310,8 +310,8 @@ pub fn current_holder(lease: &Lease, now: Timestamp) -> Option<String> {
     let holder = spec.holder_identity.clone();
     let holder = holder.filter(|holder| !holder.is_empty())?;
     let renewed = spec.renew_time.as_ref()?.0;
-    let lasts = Duration::from_secs(u64::try_from(spec.lease_duration_seconds?).ok()?);
-    (renewed + lasts > now).then_some(holder)
+    let lasts = SignedDuration::from_secs(spec.lease_duration_seconds?.into());
+    (now.duration_since(renewed) < lasts).then_some(holder)
 }
 
 /// Returns the ServiceAccount of this process, if it has one in the namespace.
