@@ -39,6 +39,8 @@ const CREATE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_NOTE: usize = 1024;
 /// The longest `reportingInstance` that the API server accepts, in bytes.
 const MAX_INSTANCE: usize = 128;
+/// The longest name of an object in the name of an Event, which also contains the time.
+const MAX_NAME_PREFIX: usize = 230;
 const CONTROLLER: &str = "sriov-operator";
 /// When a note that still holds is published again. The API server deletes an Event after an hour.
 const REPEAT_AFTER: Duration = Duration::from_secs(50 * 60);
@@ -174,6 +176,8 @@ impl Events {
         let [name, type_, action] = reason.fields();
         let now = Timestamp::now();
         let about = object.name.as_deref().unwrap_or(CONTROLLER);
+        let about = about.get(..MAX_NAME_PREFIX).unwrap_or(about);
+        let about = about.trim_end_matches(['-', '.']);
         let event = Event {
             metadata: ObjectMeta {
                 name: Some(format!("{about}.{:x}", now.as_nanosecond())),
@@ -367,5 +371,15 @@ mod tests {
         assert!(note.len() <= MAX_NOTE);
         let fields = [event.reason, event.type_, event.action].map(Option::unwrap);
         assert_eq!(fields, ["DrainEnded", "Normal", "CompleteDrain"]);
+    }
+
+    #[test]
+    fn an_object_with_the_longest_name_gets_events() {
+        let (events, mut waiting) = unsent();
+        let mut object = object("u");
+        object.name = Some("a-".repeat(126) + "a");
+        events.publish(&object, Reason::DriftRepaired, "note");
+        let name = waiting.try_recv().unwrap().metadata.name.unwrap();
+        assert!(crate::names::check_dns_subdomain(&name).is_ok(), "{name}");
     }
 }
