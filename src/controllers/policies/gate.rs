@@ -157,6 +157,11 @@ impl RolloutGate {
         }
     }
 
+    /// Forgets the attempts of a node that does not run the config daemon.
+    pub(crate) fn forget_canary(&self, node: &str) {
+        self.nodes.lock().canaries.remove(node);
+    }
+
     /// Returns the change of a node.
     pub(crate) fn get(&self, node: &str) -> Option<WaitingChange> {
         self.nodes.lock().waiting.get(node).cloned()

@@ -386,6 +386,7 @@ impl NodePolicies {
             self.settle(name);
             self.pending_nodes.set_has_conflict(name, false);
             self.outdated_requests.forget(name);
+            self.gate.forget_canary(name);
         }
         match placement {
             DaemonPlacement::InvalidSelector => Ok(Outcome::Done),

@@ -68,20 +68,20 @@ impl NodeTable {
     pub(super) fn record_state(&self, change: &Change<'_, NodeStateSummary>) -> bool {
         let name = &change.key.name;
         let is_working = |state: &NodeStateSummary| state.is_in_progress;
-        match (change.before, change.after) {
-            (Some(before), Some(after)) => {
-                let generations = before.generation.zip(after.generation);
-                if generations.is_some_and(|(before, after)| before != after) {
-                    self.unread.lock().insert(name.clone(), Instant::now());
-                } else if is_working(after) && !is_working(before) {
-                    self.unread.lock().remove(name);
-                }
-                if after.conditions.is_empty() && !before.conditions.is_empty() {
-                    let now = std::time::Instant::now();
-                    self.lost.lock().repaired(name, None, now);
-                }
+        if let (Some(before), Some(after)) = (change.before, change.after) {
+            let generations = before.generation.zip(after.generation);
+            if generations.is_some_and(|(before, after)| before != after) {
+                self.unread.lock().insert(name.clone(), Instant::now());
+            } else if is_working(after) && !is_working(before) {
+                self.unread.lock().remove(name);
             }
-            _ => drop(self.unread.lock().remove(name)),
+            if after.conditions.is_empty() && !before.conditions.is_empty() {
+                let now = std::time::Instant::now();
+                self.lost.lock().repaired(name, None, now);
+            }
+        } else {
+            self.unread.lock().remove(name);
+            self.lost.lock().forget(name);
         }
         self.refresh(name)
     }
