@@ -50,6 +50,8 @@ pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift
 pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
+/// The field manager of the upstream operator, which writes whole objects.
+pub const UPSTREAM_FIELD_MANAGER: &str = "sriov-network-operator";
 
 #[cfg(test)]
 mod tests;

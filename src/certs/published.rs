@@ -31,6 +31,11 @@ impl Configuration {
         Self::Injector,
     ];
 
+    /// The configurations that call the operator webhook.
+    pub const OF_OPERATOR: &[Self] = &[Self::OperatorMutating, Self::OperatorValidating];
+    /// The configurations that call the injector.
+    pub const OF_INJECTOR: &[Self] = &[Self::Injector];
+
     /// `metadata.name`.
     pub const fn name(self) -> &'static str {
         match self {

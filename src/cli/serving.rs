@@ -98,14 +98,11 @@ fn services(
     );
     let operator = stores.cluster.as_ref().map(|_| ServedWebhook {
         endpoint: operator,
-        configurations: &[
-            Configuration::OperatorMutating,
-            Configuration::OperatorValidating,
-        ],
+        configurations: Configuration::OF_OPERATOR,
     });
     let injector = stores.pods.as_ref().map(|_| ServedWebhook {
         endpoint: injector,
-        configurations: &[Configuration::Injector],
+        configurations: Configuration::OF_INJECTOR,
     });
     operator.into_iter().chain(injector).collect()
 }

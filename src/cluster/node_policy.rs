@@ -69,6 +69,12 @@ impl ParsedPolicy {
         self.spec.priority.unwrap_or_default()
     }
 
+    /// Compares two policies. The greater one wins where both select a NIC.
+    pub fn compare_strength(&self, other: &Self) -> std::cmp::Ordering {
+        let by_priority = other.priority().cmp(&self.priority());
+        by_priority.then_with(|| self.name().cmp(other.name()))
+    }
+
     /// Returns `numVfs`, or 0 if it is negative.
     pub fn vf_count(&self) -> u32 {
         vf_count(&self.spec)

@@ -136,11 +136,7 @@ fn ordered<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
     let mut policies: Vec<&ParsedPolicy> = policies
         .filter(|policy| policy.name() != DEFAULT_POLICY_NAME)
         .collect();
-    policies.sort_by(|a, b| {
-        b.priority()
-            .cmp(&a.priority())
-            .then_with(|| a.name().cmp(b.name()))
-    });
+    policies.sort_by(|a, b| a.compare_strength(b));
     policies
 }
 

@@ -9,10 +9,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
 use super::{ConditionKind, STATUS_MANAGER, WantedCondition};
-use crate::api::Condition;
-
-/// The field manager of the upstream operator.
-const UPSTREAM_OPERATOR: &str = "sriov-network-operator";
+use crate::api::{Condition, UPSTREAM_FIELD_MANAGER};
 
 /// The conditions of an object in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,7 +54,7 @@ impl OwnedFields {
     /// Returns the types that belong to `manager`, which has applied these fields.
     fn kinds(&self, manager: &str) -> impl Iterator<Item = ConditionKind> {
         ConditionKind::ALL.into_iter().filter(move |kind| {
-            let is_replaced = manager == UPSTREAM_OPERATOR && kind.is_about_drain();
+            let is_replaced = manager == UPSTREAM_FIELD_MANAGER && kind.is_about_drain();
             manager != STATUS_MANAGER && !is_replaced && self.has(*kind)
         })
     }
@@ -223,8 +220,11 @@ mod tests {
         assert_eq!(types(&[("config-daemon", &ready)]), "DrainComplete");
         assert_eq!(types(&[("config-daemon", &drain)]), "Ready");
         // The upstream operator no longer runs, but its config daemon may use the same name.
-        assert_eq!(types(&[(UPSTREAM_OPERATOR, &drain)]), "Ready DrainComplete");
-        assert_eq!(types(&[(UPSTREAM_OPERATOR, &ready)]), "DrainComplete");
+        assert_eq!(
+            types(&[(UPSTREAM_FIELD_MANAGER, &drain)]),
+            "Ready DrainComplete"
+        );
+        assert_eq!(types(&[(UPSTREAM_FIELD_MANAGER, &ready)]), "DrainComplete");
         // Only the operator's own conditions decide if something has changed.
         let stored = StoredConditions::new(&before, [("config-daemon", &ready)]);
         assert!(stored.is_equal_to(&stored.next(&wanted(false, "new"), None, at(2))));

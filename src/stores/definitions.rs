@@ -12,12 +12,9 @@ use std::collections::{BTreeMap, HashMap};
 use serde::{Deserialize, de::IgnoredAny};
 
 use crate::{
-    api::API_VERSION,
+    api::{API_VERSION, UPSTREAM_FIELD_MANAGER},
     inject::Nad,
-    k8s::{
-        apply::{FIELD_MANAGER, UPSTREAM_FIELD_MANAGER},
-        cache::from_json,
-    },
+    k8s::{apply::FIELD_MANAGER, cache::from_json},
     network_definition::{
         NetworkDefinition, NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION,
         config_fingerprint, fingerprint,

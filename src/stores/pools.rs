@@ -6,6 +6,7 @@ use super::matched_nodes::StoredStatus;
 use crate::{
     api::SriovNetworkPoolConfig,
     cluster::{drain_timeout::DrainTimeoutSettings, pool::Pool},
+    k8s::cache::Cache,
 };
 
 /// A parsed pool, with the metadata that its finalizer needs.
@@ -23,6 +24,16 @@ pub struct StoredPool {
     /// The annotations that limit the time of its drains.
     pub drain_timeout: DrainTimeoutSettings,
     pub status: StoredStatus,
+}
+
+impl Cache<StoredPool> {
+    /// Returns the pools that select nodes.
+    pub fn node_pools(&self) -> Vec<Pool> {
+        self.read(|pools| {
+            let pools = pools.values();
+            pools.filter_map(|pool| pool.nodes.clone()).collect()
+        })
+    }
 }
 
 impl From<SriovNetworkPoolConfig> for StoredPool {

@@ -265,12 +265,9 @@ impl Certificates {
             (
                 Component::OperatorWebhook,
                 operator,
-                &[
-                    Configuration::OperatorMutating,
-                    Configuration::OperatorValidating,
-                ][..],
+                Configuration::OF_OPERATOR,
             ),
-            (Component::Injector, injector, &[Configuration::Injector]),
+            (Component::Injector, injector, Configuration::OF_INJECTOR),
         ] {
             // The service CA replaces the bundle of a configuration that asks for it, so nothing can be kept then.
             let mut live = configurations.iter().filter_map(|one| published.get(*one));

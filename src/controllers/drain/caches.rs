@@ -9,7 +9,7 @@ use super::{DrainKey, GATHER};
 use crate::{
     api::SriovOperatorConfig,
     controllers::{Context, Inputs, Queue},
-    drain::{Budget, Pool, protocol},
+    drain::{Budget, protocol},
     rollout_hold::{CurrentHolds, Hold, rollout_settings},
     settings::ClusterType,
     stores::{
@@ -49,7 +49,7 @@ impl DrainCaches {
             let budget = Arc::clone(&budget);
             move |change, queue| {
                 if change.has_changed(|pool| &pool.nodes) {
-                    let pools = all_pools(&pools);
+                    let pools = pools.node_pools();
                     add_nodes(queue, &budget.lock().set_pools(pools));
                     queue.add(DrainKey::Held);
                 }
@@ -92,7 +92,7 @@ impl DrainCaches {
 
     /// Returns why an administrator does not let a drain begin, and when this can change by itself.
     pub(crate) fn hold(&self, node: &str, now: Timestamp) -> Option<(Hold, Option<Timestamp>)> {
-        let (pools, config) = (all_pools(&self.pools), self.config.list());
+        let (pools, config) = (self.pools.node_pools(), self.config.list());
         let config = rollout_settings(config.first().map(|config| &config.body));
         let holds = CurrentHolds::new(&pools, &config, now);
         let labels = self.nodes.get("", node).map(|node| node.labels.clone())?;
@@ -156,13 +156,6 @@ impl OpenShiftCaches {
             waiting,
         }
     }
-}
-
-fn all_pools(pools: &Cache<StoredPool>) -> Vec<Pool> {
-    pools.read(|pools| {
-        let pools = pools.values();
-        pools.filter_map(|pool| pool.nodes.clone()).collect()
-    })
 }
 
 fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {

@@ -14,7 +14,6 @@ pub(crate) mod objects;
 pub(crate) mod plan;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ObjectReference;
 use kube::api::DynamicObject;
 use tracing::info;
 
@@ -29,10 +28,11 @@ use self::{
 };
 use super::{
     Context, Controller, Error, Inputs, Outcome,
+    calls::reference,
     drift::{Drift, WriteCause},
 };
 use crate::{
-    api::{API_VERSION, Condition, condition::READY},
+    api::{Condition, condition::READY},
     k8s::{
         cache::Cached,
         events::{Events, Reason},
@@ -253,15 +253,8 @@ impl Networks {
         reason: Reason,
         note: &str,
     ) {
-        let about = ObjectReference {
-            api_version: Some(API_VERSION.into()),
-            kind: Some(network.kind.as_str().into()),
-            namespace: Some(network.namespace.clone()),
-            name: Some(network.name.clone()),
-            uid: Some(object.uid.to_string()),
-            resource_version: Some(object.version.to_string()),
-            ..ObjectReference::default()
-        };
+        let kind = network.kind.as_str();
+        let about = reference(kind, &network.namespace, &network.name, &object.uid);
         self.events.publish(&about, reason, note);
     }
 

@@ -50,7 +50,6 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
-    cluster::pool::Pool,
     k8s::{
         apply::LiveObject,
         call::CallSlots,
@@ -276,16 +275,6 @@ impl NodePolicies {
             .filter(|config| config.metadata.deletion_timestamp.is_none())
     }
 
-    /// Returns the pools that select nodes.
-    fn pools(&self) -> Vec<Pool> {
-        self.pools.read(|pools| {
-            pools
-                .values()
-                .filter_map(|pool| pool.nodes.clone())
-                .collect()
-        })
-    }
-
     fn state_reference(&self, node: &str, state: &Cached<NodeStateSummary>) -> ObjectReference {
         reference("SriovNetworkNodeState", &self.namespace, node, &state.uid)
     }
@@ -318,7 +307,7 @@ impl NodePolicies {
             let (about, reason) = (config.object_ref(&()), Reason::InvalidNodeSelector);
             self.events.record_once(&about, reason, &note);
         }
-        for pool in self.pools() {
+        for pool in self.pools.node_pools() {
             let stored = self.pools.get(&self.namespace, pool.name());
             if let (Some(error), Some(stored)) = (pool.selector_error(), stored) {
                 let kind = "SriovNetworkPoolConfig";
@@ -357,7 +346,7 @@ impl NodePolicies {
 
     /// Returns whether the config daemon runs on a node with this node state. A deleted node state counts, because the node still has its NICs.
     fn placement(&self, name: &str, state: Option<&NodeStateSummary>) -> DaemonPlacement {
-        let (config, pools) = (self.config(), self.pools());
+        let (config, pools) = (self.config(), self.pools.node_pools());
         let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());
         let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
         let mut placement = self.cluster.look(|cluster| {

@@ -43,7 +43,7 @@ impl NodePolicies {
         if rollout_settings(config.as_ref().map(|config| &config.body)).can_hold() {
             return true;
         }
-        let mut pools = self.pools();
+        let mut pools = self.pools.node_pools();
         pools.retain(|pool| pool.rollout().can_hold());
         self.cluster.look(|cluster| {
             let node = cluster.nodes().get(node);
@@ -57,7 +57,7 @@ impl NodePolicies {
         if !left.is_zero() {
             return Ok(Outcome::Again(left));
         }
-        let (config, pools) = (self.config(), self.pools());
+        let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let can_hold = config.can_hold() || pools.iter().any(|pool| pool.rollout().can_hold());
         let now = Timestamp::now();

@@ -36,7 +36,6 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    cluster::pool::Pool,
     rollout_status::{DrainPhase, NodeHold, StoredConditions},
     stores::{Cache, ClusterStores, Key, NodeSummary, StoredPolicy, StoredPool},
 };
@@ -234,7 +233,7 @@ struct SelectingObjects {
 impl SelectingObjects {
     /// Adds the policies and pools that select a node.
     fn add_of(&self, node: &str, queue: &Queue<StatusKey>) {
-        let pools = self.selecting_pools();
+        let pools = self.pools.node_pools();
         let keys = self.cluster.look(|cluster| {
             let Some(node) = cluster.nodes().get(node) else {
                 return Vec::new();
@@ -264,12 +263,5 @@ impl SelectingObjects {
                 queue.add_after(StatusKey::Pool(key.name.clone()), GATHER);
             }
         });
-    }
-
-    fn selecting_pools(&self) -> Vec<Pool> {
-        self.pools.read(|pools| {
-            let pools = pools.values();
-            pools.filter_map(|pool| pool.nodes.clone()).collect()
-        })
     }
 }

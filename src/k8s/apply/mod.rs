@@ -31,9 +31,7 @@ pub use error::Error;
 pub use kinds::Kind;
 pub use live::LiveObject;
 pub use object::{ObjectRef, UnmanagedKind};
-pub use ownership::{
-    AdoptedFields, UPSTREAM_FIELD_MANAGER, adoption, is_controlled_by, is_created, is_managed,
-};
+pub use ownership::{AdoptedFields, adoption, is_controlled_by, is_created, is_managed};
 pub use preview::Preview;
 pub use repairs::{FieldManagerConflict, Repairs};
 pub use webhook_configuration::LiveWebhookConfiguration;

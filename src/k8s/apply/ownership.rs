@@ -17,10 +17,10 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::{FIELD_MANAGER, INITIAL_FIELD_MANAGER, INSTALLATION_ANNOTATION, field_set::union};
-use crate::render::{MANAGED_BY, MANAGED_BY_LABEL};
-
-/// The field manager of the upstream operator, which writes whole objects.
-pub const UPSTREAM_FIELD_MANAGER: &str = "sriov-network-operator";
+use crate::{
+    api::UPSTREAM_FIELD_MANAGER,
+    render::{MANAGED_BY, MANAGED_BY_LABEL},
+};
 
 /// The installation of this operator.
 #[derive(Clone, Debug, Default)]

@@ -142,21 +142,16 @@ pub(crate) fn resources(nics: &[Nic], merged: &[MergedNic<'_>], ids: &NicIds) ->
         }
     }
     for part in &mut parts {
-        part.policies.sort_by(|a, b| weaker_first(a, b));
+        part.policies.sort_by(|a, b| a.compare_strength(b));
     }
     parts.sort_by(|a, b| match (a.policies.first(), b.policies.first()) {
-        (Some(a_weakest), Some(b_weakest)) => {
-            weaker_first(a_weakest, b_weakest).then_with(|| a.name.cmp(b.name))
-        }
+        (Some(a_weakest), Some(b_weakest)) => a_weakest
+            .compare_strength(b_weakest)
+            .then_with(|| a.name.cmp(b.name)),
         _ => a.name.cmp(b.name),
     });
     let devices = NodeDevices { nics, merged, ids };
     parts.iter().map(|part| part.resource(&devices)).collect()
-}
-
-fn weaker_first(a: &ParsedPolicy, b: &ParsedPolicy) -> std::cmp::Ordering {
-    let by_priority = b.priority().cmp(&a.priority());
-    by_priority.then_with(|| a.name().cmp(b.name()))
 }
 
 /// The virtual functions of one resource.

@@ -86,16 +86,9 @@ impl Webhooks {
             });
         }
         let [operator, injector] = &self.endpoints;
-        let (endpoint, ca_bundle, configurations): (_, _, &[Configuration]) = match component {
-            Component::Injector => (injector, &issued.injector, &[Configuration::Injector]),
-            _ => (
-                operator,
-                &issued.operator,
-                &[
-                    Configuration::OperatorMutating,
-                    Configuration::OperatorValidating,
-                ],
-            ),
+        let (endpoint, ca_bundle, configurations) = match component {
+            Component::Injector => (injector, &issued.injector, Configuration::OF_INJECTOR),
+            _ => (operator, &issued.operator, Configuration::OF_OPERATOR),
         };
         let published = &self.context.published;
         let live: Vec<_> = configurations
