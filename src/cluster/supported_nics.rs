@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::IgnoredObject;
+use crate::{cluster::IgnoredObject, text::quote};
 
 /// The name of the ConfigMap, in the operator's namespace.
 pub const CONFIG_MAP: &str = "supported-nic-ids";
@@ -35,7 +35,7 @@ impl NicIds {
                 Err(reason) => ignored.push(IgnoredObject {
                     kind: "ConfigMap",
                     name: CONFIG_MAP.into(),
-                    reason: format!("key {key:?}: line {line:?} {reason}"),
+                    reason: format!("key {}: line {} {reason}", quote(key), quote(line)),
                 }),
             }
         }

@@ -45,6 +45,7 @@ use crate::{
         ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors, supported_nics::NicIds,
     },
     names::check_resource_name,
+    text::quote,
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
 use merge::{Group, MergedNic};
@@ -155,8 +156,8 @@ pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<String> {
     }
     if let Err(error) = check_resource_name(&spec.resource_name) {
         problems.push(format!(
-            "spec.resourceName {:?} {error}: the virtual functions are created, but not offered",
-            spec.resource_name
+            "spec.resourceName {} {error}: the virtual functions are created, but not offered",
+            quote(&spec.resource_name)
         ));
     }
     if bridges {

@@ -15,7 +15,7 @@ use crate::{
         Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes, nic_selector::Nic, pool::Pool,
         supported_nics::NicIds,
     },
-    names::{check_label_key, check_label_value},
+    field_error::{FieldError, label_errors},
 };
 
 /// Says if the config daemon runs on a node.
@@ -120,22 +120,18 @@ pub fn find_placement<'a>(
 /// Returns the labels of the nodes that run the config daemon, if the config sets any.
 ///
 /// # Errors
-/// The selector is invalid. It would select no node, and the operator would delete every node state. The error names the field.
+/// The selector is invalid. It would select no node, and the operator would delete every node state.
 pub fn daemon_selector(
     config: &SriovOperatorConfig,
-) -> Result<Option<BTreeMap<String, String>>, String> {
+) -> Result<Option<BTreeMap<String, String>>, FieldError> {
     let selector = config.spec.config_daemon_node_selector.as_ref();
     let Some(selector) = selector.filter(|selector| !selector.is_empty()) else {
         return Ok(None);
     };
-    for (key, value) in selector {
-        if let Err(error) = check_label_key(key).and_then(|()| check_label_value(value)) {
-            return Err(format!(
-                "spec.configDaemonNodeSelector[{key:?}]: {value:?}: {error}"
-            ));
-        }
-    }
-    Ok(Some(selector.clone()))
+    let mut errors = label_errors("spec.configDaemonNodeSelector", selector).into_iter();
+    errors
+        .next()
+        .map_or_else(|| Ok(Some(selector.clone())), Err)
 }
 
 /// Returns whether the config daemon manages software bridges.
@@ -218,7 +214,11 @@ mod tests {
             DaemonPlacement::InvalidSelector
         ));
         let error = daemon_selector(&malformed).unwrap_err();
-        assert!(error.starts_with(r#"spec.configDaemonNodeSelector["special"]: "not legal""#));
+        assert!(
+            error.to_string().starts_with(
+                r#"spec.configDaemonNodeSelector[special]: Invalid value: "not legal""#
+            )
+        );
     }
 
     #[test]

@@ -23,6 +23,7 @@ use crate::{
     k8s::call::found,
     names::check_dns_subdomain,
     stores::{Cached, MachinePool, NodeSummary},
+    text::quote,
 };
 
 /// The state of a node's MachineConfigPool before a drain.
@@ -158,7 +159,8 @@ impl MachinePools {
         };
         if check_dns_subdomain(config).is_err() {
             return Ok(Err(format!(
-                "the annotation {ANNOTATION} of the Node is {config:?}, which is no name"
+                "the annotation {ANNOTATION} of the Node is {}, which is no name",
+                quote(config)
             )));
         }
         if let Some(known) = self.pools.lock().get(config) {

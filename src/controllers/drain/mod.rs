@@ -49,6 +49,7 @@ use crate::{
     drain::{Cordon, DrainStep, Request, STATE, next, protocol},
     k8s::{call::CallSlots, events::Reason},
     stores::{Cached, NodeStateSummary, NodeSummary},
+    text::quote,
 };
 
 /// A new leader starts no drain for this time. After it, the caches show all writes of the previous leader.
@@ -197,7 +198,8 @@ impl Drains {
             DrainStep::Unknown(request) => {
                 self.stop(name);
                 let note = format!(
-                    "the annotation {STATE} of the Node is {request:?}, but must be Idle, Drain_Required or Reboot_Required"
+                    "the annotation {STATE} of the Node is {}, but must be Idle, Drain_Required or Reboot_Required",
+                    quote(request)
                 );
                 self.events
                     .record_cause(name, state, Reason::DrainBlocked, &note);
