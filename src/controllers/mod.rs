@@ -55,6 +55,9 @@ use crate::{
     stores::{Caches, ClusterStores},
 };
 
+/// A new leader starts no drain and releases no held node for this time. After it, the caches show all writes of the previous leader.
+const LEADER_SETTLE: Duration = Duration::from_secs(3);
+
 /// Why nodes cannot drain until a user does something, by node. The controller of drains writes this.
 pub type BlockedDrains = Arc<Mutex<BTreeMap<Box<str>, String>>>;
 

@@ -41,7 +41,8 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    Context, Controller, Error, Inputs, Outcome, Queue, outdated_requests::OutdatedRequests,
+    Context, Controller, Error, Inputs, LEADER_SETTLE, Outcome, Queue,
+    outdated_requests::OutdatedRequests,
 };
 use crate::{
     api::DEFAULT_CONFIG_NAME,
@@ -52,8 +53,6 @@ use crate::{
     text::quote,
 };
 
-/// A new leader starts no drain for this time. After it, the caches show all writes of the previous leader.
-const SETTLE: Duration = Duration::from_secs(3);
 /// How long the controller collects changes before it writes the conditions of the config.
 const GATHER: Duration = Duration::from_secs(1);
 /// How often the controller checks if a request is still for an earlier spec.
@@ -106,7 +105,7 @@ impl Controller for Drains {
         let queue = inputs.queue();
         queue.add(DrainKey::PausedPools);
         // After this time, the controller knows which nodes cannot drain.
-        queue.add_after(DrainKey::Conditions, SETTLE);
+        queue.add_after(DrainKey::Conditions, LEADER_SETTLE);
         Self {
             client: context.client.clone(),
             namespace: namespace.to_owned(),
@@ -224,7 +223,7 @@ impl Drains {
         request: Request,
     ) -> Result<Outcome, Error> {
         self.evictions.lock().remove(name);
-        let left = SETTLE.saturating_sub(self.started.elapsed());
+        let left = LEADER_SETTLE.saturating_sub(self.started.elapsed());
         if !left.is_zero() {
             return Ok(Outcome::Again(left));
         }

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::caches::DrainCaches;
 use crate::{
     api::{API_VERSION, Condition, DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodeState},
-    controllers::{Context, Error},
+    controllers::{Context, Error, LEADER_SETTLE},
     drain::{
         CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED,
         DRAINING, IDLE, STATE, pause,
@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// How long the API server may take to write the start of a drain. The next leader starts no drain before this time is over.
-const START_TIMEOUT: Duration = Duration::from_secs(2);
+const START_TIMEOUT: Duration = LEADER_SETTLE.saturating_sub(Duration::from_secs(1));
 
 /// The field manager of the conditions. The controller of the config writes its own conditions.
 const CONDITION_MANAGER: &str = "sriov-operator-drain";

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cluster::Cluster,
-    controllers::calls::reference,
+    controllers::{LEADER_SETTLE, calls::reference},
     drain::protocol::{is_asking, is_busy},
     k8s::events::Reason,
     node_state::{hash_spec, placement::DaemonPlacement},
@@ -28,8 +28,6 @@ use crate::{
 
 /// How long the controller collects changes before it decides.
 pub(super) const GATHER: Duration = Duration::from_secs(1);
-/// A new leader decides nothing for this time. After it, the caches show all writes of the previous leader.
-const SETTLE: Duration = Duration::from_secs(3);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
 
@@ -53,7 +51,7 @@ impl NodePolicies {
 
     /// Decides about all nodes.
     pub(super) async fn rollout(&self) -> Result<Outcome, NodeWriteError> {
-        let left = SETTLE.saturating_sub(self.gate.started.elapsed());
+        let left = LEADER_SETTLE.saturating_sub(self.gate.started.elapsed());
         if !left.is_zero() {
             return Ok(Outcome::Again(left));
         }
@@ -93,7 +91,7 @@ impl NodePolicies {
         }
         if !is_complete {
             // The controller removes the marks after it has compared all nodes.
-            return Ok(Outcome::Again(SETTLE));
+            return Ok(Outcome::Again(LEADER_SETTLE));
         }
         Ok(decisions.next.map_or(Outcome::Done, |next| {
             let pause = Duration::try_from(next.duration_since(now)).unwrap_or_default();

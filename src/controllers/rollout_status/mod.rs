@@ -30,7 +30,7 @@ use self::{
     writer::{NODE_STATE, RolloutStatusWriter},
 };
 use super::{
-    BlockedDrains, Context, Controller, Error, Inputs, Outcome, Queue,
+    BlockedDrains, Context, Controller, Error, Inputs, LEADER_SETTLE, Outcome, Queue,
     held_nodes::{HeldNodes, Hold},
     policies::PendingNodes,
 };
@@ -43,7 +43,7 @@ use crate::{
 /// How long the controller collects the changes of an object before it writes the status.
 const GATHER: Duration = Duration::from_secs(1);
 /// A new leader changes no conditions for this time, because it does not know yet which nodes are held and which drains are blocked.
-const SETTLE: Duration = Duration::from_secs(5);
+const SETTLE: Duration = LEADER_SETTLE.saturating_add(Duration::from_secs(2));
 /// How often the controller asks for the cause of a blocked drain.
 const DRAIN_CHECK: Duration = Duration::from_secs(5);
 
