@@ -58,7 +58,7 @@ pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Client> {
 
 /// Returns a client that does not repeat denied requests. The API server denies an eviction like an overload, and the other clients
 /// would repeat it within milliseconds.
-pub(crate) async fn connect_once(kubeconfig: &[PathBuf]) -> Result<Client> {
+pub(crate) async fn connect_without_retry(kubeconfig: &[PathBuf]) -> Result<Client> {
     let mut config = config(kubeconfig, None).await?;
     config.default_retry = false;
     build(config)
@@ -176,7 +176,7 @@ impl ClusterArgs {
     }
 
     /// Does the same for a command whose `--namespace` is not the namespace of the operator.
-    pub(crate) async fn connect_beside(&self) -> Result<ConnectedCluster> {
+    pub(crate) async fn connect_ignoring_namespace(&self) -> Result<ConnectedCluster> {
         self.connect_to(None).await
     }
 

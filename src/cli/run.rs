@@ -83,7 +83,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     }
     let context = controllers::Context {
         client,
-        client_without_retry: client::connect_once(&settings.process.kubeconfig).await?,
+        client_without_retry: client::connect_without_retry(&settings.process.kubeconfig).await?,
         settings,
         caches,
         cluster,

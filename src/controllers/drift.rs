@@ -26,7 +26,7 @@ pub(crate) struct Drift<K, W> {
     /// The label in metrics.
     component: &'static str,
     metrics: Arc<Metrics>,
-    made: Mutex<HashMap<K, W>>,
+    last_wanted: Mutex<HashMap<K, W>>,
     repairs: Mutex<Repairs<K>>,
 }
 
@@ -35,7 +35,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         Self {
             component,
             metrics: Arc::clone(metrics),
-            made: Mutex::default(),
+            last_wanted: Mutex::default(),
             repairs: Mutex::default(),
         }
     }
@@ -43,7 +43,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
     /// Records that the object has the desired state.
     pub(crate) fn record_unchanged(&self, what: &K, wanted: W) {
         self.metrics.applies.with([self.component, "skipped"]).inc();
-        self.made.lock().insert(what.clone(), wanted);
+        self.last_wanted.lock().insert(what.clone(), wanted);
     }
 
     /// Returns the reason to write an object that differs from its desired state.
@@ -55,7 +55,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         what: &K,
         wanted: &W,
     ) -> Result<WriteCause, FieldManagerConflict> {
-        if self.made.lock().get(what) != Some(wanted) {
+        if self.last_wanted.lock().get(what) != Some(wanted) {
             return Ok(WriteCause::Wanted);
         }
         self.repairs.lock().may_repair(what, Instant::now())?;
@@ -64,7 +64,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
 
     /// Records a write. `manager` is the field manager that had changed the object, if it is known.
     pub(crate) fn written(&self, what: &K, wanted: W, change: WriteCause, manager: Option<String>) {
-        self.made.lock().insert(what.clone(), wanted);
+        self.last_wanted.lock().insert(what.clone(), wanted);
         self.metrics.applies.with([self.component, "applied"]).inc();
         if change == WriteCause::Drifted {
             self.repairs.lock().repaired(what, manager, Instant::now());
@@ -79,7 +79,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
 
     /// Forgets an object that the operator no longer writes.
     pub(crate) fn forget(&self, what: &K) {
-        self.made.lock().remove(what);
+        self.last_wanted.lock().remove(what);
         self.repairs.lock().forget(what);
     }
 }

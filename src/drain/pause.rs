@@ -33,7 +33,7 @@ pub enum PauseStep {
 }
 
 /// Returns the next step before a node of the pool may drain.
-pub fn before(pool: PoolView<'_>) -> PauseStep {
+pub fn step_before_drain(pool: PoolView<'_>) -> PauseStep {
     let is_paused_by_operator = pool.record == Some(PAUSED);
     if is_paused_by_operator && pool.paused {
         PauseStep::Go
@@ -52,7 +52,7 @@ pub fn can_resume(pool: PoolView<'_>, asking: bool) -> bool {
 }
 
 /// Returns the annotation and `spec.paused` with or without a pause.
-pub const fn written(pause: bool) -> (&'static str, bool) {
+pub const fn fields_to_write(pause: bool) -> (&'static str, bool) {
     (if pause { PAUSED } else { IDLE }, pause)
 }
 
@@ -90,7 +90,7 @@ mod tests {
                 target,
                 reached,
             };
-            assert_eq!(before(pool), expected, "{pool:?}");
+            assert_eq!(step_before_drain(pool), expected, "{pool:?}");
         }
     }
 

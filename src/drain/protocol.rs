@@ -19,7 +19,7 @@ pub struct DrainNodeView<'a> {
     /// `spec.unschedulable`.
     pub unschedulable: bool,
     /// True if the operator cordoned the node.
-    pub cordoned_by_us: bool,
+    pub cordoned_by_operator: bool,
 }
 
 /// The parts of a node state that the protocol uses.
@@ -32,7 +32,7 @@ pub struct StateView<'a> {
     /// True if another controller drains the node.
     pub external: bool,
     /// True if this operator began the current drain.
-    pub started_by_us: bool,
+    pub started_by_operator: bool,
 }
 
 /// The next step for a node.
@@ -100,7 +100,7 @@ pub fn is_daemon_next(wanted: Option<&str>, current: Option<&str>) -> bool {
 pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainStep<'a> {
     let Some(state) = state else {
         // Without a node state, no config daemon can request the end of the drain.
-        if !node.cordoned_by_us {
+        if !node.cordoned_by_operator {
             return DrainStep::Idle;
         }
         return DrainStep::End {
@@ -118,7 +118,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
     };
     let busy = is_busy(Some(current));
     let request = match wanted {
-        IDLE if !busy && node.cordoned_by_us => {
+        IDLE if !busy && node.cordoned_by_operator => {
             return DrainStep::End {
                 cordon: recorded(node),
                 report: current != IDLE,
@@ -137,7 +137,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
         other => return DrainStep::Unknown(other),
     };
     match current {
-        DRAIN_COMPLETE if node.cordoned_by_us && !node.unschedulable => DrainStep::Forget,
+        DRAIN_COMPLETE if node.cordoned_by_operator && !node.unschedulable => DrainStep::Forget,
         DRAIN_COMPLETE => DrainStep::Idle,
         DRAINING => DrainStep::Drain(request),
         _ => DrainStep::Begin(request),
@@ -146,7 +146,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
 
 /// Returns what to do about the cordon of a node if the operator gives up the drain.
 pub fn undone_cordon(node: DrainNodeView<'_>) -> Cordon {
-    if node.cordoned_by_us {
+    if node.cordoned_by_operator {
         recorded(node)
     } else {
         Cordon::Keep
@@ -162,9 +162,9 @@ fn recorded(node: DrainNodeView<'_>) -> Cordon {
 }
 
 fn cordon_of(node: DrainNodeView<'_>, state: StateView<'_>, busy: bool) -> Cordon {
-    if node.cordoned_by_us {
+    if node.cordoned_by_operator {
         recorded(node)
-    } else if busy && !state.started_by_us && node.unschedulable {
+    } else if busy && !state.started_by_operator && node.unschedulable {
         Cordon::Lift
     } else {
         Cordon::Keep
@@ -185,7 +185,7 @@ mod tests {
     fn cordoned_by_operator(wanted: &str) -> DrainNodeView<'_> {
         DrainNodeView {
             unschedulable: true,
-            cordoned_by_us: true,
+            cordoned_by_operator: true,
             ..node(wanted)
         }
     }
@@ -199,7 +199,7 @@ mod tests {
 
     fn lifted(wanted: &str) -> DrainNodeView<'_> {
         DrainNodeView {
-            cordoned_by_us: true,
+            cordoned_by_operator: true,
             ..node(wanted)
         }
     }
@@ -209,7 +209,7 @@ mod tests {
             current: Some(current),
             has_desired: true,
             external: false,
-            started_by_us: is_busy(Some(current)),
+            started_by_operator: is_busy(Some(current)),
         }
     }
 
@@ -381,7 +381,7 @@ mod tests {
     fn a_drain_of_the_upstream_operator_ends_as_with_that_operator() {
         for current in [DRAINING, DRAIN_COMPLETE] {
             let upstream = StateView {
-                started_by_us: false,
+                started_by_operator: false,
                 ..state(current)
             };
             assert_eq!(

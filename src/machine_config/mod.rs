@@ -25,7 +25,7 @@ pub struct OffloadPool<'a> {
     /// The MachineConfigPool that the pool names.
     pub offload: Option<&'a str>,
     /// The pool is being deleted.
-    pub is_deleted: bool,
+    pub is_terminating: bool,
     /// The pool has the finalizer of the operator.
     pub has_finalizer: bool,
 }
@@ -61,7 +61,7 @@ pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
     let mut plan = MachineConfigPlan::default();
     let mut wanted = BTreeSet::new();
     for pool in &view.pools {
-        let offload = pool.offload.filter(|_| !pool.is_deleted);
+        let offload = pool.offload.filter(|_| !pool.is_terminating);
         match (offload, pool.has_finalizer) {
             (Some(_), false) => plan.add_finalizer.push(pool.name.to_owned()),
             (None, true) => plan.remove_finalizer.push(pool.name.to_owned()),

@@ -5,7 +5,7 @@ use super::*;
 const NAMED: OffloadPool<'static> = OffloadPool {
     name: "pool",
     offload: Some("workers"),
-    is_deleted: false,
+    is_terminating: false,
     has_finalizer: true,
 };
 
@@ -53,7 +53,7 @@ fn the_plan_follows_the_existing_objects() {
         ..NAMED
     };
     let deleted = OffloadPool {
-        is_deleted: true,
+        is_terminating: true,
         ..NAMED
     };
     let changed = OffloadPool {
@@ -150,7 +150,7 @@ fn without_machine_configs_only_finalizers_change() {
         (NAMED, ""),
         (
             OffloadPool {
-                is_deleted: true,
+                is_terminating: true,
                 ..NAMED
             },
             "-finalizer pool",

@@ -17,7 +17,7 @@ pub(super) struct Definition {
     /// Returns whether the config enables the component.
     pub(super) is_enabled: fn(&SriovOperatorConfigSpec) -> bool,
     /// Returns what an enabled component needs, and `None` if the platform does not have the component.
-    pub(super) enabled: fn(&RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError>,
+    pub(super) values: fn(&RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError>,
 }
 
 /// The values that a component adds to the context of its templates.

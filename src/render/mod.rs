@@ -86,11 +86,11 @@ impl Component {
         if !self.is_enabled(facts.config) {
             return Ok(DesiredComponent::Off);
         }
-        let Some(enabled) = (self.definition().enabled)(facts)? else {
+        let Some(own) = (self.definition().values)(facts)? else {
             return Ok(DesiredComponent::Off);
         };
         let mut context = facts.context()?;
-        context.extend(enabled.values);
+        context.extend(own.values);
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
             objects::stamp(object, owners);
@@ -101,7 +101,7 @@ impl Component {
         Ok(DesiredComponent::On(Rendered {
             objects,
             created_once,
-            warnings: enabled.warnings,
+            warnings: own.warnings,
         }))
     }
 }

@@ -170,20 +170,20 @@ impl NodeProgress<'_> {
         } else {
             "NotDegraded"
         };
-        let is_shown = |shown: bool| if shown { text.as_str() } else { "" };
+        let text_if = |shown: bool| if shown { text.as_str() } else { "" };
         let mut conditions = vec![
             WantedCondition::new(Ready, is_ready, ready, text.as_str()),
             WantedCondition::new(
                 Progressing,
                 is_progressing,
                 progressing,
-                is_shown(is_progressing || hold.is_some()),
+                text_if(is_progressing || hold.is_some()),
             ),
             WantedCondition::new(
                 Degraded,
                 readiness.is_degraded,
                 degraded,
-                is_shown(readiness.is_degraded),
+                text_if(readiness.is_degraded),
             ),
         ];
         conditions.extend(self.drain_conditions(blocked));

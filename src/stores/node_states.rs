@@ -301,7 +301,7 @@ impl NodeStateSummary {
             current: self.current(),
             has_desired: self.drain.has_desired,
             external: self.drain.external,
-            started_by_us: self.drain.started,
+            started_by_operator: self.drain.started,
         }
     }
 }
@@ -390,7 +390,7 @@ mod tests {
             current: Some("Draining"),
             has_desired: true,
             external: false,
-            started_by_us: false,
+            started_by_operator: false,
         };
         assert_eq!(state.view(), expected);
     }

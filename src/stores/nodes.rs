@@ -99,7 +99,7 @@ impl NodeSummary {
         DrainNodeView {
             wanted: self.wanted(),
             unschedulable: self.unschedulable,
-            cordoned_by_us: cordoned_by() == Some(OPERATOR),
+            cordoned_by_operator: cordoned_by() == Some(OPERATOR),
         }
     }
 }
@@ -127,7 +127,7 @@ mod tests {
         let expected = DrainNodeView {
             wanted: Some("Drain_Required"),
             unschedulable: true,
-            cordoned_by_us: true,
+            cordoned_by_operator: true,
         };
         assert_eq!(node.view(), expected);
         assert_eq!(

@@ -20,7 +20,7 @@ pub struct StoredPool {
     /// `metadata.finalizers`.
     pub finalizers: Vec<String>,
     /// True if the pool is being deleted.
-    pub is_deleted: bool,
+    pub is_terminating: bool,
     /// The annotations that limit the time of its drains.
     pub drain_timeout: DrainTimeoutSettings,
     pub status: StoredStatus,
@@ -50,7 +50,7 @@ impl From<SriovNetworkPoolConfig> for StoredPool {
                 .map(|nodes| nodes.with_annotations(&metadata.annotations.unwrap_or_default())),
             offload: pool.spec.offload_pool().map(Box::from),
             finalizers: metadata.finalizers.unwrap_or_default(),
-            is_deleted: metadata.deletion_timestamp.is_some(),
+            is_terminating: metadata.deletion_timestamp.is_some(),
             drain_timeout,
             status,
         }

@@ -17,7 +17,7 @@ use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState},
     drain::{
         CORDONED_BY, STATE,
-        pause::{PAUSED, written},
+        pause::{PAUSED, fields_to_write},
     },
     k8s::{
         apply::Kind,
@@ -153,7 +153,7 @@ impl Cleaner {
             }
             let name = pool.name_any();
             let object = format!("MachineConfigPool {name}");
-            let (record, paused) = written(false);
+            let (record, paused) = fields_to_write(false);
             let patch = Patch::Merge(json!({
                 "metadata": { "annotations": { STATE: record } },
                 "spec": { "paused": paused },

@@ -86,7 +86,7 @@ impl ExplainCommand {
                 name,
             } => {
                 // Here, --namespace is the namespace of the pod.
-                let cluster = self.cluster.connect_beside().await?;
+                let cluster = self.cluster.connect_ignoring_namespace().await?;
                 let given = self.cluster.namespace.as_deref();
                 let namespace = given.unwrap_or(cluster.client.default_namespace());
                 let target = ExplainTarget::Pod {

@@ -85,7 +85,7 @@ impl MachinePools {
             }
             live => live?,
         };
-        match pause::before(live.view()) {
+        match pause::step_before_drain(live.view()) {
             PauseStep::Go => {}
             PauseStep::Pause => self.writer.pause_pool(&pool, &live, true).await?,
             PauseStep::Wait => {

@@ -293,7 +293,7 @@ impl Drains {
         let pause = self.machine_pools.pause(name, node).await?;
         // The time limit does not contain the time for which the node waits for its MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
-        if state.view().started_by_us && can_evict != state.drain_started().is_some() {
+        if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;
             return Ok(Outcome::Again(Duration::ZERO));
         }

@@ -229,7 +229,7 @@ impl DrainWriter {
         pool: &Cached<MachinePool>,
         pause: bool,
     ) -> Result<(), Error> {
-        let (record, paused) = pause::written(pause);
+        let (record, paused) = pause::fields_to_write(pause);
         let mut body = guarded(pool, &json!({ STATE: record }));
         body["spec"] = json!({ "paused": paused });
         let api = Kind::MACHINE_CONFIG_POOL.api(&self.client, "");

@@ -109,7 +109,7 @@ impl Controller for Pools {
     fn start(context: &Context, inputs: &mut Inputs<()>) -> Self {
         let caches = &context.caches;
         let pools = inputs.watch(caches.pools(), |change, queue| {
-            if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_deleted)) {
+            if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
                 queue.add(());
             }
         });
@@ -307,7 +307,7 @@ pub(crate) fn view<'a>(name: &'a str, pool: &'a StoredPool) -> OffloadPool<'a> {
     OffloadPool {
         name,
         offload: pool.offload.as_deref(),
-        is_deleted: pool.is_deleted,
+        is_terminating: pool.is_terminating,
         has_finalizer: pool.finalizers.iter().any(|known| known == POOL_FINALIZER),
     }
 }

@@ -15,10 +15,10 @@ pub(crate) const DEFINITION: Definition = Definition {
     objects: &[object(APPS, "DaemonSet", "sriov-network-config-daemon")],
     former_objects: &[],
     is_enabled: |_| true,
-    enabled,
+    values,
 };
 
-fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &facts.settings.components.images;
     require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
     require_image(&images.sriov_cni, "SRIOV_CNI_IMAGE")?;
@@ -27,9 +27,9 @@ fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, Component
     let (reserved, variables): (Vec<_>, Vec<_>) =
         variables.partition(|(name, _)| RESERVED_VARIABLES.contains(&name.as_str()));
     let warnings = reserved.into_iter().map(|(name, _)| name.clone());
-    let enabled = ComponentValues {
+    let values = ComponentValues {
         warnings: warnings.map(Warning::ReservedVariable).collect(),
         ..ComponentValues::default()
     };
-    Ok(Some(enabled.with("variables", variables)?))
+    Ok(Some(values.with("variables", variables)?))
 }

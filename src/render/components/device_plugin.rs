@@ -26,10 +26,10 @@ pub(crate) const DEFINITION: Definition = Definition {
         object(RBAC, "RoleBinding", "sriov-device-plugin-pod-access"),
     ],
     is_enabled: |_| true,
-    enabled,
+    values,
 };
 
-fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &facts.settings.components.images;
     let gate = Feature::BlockDevicePluginUntilConfigured;
     if facts.features.is_enabled(gate) {

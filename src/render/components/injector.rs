@@ -44,10 +44,10 @@ pub(crate) const DEFINITION: Definition = Definition {
         object(RBAC, "RoleBinding", "network-resources-injector"),
     ],
     is_enabled: |config| config.enable_injector == Some(true),
-    enabled,
+    values,
 };
 
-fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let settings = &facts.settings.components;
     let webhook = Webhook {
         secret_name: &facts.settings.admission.secret_names.injector,
@@ -74,12 +74,12 @@ fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, Component
         .chain(["kube-system", &facts.settings.process.namespace])
         .collect();
     let registration = facts.injector_registration.context(failure_policy);
-    let enabled = webhook
-        .enabled(facts)?
+    let values = webhook
+        .values(facts)?
         .with("mutating", registration)?
         .with("match_conditions", condition)?
         .with("exempt_namespaces", exempt)?;
-    Ok(Some(enabled))
+    Ok(Some(values))
 }
 
 /// Returns the arguments that pass the settings on to `sriov-operator webhook`.

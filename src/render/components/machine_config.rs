@@ -15,10 +15,10 @@ pub(crate) const DEFINITION: Definition = Definition {
     )],
     former_objects: &[],
     is_enabled: |config| config.configuration_mode.as_deref() == Some("systemd"),
-    enabled,
+    values,
 };
 
-fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     if !facts.is_openshift() {
         return Ok(None);
     }

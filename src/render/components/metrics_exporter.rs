@@ -46,10 +46,10 @@ pub(crate) const DEFINITION: Definition = Definition {
         let features = Features::new(config.feature_gates.iter().flatten());
         features.is_enabled(Feature::MetricsExporter)
     },
-    enabled,
+    values,
 };
 
-fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &facts.settings.components.images;
     require_image(&images.metrics_exporter, "METRICS_EXPORTER_IMAGE")?;
     require_image(
@@ -57,9 +57,9 @@ fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, Component
         "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE",
     )?;
     let (arguments, warnings) = facts.tls().proxy_arguments();
-    let enabled = ComponentValues {
+    let values = ComponentValues {
         warnings: warnings.into_iter().map(Warning::ProxyTls).collect(),
         ..ComponentValues::default()
     };
-    Ok(Some(enabled.with("proxy_tls_arguments", arguments)?))
+    Ok(Some(values.with("proxy_tls_arguments", arguments)?))
 }

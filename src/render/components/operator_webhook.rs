@@ -42,10 +42,10 @@ pub(crate) const DEFINITION: Definition = Definition {
         object(RBAC, "RoleBinding", "operator-webhook"),
     ],
     is_enabled: |config| config.enable_operator_webhook == Some(true),
-    enabled,
+    values,
 };
 
-fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let webhook = Webhook {
         secret_name: &facts.settings.admission.secret_names.operator,
         image: &facts.settings.components.images.operator_webhook,
@@ -53,10 +53,10 @@ fn enabled(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, Component
         arguments: Vec::new(),
     };
     let (mutating, validating) = (facts.operator_registration, facts.validating_registration);
-    let enabled = webhook
-        .enabled(facts)?
+    let values = webhook
+        .values(facts)?
         .with("mutating", mutating.context(FailurePolicy::Fail))?
         .with("validating", validating.context(FailurePolicy::Fail))?
         .with("match_conditions", conditions::custom_resources())?;
-    Ok(Some(enabled))
+    Ok(Some(values))
 }

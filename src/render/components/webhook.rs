@@ -24,10 +24,7 @@ pub(super) struct Webhook<'a> {
 }
 
 impl Webhook<'_> {
-    pub(super) fn enabled(
-        self,
-        facts: &RenderInput<'_>,
-    ) -> Result<ComponentValues, ComponentError> {
+    pub(super) fn values(self, facts: &RenderInput<'_>) -> Result<ComponentValues, ComponentError> {
         let settings = facts.settings;
         if facts.is_dedicated() {
             require_image(self.image, self.image_variable)?;

@@ -107,7 +107,7 @@ fn contexts() -> Vec<(Component, Value)> {
     };
     let context = |component: Component| {
         let mut context = facts.context().unwrap();
-        let enabled = (component.definition().enabled)(&facts).unwrap().unwrap();
+        let enabled = (component.definition().values)(&facts).unwrap().unwrap();
         context.extend(enabled.values);
         (component, Value::Object(context))
     };
