@@ -85,7 +85,7 @@ pub struct ConditionsStatus {
     pub conditions: Vec<Condition>,
 }
 
-/// Status of a kind that configures nodes. The config daemon writes it in newer versions.
+/// Status of a kind that configures nodes. The operator writes it.
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

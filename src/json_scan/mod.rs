@@ -163,7 +163,8 @@ pub fn once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
     slot.replace(value).is_none().then_some(())
 }
 
-/// Returns the text of a member of an object. Returns `None` if the member is missing or null, or if the text is no object.
+/// Returns the text of a member of an object. Returns `None` if the member is missing or null, if a key contains an escape,
+/// or if the text is no object.
 pub fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
     let mut found = None;
     Scanner::new(json).members(|key, scanner| {

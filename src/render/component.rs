@@ -1,4 +1,4 @@
-//! The components that the config deploys, in the order in which the operator reconciles them.
+//! The components that the config deploys.
 //!
 //! To add a component, add a directory of templates, a module in `components` and a line to the table here.
 

@@ -1,11 +1,11 @@
 //! Renders the objects of the components that the config deploys.
 //!
 //! ```text
-//! Facts -> one context -> templates/<component>/NNN-name.yaml -> objects -> label, owner
+//! RenderInput -> one context -> templates/<component>/NNN-name.yaml -> objects -> label, owner
 //! ```
 //!
 //! All templates read the same context ([`RenderInput`]). The files in `components` define when a component is enabled, and add the
-//! few values that a template cannot compute. The reconciler and `sriov-operator render` both call [`all`].
+//! few values that a template cannot compute. The reconciler renders each [`Component`] alone, and `sriov-operator render` calls [`all`].
 
 mod catalogue;
 mod component;

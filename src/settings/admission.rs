@@ -141,10 +141,11 @@ pub struct InjectorSettings {
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub honor_resources: bool,
     /// Add the hugepage requests and limits of a pod to its podnetinfo volume. The ConfigMap nri-control-switches overrides this
-    /// setting.
+    /// setting, and the operator creates the ConfigMap with the value true.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub inject_hugepage_down_api: bool,
-    /// Namespace of Multus, in which the injector looks for default networks without a namespace.
+    /// Namespace of Multus, in which the injector looks for default networks without a namespace. On OpenShift, kube-system means
+    /// openshift-multus.
     #[arg(long, env, value_name = "NAMESPACE", default_value = "kube-system", value_parser = dns_label)]
     pub multus_namespace: String,
 }

@@ -21,7 +21,7 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     rules: &Rules,
     validation: &mut Validation,
 ) {
-    // The CRDs do not require a spec, and a network without a spec has no effect.
+    // The CRDs do not require a spec, and a missing spec contains no error.
     if subject.spec.is_null() {
         return;
     }

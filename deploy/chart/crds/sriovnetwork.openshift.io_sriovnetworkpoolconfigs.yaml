@@ -103,9 +103,7 @@ spec:
                 type: string
             type: object
           status:
-            description: >-
-              Status of a kind that configures nodes. The config daemon writes it in newer
-              versions.
+            description: Status of a kind that configures nodes. The operator writes it.
             properties:
               conditions:
                 description: The latest observations of the object's state.

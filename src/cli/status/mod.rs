@@ -1,7 +1,7 @@
 //! `sriov-operator status`: shows the status of an installation, its problems and how to fix them.
 //!
 //! ```text
-//! API server -- gather --> Gathered -- one file for each part --> StatusReport -- problems, screen --> text
+//! API server -- gather --> StatusObjects -- one file for each part --> StatusReport -- problems, screen --> text
 //! ```
 //!
 //! [`gather()`] sends the requests, with the rights of the user. Everything else is pure. If the user may not read a part, the

@@ -95,14 +95,14 @@ spec:
             severity: warning
           annotations:
             summary: A controller of the SR-IOV operator fails again and again.
-            description: The condition Ready of the SriovOperatorConfig named default says which component fails, and why.
+            description: The log of the leader contains the errors. The condition Ready of the SriovOperatorConfig names those of components.
         - alert: SriovOperatorFieldManagerConflict
           expr: sum by (component) (increase(sriov_operator_drift_repairs_total{ {{- $here }}}[1h])) > 10
           labels:
             severity: warning
           annotations:
             summary: Another field manager keeps changing objects of {{ "{{ $labels.component }}" }}.
-            description: An Event of the SriovOperatorConfig named default names it.
+            description: The Events with the reason DriftRepaired name the objects.
         - alert: SriovOperatorNodeStalled
           expr: max(sriov_operator_stalled_nodes{ {{- $here }}}) > 0
           labels:
