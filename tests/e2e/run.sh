@@ -257,6 +257,13 @@ documented turn-off-operator-webhook false true
 is_ready
 finish
 
+begin 'remove a webhook that does not answer' any
+documented remove-operator-webhook
+is_ready
+documented turn-off-operator-webhook false true
+is_ready
+finish
+
 has_another_leader() { [[ $(leader) != "$1" && -n $(leader) ]]; }
 begin 'delete the leader'
 before=$(leader)
