@@ -494,3 +494,15 @@ async fn twenty_nodes_reboot_after_failed_canaries_a_pause_and_a_kill() -> Resul
     rollout.until_ready().await?;
     rollout.scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn status_shows_a_held_change_of_the_device_plugin() -> Result<()> {
+    let mut rollout = Rollout::start().await?;
+    rollout.annotate(&json!({ PAUSED: "true" })).await?;
+    rollout.keeps(&[4; 5]).await?;
+    let patch = json!({ "spec": { "excludeTopology": true } });
+    rollout.admin.merge(POLICY, "fast", &patch).await?;
+    rollout
+        .is_shown(&NODES, "Paused", "pauses the rollout")
+        .await
+}

@@ -6,11 +6,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use crate::support::kinds::POLICY;
+use crate::support::kinds::{NETWORK, POLICY};
 use crate::support::operator::binary;
 use crate::support::scene::Scene;
 use crate::support::wait::eventually;
-use crate::support::world;
+use crate::support::{NAMESPACE, cli, world};
 
 #[tokio::test]
 async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
@@ -54,6 +54,37 @@ async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
         is_restarted(&plan(&scene, &[])?)
     })
     .await
+}
+
+#[tokio::test]
+async fn check_uses_the_settings_in_the_deployment_of_the_operator() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let labels = json!({ "app.kubernetes.io/name": "sriov-operator" });
+    let container = json!({
+        "name": "operator", "image": "example.com/operator:1",
+        "args": ["--resource-prefix=example.com", "--multus-namespace=cni"],
+        "env": [{ "name": "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE", "value": "example.com/daemon:1" }],
+    });
+    let deployment = json!({
+        "apiVersion": "apps/v1", "kind": "Deployment",
+        "metadata": { "name": "operator", "namespace": NAMESPACE },
+        "spec": {
+            "replicas": 0, "selector": { "matchLabels": labels },
+            "template": { "metadata": { "labels": labels }, "spec": { "containers": [container] } },
+        },
+    });
+    scene.admin().create(&deployment).await?;
+    let spec = json!({ "resourceName": "fast", "networkNamespace": "cni" });
+    let network = world::custom(NETWORK, "primary", &spec);
+    let mut pod = world::pod("app", "");
+    pod["metadata"]["annotations"] = json!({ "v1.multus-cni.io/default-network": "primary" });
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(file.path(), format!("---\n{network}\n---\n{pod}"))?;
+    let file = file.path().to_str().context("the path is not UTF-8")?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    let report = cli::run(&kubeconfig, &["check", file]).await?.succeeded()?;
+    ensure!(report.contains("example.com/fast"), "{report}");
+    Ok(())
 }
 
 fn is_restarted(plan: &Value) -> Result<()> {
