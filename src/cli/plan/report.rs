@@ -121,6 +121,10 @@ impl RolloutReport {
 
     /// Returns which pods are evicted from each node.
     pub(crate) fn evictions(&self) -> BTreeMap<&str, Request> {
+        // With `disableDrain`, nodes restart without a drain.
+        if self.drains.is_empty() {
+            return BTreeMap::new();
+        }
         let evictions = self.nodes.iter().filter_map(|node| {
             let request = match node.effect {
                 NodeEffect::Drain => Request::Drain,
@@ -184,6 +188,9 @@ fn changes(
 }
 
 fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
+    if state.cluster.daemon_settings().disables_drain {
+        return Vec::new();
+    }
     let drained = nodes
         .iter()
         .filter(|node| matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart));

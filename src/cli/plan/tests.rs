@@ -176,3 +176,14 @@ fn the_plan_names_a_drain_that_has_begun() {
     let text = report.text(false).unwrap();
     assert!(text.contains("note: the drain of a has begun"), "{text}");
 }
+
+#[test]
+fn with_disable_drain_a_node_restarts_without_a_drain() {
+    let config = json!({
+        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig",
+        "metadata": {"name": "default"}, "spec": {"disableDrain": true},
+    });
+    let plan = plan(&[config, policy(&json!({"numVfs": 16}))]).unwrap();
+    assert_eq!(effects(&plan)[0], "worker-0 restart");
+    assert_eq!(plan["drains"], json!([]));
+}
