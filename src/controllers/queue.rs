@@ -104,6 +104,13 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
             && first.is_none_or(|(due, _)| *due > Instant::now())
     }
 
+    /// Returns true if more than `count` keys are due, and fewer have failed. So the backlog ends by itself.
+    pub(crate) fn has_backlog(&self, count: usize) -> bool {
+        let state = self.0.state.lock();
+        let last = state.order.iter().nth(count);
+        state.failures.len() < count && last.is_some_and(|(due, _)| *due <= Instant::now())
+    }
+
     /// Waits for the next key that is due. The caller reconciles it, and then calls [`Self::done`].
     pub(crate) async fn next(&self) -> K {
         loop {
@@ -279,5 +286,21 @@ mod tests {
         queue.done(1, Outcome::Again(Duration::from_secs(7)));
         assert_eq!(queue.next().await, 1);
         assert_eq!(start.elapsed().as_secs(), 12);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_due_keys_without_failures_are_a_backlog() {
+        let queue = Queue::new(FIRST_RETRY);
+        for key in 0..3 {
+            queue.add_after(key, FIRST_RETRY);
+        }
+        assert!(!queue.has_backlog(2));
+        tokio::time::advance(FIRST_RETRY).await;
+        assert!(queue.has_backlog(2) && !queue.has_backlog(3));
+        for _ in 0..3 {
+            queue.done(queue.next().await, Outcome::Retry);
+        }
+        tokio::time::advance(FIRST_RETRY).await;
+        assert!(!queue.has_backlog(2));
     }
 }

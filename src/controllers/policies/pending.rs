@@ -7,6 +7,9 @@ use parking_lot::Mutex;
 use super::PolicyKey;
 use crate::controllers::queue::{Queue, WeakQueue};
 
+/// More waiting nodes keep the API server busy for seconds.
+const BACKLOG: usize = 100;
+
 /// Tells the controller of the status which node states are up to date. Clones are the same.
 #[derive(Clone, Default)]
 pub struct PendingNodes(Arc<SharedPendingNodes>);
@@ -46,6 +49,11 @@ impl PendingNodes {
                 && (queue.is_unsettled(&PolicyKey::All)
                     || queue.is_unsettled(&PolicyKey::Node(node.into())))
         })
+    }
+
+    /// Returns true while many nodes wait for their reconcile.
+    pub fn has_backlog(&self) -> bool {
+        self.queue().is_some_and(|queue| queue.has_backlog(BACKLOG))
     }
 
     /// Returns the queue. There is none if the controller does not run.

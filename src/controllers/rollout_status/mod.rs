@@ -183,6 +183,10 @@ impl RolloutStatus {
         let conditions = stored.next(&wanted, node.state.generation, Timestamp::now());
         let pause = self.nodes.pause(name);
         if !stored.is_equal_to(&conditions) && pause.is_none() {
+            // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
+            if self.pending_nodes.has_backlog() {
+                return Ok(Outcome::Again(GATHER));
+            }
             let status = json!({ "conditions": conditions });
             let version = self.writer.apply(&NODE_STATE, name, &node.state, &status);
             if let Some(version) = version.await? {
