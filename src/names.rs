@@ -4,6 +4,8 @@
 pub const MAX_LABEL: usize = 63;
 /// The longest DNS subdomain in bytes, which is also the longest name of an object.
 pub const MAX_SUBDOMAIN: usize = 253;
+/// The most bytes of all annotations. The API server has the same limit.
+pub const MAX_ANNOTATIONS: usize = 256 * 1024;
 
 /// The reason why a name is invalid, as the end of a sentence.
 pub type NameError = &'static str;

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api,
-    json_scan::{MAX_VALUES, has_more_values},
+    json_scan::{MAX_VALUES, decode_collection, has_more_values},
     names::MAX_SUBDOMAIN,
     stores::{ClusterStores, Unavailable},
     text::{json_error, shorten},
@@ -173,7 +173,7 @@ fn decode<T: DeserializeOwned>(part: &str) -> Result<T, serde_json::Error> {
         let reason = format!("it has more than {MAX_VALUES} values");
         return Err(serde::de::Error::custom(reason));
     }
-    serde_json::from_str(part)
+    decode_collection(part)
 }
 
 impl Decision {

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     field_error::{FieldError, annotation_path, entry_path},
     json_scan::string,
+    names::MAX_ANNOTATIONS,
 };
 
 /// The annotation that records the added devices if the feature `enableHonorExistingResources` is on: a JSON object of counts.
@@ -48,6 +49,10 @@ pub(super) fn missing_in_record<'v>(
 ) -> Result<(Additions<'v>, Option<String>), FieldError> {
     let mut recorded: BTreeMap<String, u64> = match record {
         None | Some("") => BTreeMap::new(),
+        Some(record) if record.len() > MAX_ANNOTATIONS => {
+            let field = annotation_path(INJECTED_RESOURCES);
+            return Err(FieldError::too_long(field, MAX_ANNOTATIONS));
+        }
         Some(record) => serde_json::from_str(record).map_err(|_| {
             let detail = r#"must be a JSON object of counts such as {"example.com/nic":1}"#;
             FieldError::invalid(annotation_path(INJECTED_RESOURCES), record, detail)

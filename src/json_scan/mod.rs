@@ -10,7 +10,7 @@ mod blocks;
 use std::borrow::Cow;
 
 use blocks::nested_length;
-use serde::de::{Error as _, IgnoredAny};
+use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 
 /// The most values that the operator decodes from a text of a user. A decoded value can need a hundred times the memory of its text.
 pub const MAX_VALUES: usize = 50_000;
@@ -182,7 +182,7 @@ pub fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
 /// # Errors
 /// The text is not a valid list.
 pub fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
-    let count = serde_json::from_str::<Vec<IgnoredAny>>(json)?.len();
+    let count = decode_collection::<Vec<IgnoredAny>>(json)?.len();
     let mut elements = Vec::with_capacity(count);
     let read = Scanner::new(json).elements(|scanner| {
         elements.push(scanner.value()?);
@@ -190,6 +190,14 @@ pub fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
     });
     read.ok_or_else(|| serde_json::Error::custom("expected a list"))?;
     Ok(elements)
+}
+
+/// Decodes a list or an object. Denies a string first, because serde needs long to quote all of it in its error.
+pub fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
+    if json.trim_ascii_start().starts_with('"') {
+        return Err(serde_json::Error::custom("invalid type: string"));
+    }
+    serde_json::from_str(json)
 }
 
 /// Decodes a JSON string, and borrows the text if it has no escapes. Returns `None` for other values.

@@ -146,6 +146,10 @@ pub fn validate(subject: &Subject<'_>, view: ClusterView<'_>, rules: &Rules) -> 
     if subject.is_being_deleted {
         return validation;
     }
+    if let Err(error) = size::check_annotations(subject.annotations) {
+        validation.add_error(error);
+        return validation;
+    }
     let is_unchanged = subject.is_unchanged();
     if !is_unchanged || subject.has_new_annotations() {
         pool_config::validate_annotations(subject, &mut validation);

@@ -1,21 +1,25 @@
 //! Limits the sizes in an object before the other rules see it.
 //!
-//! These rules copy and compare the texts of policies and pools for each node, NIC and range of virtual functions. Everybody who
-//! reaches the webhook can send an object, even one that the API server would deny.
+//! These rules run while the cluster is locked, and their time grows with each text and each error. Everybody who reaches the webhook
+//! can send an object, even one that the API server would deny.
 
 use serde_json::Value;
 
 use super::{ResourceKind, Subject};
 use crate::{
     field_error::FieldError,
-    names::{MAX_LABEL, MAX_SUBDOMAIN},
+    names::{MAX_ANNOTATIONS, MAX_LABEL, MAX_SUBDOMAIN},
     text::shorten,
 };
 
 /// The most bytes of a key or a text in the spec of a policy or a pool.
 const MAX_TEXT: usize = 1024;
-/// The most bytes of all keys and texts in the spec of a policy.
-const MAX_POLICY: usize = 64 * 1024;
+/// The most bytes of all keys and texts in the spec of a policy or the config.
+const MAX_SMALL_SPEC: usize = 64 * 1024;
+/// The same for a pool, which can name thousands of nodes, and for a network, which contains configurations of CNI plugins.
+const MAX_LARGE_SPEC: usize = 256 * 1024;
+/// The most entries of all lists and objects in a spec.
+const MAX_ENTRIES: usize = 10_000;
 /// The most labels in the node selector of a policy.
 const MAX_SELECTED_LABELS: usize = 100;
 
@@ -37,14 +41,33 @@ pub(super) fn limit<'a>(subject: &Subject<'a>) -> Result<Subject<'a>, FieldError
     })
 }
 
-fn check_spec(kind: ResourceKind, spec: &Value) -> Result<(), FieldError> {
-    if !matches!(kind, ResourceKind::NodePolicy | ResourceKind::PoolConfig) {
-        return Ok(());
+pub(super) fn check_annotations(annotations: &Value) -> Result<(), FieldError> {
+    match count_bytes(annotations, MAX_ANNOTATIONS) {
+        Ok(..=MAX_ANNOTATIONS) => Ok(()),
+        _ => Err(FieldError::too_long(
+            "metadata.annotations",
+            MAX_ANNOTATIONS,
+        )),
     }
-    let bytes =
-        count_bytes(spec).map_err(|path| FieldError::too_long(format!("spec{path}"), MAX_TEXT))?;
-    if kind == ResourceKind::NodePolicy && bytes > MAX_POLICY {
-        return Err(FieldError::too_long("spec", MAX_POLICY));
+}
+
+fn check_spec(kind: ResourceKind, spec: &Value) -> Result<(), FieldError> {
+    let (max_text, max_spec) = match kind {
+        ResourceKind::NodePolicy => (MAX_TEXT, MAX_SMALL_SPEC),
+        ResourceKind::PoolConfig => (MAX_TEXT, MAX_LARGE_SPEC),
+        ResourceKind::OperatorConfig => (MAX_SMALL_SPEC, MAX_SMALL_SPEC),
+        ResourceKind::Network | ResourceKind::IbNetwork | ResourceKind::OvsNetwork => {
+            (MAX_LARGE_SPEC, MAX_LARGE_SPEC)
+        }
+    };
+    if count_entries(spec) > MAX_ENTRIES {
+        let detail = format!("must have at most {MAX_ENTRIES} entries in its lists and objects");
+        return Err(FieldError::forbidden("spec", detail));
+    }
+    let bytes = count_bytes(spec, max_text)
+        .map_err(|path| FieldError::too_long(format!("spec{path}"), max_text))?;
+    if bytes > max_spec {
+        return Err(FieldError::too_long("spec", max_spec));
     }
     let selector = &spec["nodeSelector"];
     if selector
@@ -57,10 +80,19 @@ fn check_spec(kind: ResourceKind, spec: &Value) -> Result<(), FieldError> {
     Ok(())
 }
 
+fn count_entries(value: &Value) -> usize {
+    let count = |entry| 1 + count_entries(entry);
+    match value {
+        Value::Array(items) => items.iter().map(count).sum(),
+        Value::Object(members) => members.values().map(count).sum(),
+        _ => 0,
+    }
+}
+
 /// Returns the bytes of all keys and texts, or the path of one that is too long.
-fn count_bytes(value: &Value) -> Result<usize, String> {
+fn count_bytes(value: &Value, max_text: usize) -> Result<usize, String> {
     let count_text = |text: &str| {
-        (text.len() <= MAX_TEXT)
+        (text.len() <= max_text)
             .then_some(text.len())
             .ok_or_else(String::new)
     };
@@ -69,13 +101,14 @@ fn count_bytes(value: &Value) -> Result<usize, String> {
         Value::String(text) => bytes = count_text(text)?,
         Value::Array(items) => {
             for (index, item) in items.iter().enumerate() {
-                bytes += count_bytes(item).map_err(|path| format!("[{index}]{path}"))?;
+                bytes += count_bytes(item, max_text).map_err(|path| format!("[{index}]{path}"))?;
             }
         }
         Value::Object(members) => {
             for (key, member) in members {
                 let name = shorten(key, MAX_LABEL);
-                let counted = count_text(key).and_then(|key| Ok(key + count_bytes(member)?));
+                let counted =
+                    count_text(key).and_then(|key| Ok(key + count_bytes(member, max_text)?));
                 bytes += counted.map_err(|path| format!(".{name}{path}"))?;
             }
         }
@@ -130,6 +163,35 @@ mod tests {
             let stored = json!({"spec": {"resourceName": "x".repeat(bytes)}});
             let subject = Subject::new(ResourceKind::NodePolicy, &object, Some(&stored));
             assert_eq!(limit(&subject).unwrap().old_spec.is_some(), is_kept);
+        }
+    }
+
+    #[test]
+    fn every_kind_has_limits() {
+        let rules = Rules {
+            namespace: "sriov".into(),
+            dev_mode: false,
+        };
+        let texts = vec!["x".repeat(1000); 300];
+        let labels: Value = (0..MAX_ENTRIES).map(|key| (key.to_string(), "!")).collect();
+        for (object, field) in [
+            (json!({"spec": {"a": texts}}), "spec"),
+            (json!({"spec": {"vlan": texts.concat()}}), "spec.vlan"),
+            (
+                json!({"spec": {"configDaemonNodeSelector": labels}}),
+                "spec",
+            ),
+            (
+                json!({"metadata": {"annotations": {"a": texts.concat()}}}),
+                "metadata.annotations",
+            ),
+        ] {
+            for kind in ResourceKind::ALL {
+                let subject = Subject::new(kind, &object, None);
+                let causes = validate(&subject, (&Cluster::default()).into(), &rules).causes();
+                let fields: Vec<&str> = causes.iter().map(|cause| &*cause.field).collect();
+                assert_eq!(fields, [field], "{kind:?}");
+            }
         }
     }
 }

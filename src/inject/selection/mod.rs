@@ -11,7 +11,7 @@ use super::json_object::JsonObject;
 use crate::{
     field_error::{FieldError, annotation_path},
     json_scan::{self, Scanner},
-    names::{NameError, check_dns_label, check_dns_subdomain},
+    names::{MAX_ANNOTATIONS, NameError, check_dns_label, check_dns_subdomain},
     text::{json_error, quote},
 };
 
@@ -20,8 +20,6 @@ pub const NETWORKS: &str = "k8s.v1.cni.cncf.io/networks";
 /// The annotation with the network that replaces the default network of the cluster.
 pub const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
 
-/// The longest annotation. The API server allows this length for all annotations of a pod together.
-const MAX_BYTES: usize = 256 * 1024;
 /// The most networks of a pod.
 const MAX_NETWORKS: usize = 256;
 
@@ -48,10 +46,10 @@ pub struct Selections {
 /// # Errors
 /// One error for each invalid element.
 pub fn parse(annotation: &str, text: &str) -> Result<Selections, Vec<FieldError>> {
-    if text.len() > MAX_BYTES {
+    if text.len() > MAX_ANNOTATIONS {
         return Err(vec![FieldError::too_long(
             annotation_path(annotation),
-            MAX_BYTES,
+            MAX_ANNOTATIONS,
         )]);
     }
     let invalid =
