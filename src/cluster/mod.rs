@@ -201,13 +201,9 @@ impl Cluster {
     }
 
     /// Returns a valid policy.
+    #[cfg(test)]
     pub fn policy(&self, name: &str) -> Option<&Arc<ParsedPolicy>> {
         self.policies.get(name)
-    }
-
-    /// Returns the valid policies, sorted by name.
-    pub fn policies(&self) -> impl Iterator<Item = &Arc<ParsedPolicy>> {
-        self.policies.values()
     }
 
     /// Returns the valid policies that select a node, sorted by name.

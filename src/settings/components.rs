@@ -30,16 +30,6 @@ pub enum ClusterType {
     OpenShift,
 }
 
-impl ClusterType {
-    /// Returns the value of `CLUSTER_TYPE`.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Kubernetes => "kubernetes",
-            Self::OpenShift => "openshift",
-        }
-    }
-}
-
 /// Where the webhooks are served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
 pub enum AdmissionServing {

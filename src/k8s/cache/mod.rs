@@ -193,7 +193,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         }
     }
 
-    /// Returns the state of the cache for metrics and readiness.
+    #[cfg(test)]
     pub fn status(&self) -> CacheStatus {
         CacheStatus::of(&*self.0, &self.0.name)
     }

@@ -1,4 +1,4 @@
-//! The state of a cache for metrics and readiness.
+//! The state of a cache for metrics and conditions.
 
 use std::time::Duration;
 
@@ -6,13 +6,11 @@ use tokio::time::Instant;
 
 use crate::k8s::{call::CallError, watch::AnyCache};
 
-/// The state of a cache for metrics and readiness.
+/// The state of a cache for metrics and conditions.
 #[derive(Clone, Debug)]
 pub struct CacheStatus {
     /// The plural of the kind, with the object's name if there is only one.
     pub name: String,
-    /// The first list has ended.
-    pub filled: bool,
     /// The time since the last sign of life of the watch. None before the first.
     pub silence: Option<Duration>,
     /// How many objects the cache has.
@@ -30,7 +28,6 @@ impl CacheStatus {
         let health = cache.health();
         Self {
             name: name.to_owned(),
-            filled: health.is_filled(),
             silence: health.silence(Instant::now()),
             objects: cache.len(),
             ignored: health.ignored(),

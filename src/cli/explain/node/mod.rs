@@ -37,7 +37,7 @@ use crate::{
 };
 
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
-const QUESTIONS: [fn(&NodeFacts) -> Vec<Explanation>; 8] = [
+const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     held::explain,
     daemon::explain,
     progress::explain,

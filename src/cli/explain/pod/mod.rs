@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
-const QUESTIONS: [fn(&PodFacts) -> Vec<Explanation>; 6] = [
+const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
     networks::explain,
     injection::explain,
     waiting::explain,
