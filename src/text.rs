@@ -36,10 +36,13 @@ pub fn quote(text: &str) -> String {
     quoted.push('"');
     let mut rest = text.chars();
     for character in rest.by_ref().take(MAX_QUOTED) {
-        if character == '\'' {
-            quoted.push(character);
-        } else {
+        // `escape_debug` searches long tables for characters that are not ASCII.
+        if character.is_ascii() && character != '\'' {
             quoted.extend(character.escape_debug());
+        } else if is_control(character) || is_invisible(character) {
+            quoted.extend(character.escape_unicode());
+        } else {
+            quoted.push(character);
         }
     }
     if rest.next().is_some() {
@@ -87,6 +90,15 @@ pub fn escape_control(text: &str) -> Cow<'_, str> {
 /// Returns true if a character is a control character, a line separator or a control of the text direction.
 fn is_control(character: char) -> bool {
     character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// Returns true for white space and the usual characters without a width, which users copy by mistake.
+fn is_invisible(character: char) -> bool {
+    character.is_whitespace()
+        || matches!(
+            character,
+            '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}'
+        )
 }
 
 /// Replaces each run of white space and control characters by one blank.
@@ -338,5 +350,13 @@ mod tests {
         assert_eq!(list.join(", "), "a, and 1 more node");
         list.add_unlisted(1);
         assert_eq!(list.join(", "), "a, and 2 more nodes");
+    }
+
+    #[test]
+    fn a_quoted_text_shows_invisible_characters() {
+        assert_eq!(
+            quote("é \u{a0}\u{200b}\u{9b}"),
+            r#""é \u{a0}\u{200b}\u{9b}""#
+        );
     }
 }
