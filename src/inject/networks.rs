@@ -16,6 +16,9 @@ use crate::{
 /// Ends the error about a missing default network without a namespace.
 const MULTUS_NAMESPACE_HINT: &str = " (without a namespace, Multus searches the default network only in the namespace that --multus-namespace sets)";
 
+/// The most bytes of the resource names and node selectors of all attachments. Without a limit, a small pod could cost much time.
+const MAX_ATTACHED_BYTES: usize = 32 * 1024;
+
 /// The networks that a pod selects.
 #[derive(Debug)]
 pub(super) struct SelectedNetworks {
@@ -79,6 +82,7 @@ impl SelectedNetworks {
             nads,
             attachments: Attachments::default(),
             errors: Vec::new(),
+            attached_bytes: 0,
             is_unknown: false,
         };
         for selected in &self.selected {
@@ -124,6 +128,7 @@ struct NetworkSearch<'v> {
     nads: KnownNads<'v>,
     attachments: Attachments<'v>,
     errors: Vec<FieldError>,
+    attached_bytes: usize,
     /// The watch has not shown one of the NADs.
     is_unknown: bool,
 }
@@ -141,6 +146,11 @@ impl<'v> NetworkSearch<'v> {
     fn attach(&mut self, annotation: &str, namespace: &str, name: &str, hint: &str) {
         match self.nads.find(namespace, name) {
             NadLookup::Nad(nad) => {
+                let texts = nad.resources().chain(nad.node_selector());
+                self.attached_bytes += texts.map(str::len).sum::<usize>();
+                if self.attached_bytes > MAX_ATTACHED_BYTES {
+                    return;
+                }
                 for resource in nad.resources() {
                     *self.attachments.resources.entry(resource).or_default() += 1;
                 }
@@ -163,7 +173,12 @@ impl<'v> NetworkSearch<'v> {
     }
 
     fn finish(self) -> Result<Attachments<'v>, NoPatch> {
-        if self.is_unknown {
+        if self.attached_bytes > MAX_ATTACHED_BYTES {
+            let detail = format!(
+                "the resource names and node selectors of the networks must have at most {MAX_ATTACHED_BYTES} bytes together"
+            );
+            Err(FieldError::forbidden(annotation_path(NETWORKS), detail).into())
+        } else if self.is_unknown {
             Err(NoPatch::UnknownNetwork)
         } else if self.errors.is_empty() {
             Ok(self.attachments)

@@ -10,6 +10,8 @@ use crate::{
 
 /// The most entries of `containers` and of `initContainers`. No node can run more, and each container makes the patch longer.
 const MAX_CONTAINERS: usize = 1000;
+/// The most requests and limits of all running containers. The injector searches them for each resource.
+const MAX_AMOUNTS: usize = 5000;
 
 /// The parts of `spec`. Null means that a field is absent, as for the API server.
 #[derive(Debug)]
@@ -40,12 +42,23 @@ impl<'a> PodSpecParts<'a> {
             let dot = if field.is_empty() { "" } else { "." };
             return Err(FieldError::malformed(format!("spec{dot}{field}")));
         }
-        Ok(Self {
+        let spec = Self {
             node_selector: node_selector.flatten(),
             volumes: volumes.flatten(),
             containers: containers.flatten().unwrap_or_default(),
             init_containers: init_containers.flatten().unwrap_or_default(),
-        })
+        };
+        if spec.count_amounts() > MAX_AMOUNTS {
+            let detail = format!("must have at most {MAX_AMOUNTS} requests and limits together");
+            return Err(FieldError::forbidden("spec.containers", detail));
+        }
+        Ok(spec)
+    }
+
+    fn count_amounts(&self) -> usize {
+        let resources = self.running().filter_map(|(_, it)| it.resources.as_ref());
+        let amounts = resources.flat_map(|it| [&it.requests, &it.limits]);
+        amounts.flatten().flat_map(JsonObject::iter).count()
     }
 
     /// Returns the first container of `spec.containers`.

@@ -315,3 +315,25 @@ fn the_node_selector_of_a_network_overrides_that_of_the_pod() {
     );
     world.admitted(&pod("sel,sel"));
 }
+
+#[test]
+fn a_pod_with_too_many_limits_is_denied() {
+    let limits: Value = (0..1000).map(|key| (key.to_string(), "1")).collect();
+    let container = json!({"resources": {"limits": limits}});
+    let pod = |count| pod_with("foo", &json!({"containers": vec![&container; count]}));
+    World::new().admitted(&pod(4));
+    let denied = World::new().denied(&pod(6));
+    assert!(denied.contains("at most 5000 requests"), "{denied}");
+}
+
+#[test]
+fn a_small_pod_cannot_use_many_long_texts_of_networks() {
+    let long = ",".repeat(4000);
+    let mut world = World::new().selecting("selector", &long);
+    world.nad("default/resource", &[("example.com/second", &long)]);
+    world.admitted(&pod(&["foo"; 256].join(",")));
+    for network in ["selector", "resource"] {
+        let denied = world.denied(&pod(&[network; 256].join(",")));
+        assert!(denied.contains("at most 32768 bytes"), "{denied}");
+    }
+}
