@@ -129,8 +129,13 @@ async fn an_idle_operator_changes_nothing_and_other_settings_do() -> Result<()> 
     let timeout = ["change MutatingWebhookConfiguration network-resources-injector-config"];
     ensure!(names(&reader, &["--injector-timeout=7s"]).await? == timeout);
     let mut deployment = scene.operator.deployment();
-    deployment["spec"]["template"]["spec"]["containers"][0]["args"] =
-        json!(["run", "--injector-timeout", "7s"]);
+    // The command does not read the paths of a Deployment.
+    deployment["spec"]["template"]["spec"]["containers"][0]["args"] = json!([
+        "run",
+        "--injector-timeout",
+        "7s",
+        "--templates-dir=/missing"
+    ]);
     let changed = file(&[deployment])?;
     let changed = changed.path().to_str().context("the path is not UTF-8")?;
     ensure!(names(&reader, &["-f", changed]).await? == timeout);

@@ -113,6 +113,13 @@ pub(crate) async fn resolve(
     // The namespace is that of the config, whatever the pods have.
     flags.push(format!("--namespace={}", cluster.namespace).into());
     let mut settings = Settings::from_flags(flags)?;
+    // The paths of a Deployment are in its pods. Its author must not choose which local files a command prints.
+    let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
+    if !given.0.iter().any(is_given) && settings.components.templates_dir.take().is_some() {
+        complain(
+            "warning: ignoring the templates of the Deployment; diff accepts a local copy with --templates-dir",
+        );
+    }
     if settings.components.images == Images::default() {
         settings.components.images = default_images()?;
     }
