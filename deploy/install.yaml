@@ -881,13 +881,14 @@ spec:
       messageExpression: "'a pod of node ' + variables.ownNode + ' can only change this node, its node state and its pods'"
       reason: Forbidden
     # Labels and owners decide which pods a node and a ReplicaSet get. The operator trusts its own annotations: it would uncordon a
-    # node, or let the other nodes of a pool change.
+    # node, or let the other nodes of a pool change. The number of annotations is limited, because thousands take seconds to compare.
     - expression: >-
         request.operation == 'DELETE' ||
         (object.?spec == oldObject.?spec &&
         object.metadata.?labels == oldObject.metadata.?labels &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+        size(variables.annotations) + size(variables.oldAnnotations) <= 2000 &&
         variables.annotations.all(key, key in variables.ownAnnotations ||
         variables.oldAnnotations[?key] == optional.of(variables.annotations[key])) &&
         variables.oldAnnotations.all(key, key in variables.ownAnnotations || key in variables.annotations))
@@ -943,10 +944,14 @@ spec:
         variables.oldLabels.filter(key, !(key in variables.labels)) +
         variables.annotations.filter(key, variables.oldAnnotations[?key] != optional.of(variables.annotations[key])) +
         variables.oldAnnotations.filter(key, !(key in variables.annotations))
+    # The time for changedKeys grows with the square of this number. With many keys, each change counts.
+    - name: keyCount
+      expression: size(variables.labels) + size(variables.oldLabels) + size(variables.annotations) + size(variables.oldAnnotations)
     - name: definitionChanged
       expression: >-
-        variables.specChanged || variables.changedKeys.exists(key, !(key in variables.excludedKeys) &&
-        !variables.excludedDomains.exists(domain, key.startsWith(domain + '/') || key.contains('.' + domain + '/')))
+        variables.specChanged || (variables.labels != variables.oldLabels || variables.annotations != variables.oldAnnotations) &&
+        (variables.keyCount > 1000 || variables.changedKeys.exists(key, !(key in variables.excludedKeys) &&
+        !variables.excludedDomains.exists(domain, key.startsWith(domain + '/') || key.contains('.' + domain + '/'))))
     - name: networkNamespace
       expression: object.?spec.?networkNamespace.orValue('')
     - name: targetNamespace

@@ -105,7 +105,11 @@ async fn a_network_gives_no_more_rights_than_its_definition() -> Result<()> {
             "finalizers": [FINALIZER],
         } });
         tenant.merge(kind, &existing, &marks).await?;
+        let many: Value = (0..1001)
+            .map(|key| (format!("helm.sh/{key}"), ""))
+            .collect();
         for change in [
+            json!({ "metadata": { "labels": many } }),
             json!({ "spec": { "resourceName": "others" } }),
             json!({ "metadata": { "labels": { "a": "b" } } }),
             json!({ "metadata": { "annotations": { "example.com/a": "b" } } }),

@@ -53,13 +53,14 @@ spec:
       messageExpression: "'a pod of node ' + variables.ownNode + ' can only change this node, its node state and its pods'"
       reason: Forbidden
     # Labels and owners decide which pods a node and a ReplicaSet get. The operator trusts its own annotations: it would uncordon a
-    # node, or let the other nodes of a pool change.
+    # node, or let the other nodes of a pool change. The number of annotations is limited, because thousands take seconds to compare.
     - expression: >-
         request.operation == 'DELETE' ||
         (object.?spec == oldObject.?spec &&
         object.metadata.?labels == oldObject.metadata.?labels &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+        size(variables.annotations) + size(variables.oldAnnotations) <= 2000 &&
         variables.annotations.all(key, key in variables.ownAnnotations ||
         variables.oldAnnotations[?key] == optional.of(variables.annotations[key])) &&
         variables.oldAnnotations.all(key, key in variables.ownAnnotations || key in variables.annotations))

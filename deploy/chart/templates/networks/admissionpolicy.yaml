@@ -43,10 +43,14 @@ spec:
         variables.oldLabels.filter(key, !(key in variables.labels)) +
         variables.annotations.filter(key, variables.oldAnnotations[?key] != optional.of(variables.annotations[key])) +
         variables.oldAnnotations.filter(key, !(key in variables.annotations))
+    # The time for changedKeys grows with the square of this number. With many keys, each change counts.
+    - name: keyCount
+      expression: size(variables.labels) + size(variables.oldLabels) + size(variables.annotations) + size(variables.oldAnnotations)
     - name: definitionChanged
       expression: >-
-        variables.specChanged || variables.changedKeys.exists(key, !(key in variables.excludedKeys) &&
-        !variables.excludedDomains.exists(domain, key.startsWith(domain + '/') || key.contains('.' + domain + '/')))
+        variables.specChanged || (variables.labels != variables.oldLabels || variables.annotations != variables.oldAnnotations) &&
+        (variables.keyCount > 1000 || variables.changedKeys.exists(key, !(key in variables.excludedKeys) &&
+        !variables.excludedDomains.exists(domain, key.startsWith(domain + '/') || key.contains('.' + domain + '/'))))
     - name: networkNamespace
       expression: object.?spec.?networkNamespace.orValue('')
     - name: targetNamespace
