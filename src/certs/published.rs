@@ -5,6 +5,7 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use futures::future::join_all;
+use kube::api::DynamicObject;
 
 use super::bundle::Bundle;
 use crate::{
@@ -96,6 +97,13 @@ impl PublishedWebhooks {
     pub fn get(&self, configuration: Configuration) -> Option<Arc<LiveWebhookConfiguration>> {
         let live = self.0.get(&configuration)?.get("", configuration.name())?;
         live.as_webhook_configuration().cloned()
+    }
+
+    /// Records the answer of the API server to a write of this process.
+    pub fn record_write(&self, configuration: Configuration, answer: &DynamicObject) {
+        if let Some(cache) = self.0.get(&configuration) {
+            cache.record_write(answer);
+        }
     }
 
     /// Returns the certificates that the bundles of all these configurations contain. Returns nothing if none of the

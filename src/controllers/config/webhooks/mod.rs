@@ -177,8 +177,10 @@ impl Webhooks {
         self.plan_creation(webhook, service, &certificate_check, state, &mut plan)
             .await;
         let is_working = certificate_check.is_ok() && state.is_reachable;
-        for (configuration, live) in &webhook.live {
-            let registration = webhook.registration(*live, &inherited, is_working);
+        for (configuration, _) in &webhook.live {
+            // An old CA may have been removed in the meantime, and the apply must not restore it.
+            let live = self.context.published.get(*configuration);
+            let registration = webhook.registration(live.as_deref(), &inherited, is_working);
             plan.registrations.insert(*configuration, registration);
         }
         if let CaBundle::Own(bundle) = webhook.ca_bundle {

@@ -65,7 +65,8 @@ impl Webhooks {
         let api = configuration.kind().everywhere(&self.context.client);
         let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
         let request = api.patch(configuration.name(), &params, &patch);
-        call("remove an old CA from", configuration, request).await?;
+        let answer = call("remove an old CA from", configuration, request).await?;
+        self.context.published.record_write(configuration, &answer);
         info!(object = %configuration, "removed an old CA from the bundle");
         Ok(())
     }
