@@ -248,7 +248,8 @@ mod tests {
         let client = kube::Client::try_from(config).unwrap();
         let answer = call("read", "the version", client.apiserver_version()).await;
         let message = answer.unwrap_err().to_string();
-        assert!(message.contains("Connection refused"), "{message}");
+        let reason = std::io::Error::from_raw_os_error(111).to_string();
+        assert!(message.ends_with(&reason), "{message}");
         assert_eq!(message.matches("client error (Connect)").count(), 1);
     }
 
