@@ -278,6 +278,7 @@ fn keep_annotations(object: &mut Value, stored: &Value) {
     kept.retain(|key, _| applied["metadata"]["annotations"][key].is_null());
     let given = object["metadata"]["annotations"].as_object().cloned();
     kept.extend(given.unwrap_or_default());
+    kept.retain(|_, value| !value.is_null());
     object["metadata"]["annotations"] = kept.into();
 }
 

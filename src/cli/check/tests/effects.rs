@@ -67,7 +67,7 @@ fn a_pool_needs_no_spec() {
 
 #[test]
 fn only_the_annotations_of_the_last_file_are_removed() {
-    for given in [Value::Null, json!(["invalid"])] {
+    for given in [Value::Null, json!(["invalid"]), json!({"applied": null})] {
         let mut state = ClusterState::new(NAMESPACE);
         state.insert(&pool(&json!({
             "applied": "a", "added": "b",
@@ -76,7 +76,7 @@ fn only_the_annotations_of_the_last_file_are_removed() {
         let pool = pool(&given);
         state.insert(&pool);
         let annotations = &state.stored(&pool).unwrap()["metadata"]["annotations"];
-        assert_eq!(annotations["applied"], Value::Null);
+        assert_eq!(annotations.get("applied"), None);
         assert_eq!(annotations["added"], "b");
     }
 }
