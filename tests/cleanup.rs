@@ -163,8 +163,10 @@ async fn an_object_that_blocks_the_cleanup_is_named() -> Result<()> {
 async fn the_lease_is_deleted_with_the_service_account() -> Result<()> {
     let mut scene = Scene::on(Cluster::boot().await?.with_controller_manager()?).await?;
     scene.operator.start()?;
-    scene.operator.ready().await?;
-    let lease = scene.admin().must_get(LEASE, "sriov-operator").await?;
+    let lease = eventually(PATIENCE, "the Lease", async || {
+        scene.admin().must_get(LEASE, "sriov-operator").await
+    })
+    .await?;
     let owner = &lease["metadata"]["ownerReferences"][0];
     ensure!(owner["kind"] == ACCOUNT.name, "{lease}");
     let account = text(owner, "/name");
