@@ -247,3 +247,36 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     has_event(admin, "reference", "Warning", "DrainBlocked", "Unheard_Of").await?;
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn a_node_gets_no_annotation_while_the_owner_of_its_state_is_deleted() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    let mut state = world::custom(NODE_STATE, "one", &json!({}));
+    state["metadata"]["ownerReferences"] = json!([{
+        "apiVersion": NODE_STATE.api_version, "kind": "SriovOperatorConfig", "name": "default",
+        "uid": "deleted", "controller": true, "blockOwnerDeletion": true,
+    }]);
+    admin.create(&state).await?;
+    let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "one" } });
+    admin.create(&node).await?;
+    join(admin, "two", &json!({})).await?;
+    let has = async |name: &str, expected: &str| {
+        let node = admin.must_get(NODE, name).await?;
+        ensure!(annotation(&node, STATE) == expected, "{node}");
+        Ok(())
+    };
+    eventually(PATIENCE, "the other node", async || has("two", IDLE).await).await?;
+    throughout(A_WHILE, "no annotation", async || has("one", "").await).await?;
+    scene
+        .configure(&json!({ "configDaemonNodeSelector": { "role": "a" } }))
+        .await?;
+    admin
+        .merge(
+            NODE,
+            "one",
+            &json!({ "metadata": { "labels": { "role": "a" } } }),
+        )
+        .await?;
+    eventually(PATIENCE, "the annotation", async || has("one", IDLE).await).await
+}

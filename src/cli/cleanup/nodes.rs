@@ -103,8 +103,7 @@ impl Cleaner {
         Ok(())
     }
 
-    /// Deletes the node states that belong to the config, as Kubernetes does a moment later. Otherwise, a running operator marks
-    /// their nodes again. Returns the names of the others.
+    /// Deletes the node states that belong to the config, as Kubernetes does a moment later. Returns the names of the others.
     async fn delete_node_states(&self) -> Result<BTreeSet<String>, CallError> {
         let api: Api<SriovNetworkNodeState> = self.namespaced();
         let params = ListParams::default();

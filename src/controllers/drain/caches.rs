@@ -188,7 +188,7 @@ fn on_state(
     if change.has_changed(|state| (state.view(), state.unfinished_since)) {
         queue.add_after(DrainKey::Conditions, GATHER);
     }
-    if change.has_changed(NodeStateSummary::view) {
+    if change.has_changed(|state| (state.view(), &state.written.owner)) {
         let is_busy = protocol::is_busy(change.after.and_then(|state| state.current()));
         add_nodes(queue, &budget.lock().set_busy(&change.key.name, is_busy));
         queue.add(DrainKey::Node(change.key.name.clone()));

@@ -164,6 +164,8 @@ impl Drains {
                     self.writer.forget_given_up(name, state).await?;
                 }
             }
+            // After an uninstallation, nobody would remove the annotation of the Node.
+            DrainStep::Initialize { .. } if self.has_deleted_owner(state) => self.stop(name),
             DrainStep::Initialize {
                 wanted,
                 current,
@@ -205,6 +207,14 @@ impl Drains {
             }
         }
         Ok(Outcome::Done)
+    }
+
+    /// Returns true if Kubernetes will delete a node state, because its config is deleted.
+    fn has_deleted_owner(&self, state: &NodeStateSummary) -> bool {
+        let config = self.caches.config.get(&self.namespace, DEFAULT_CONFIG_NAME);
+        let config = config.filter(|config| config.metadata.deletion_timestamp.is_none());
+        let owner = state.written.owner.as_deref();
+        owner.is_some() && owner != config.as_ref().map(|config| &*config.uid)
     }
 
     /// Stops the evictions of a node that does not drain, and lets another node drain instead.
