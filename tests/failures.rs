@@ -8,10 +8,12 @@ use std::sync::{
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, task::JoinHandle};
 
 use crate::support::cluster::Cluster;
+use crate::support::issuer::{Issuer, live_bundle};
 use crate::support::kinds::{
     ACCOUNT, ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CLUSTER_ROLE, CONFIG, CONFIG_MAP,
     DAEMON_SET, EVENT, Kind, MUTATING, NAD, NETWORK, POD, PROMETHEUS_RULE, ROLE, ROLE_BINDING,
@@ -174,6 +176,62 @@ impl Drop for HangingWebhook {
     fn drop(&mut self) {
         self.server.abort();
     }
+}
+
+/// The operator applies the Service between its decision about `caBundle` and the apply of the webhook configuration.
+#[tokio::test]
+async fn a_slow_reconcile_keeps_the_bundle_that_a_new_issuer_writes() -> Result<()> {
+    let mut scene = Scene::registered().await?;
+    scene.operator.stop().await?;
+    let admin = scene.admin().clone();
+    let webhook = HangingWebhook::start().await?;
+    let calls = || webhook.connections.load(Ordering::Relaxed);
+    let mut slow = webhook.configuration();
+    let changes = json!({
+        "failurePolicy": "Ignore", "timeoutSeconds": 3, "objectSelector": null,
+        "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["services"] }],
+        "matchConditions": [{ "name": "service", "expression": "request.name == 'operator-webhook-service'" }],
+    });
+    json_patch::merge(&mut slow["webhooks"][0], &changes);
+    admin.create(&slow).await?;
+    eventually(PATIENCE, "the webhook to apply", async || {
+        admin
+            .merge(SERVICE, "operator-webhook-service", &json!({}))
+            .await?;
+        ensure!(calls() > 0);
+        Ok(())
+    })
+    .await?;
+    let before = calls();
+    scene.operator.set(
+        "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED",
+        "true",
+    );
+    scene.operator.start()?;
+    eventually(PATIENCE, "the apply of the Service", async || {
+        ensure!(calls() > before);
+        Ok(())
+    })
+    .await?;
+
+    let name = "sriov-operator-webhook-config";
+    let bundle = live_bundle(&admin, VALIDATING, name).await? + &Issuer::new("new")?.bundle();
+    let mut webhooks = admin.must_get(VALIDATING, name).await?["webhooks"].take();
+    webhooks[0]["clientConfig"]["caBundle"] = STANDARD.encode(&bundle).into();
+    admin
+        .merge(VALIDATING, name, &json!({ "webhooks": webhooks }))
+        .await?;
+    eventually(PATIENCE, "the annotation for cert-manager", async || {
+        let live = admin.must_get(VALIDATING, name).await?;
+        ensure!(live["metadata"]["annotations"]["cert-manager.io/inject-ca-from"].is_string());
+        Ok(())
+    })
+    .await?;
+    ensure!(
+        live_bundle(&admin, VALIDATING, name).await? == bundle,
+        "the operator has restored its earlier bundle"
+    );
+    Ok(())
 }
 
 #[tokio::test]

@@ -166,7 +166,7 @@ impl Deployer {
         let (mut kept, mut has_created) = (Vec::new(), false);
         let once = rendered.created_once.into_iter();
         let objects = rendered.objects.into_iter().map(|object| (object, false));
-        for (object, once) in once.map(|object| (object, true)).chain(objects) {
+        for (mut object, once) in once.map(|object| (object, true)).chain(objects) {
             let reference = match ObjectRef::of(&object) {
                 Ok(reference) => reference,
                 Err(error) => {
@@ -174,6 +174,9 @@ impl Deployer {
                     continue;
                 }
             };
+            if let Some(version) = webhook.required_version(&reference) {
+                object["metadata"]["resourceVersion"] = version.into();
+            }
             if webhook.can_apply(&reference) {
                 has_created |= self
                     .apply(config, component, &reference, &object, once, report)

@@ -181,6 +181,11 @@ impl Webhooks {
             // An old CA may have been removed in the meantime, and the apply must not restore it.
             let live = self.context.published.get(*configuration);
             let registration = webhook.registration(live.as_deref(), &inherited, is_working);
+            let is_copy = registration.ca_bundle.is_some() && !webhook.ca_bundle.is_own();
+            if let Some(live) = live.filter(|_| is_copy) {
+                plan.copied_versions
+                    .insert(*configuration, live.version.clone());
+            }
             plan.registrations.insert(*configuration, registration);
         }
         if let CaBundle::Own(bundle) = webhook.ca_bundle {

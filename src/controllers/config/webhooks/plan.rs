@@ -12,6 +12,8 @@ use crate::{
 #[derive(Debug, Default)]
 pub(crate) struct WebhookPlan {
     pub(super) registrations: BTreeMap<Configuration, Registration>,
+    /// The versions of the live configurations from which a registration has copied its bundle.
+    pub(super) copied_versions: BTreeMap<Configuration, String>,
     /// The configurations that cannot be created yet.
     pub(super) unregistered: Vec<Configuration>,
     pub(super) step: BackendStep,
@@ -49,10 +51,15 @@ impl WebhookPlan {
         match self.step {
             BackendStep::Blocked => false,
             BackendStep::Preparing if *object.kind == Kind::SERVICE => false,
-            _ => !self.unregistered.iter().any(|configuration| {
-                configuration.name() == object.name && configuration.kind() == object.kind
-            }),
+            _ => find_configuration(object).is_none_or(|found| !self.unregistered.contains(&found)),
         }
+    }
+
+    /// Returns the only `resourceVersion` to which an object may be applied. A copy of an older bundle would replace the bundle
+    /// that the new issuer has written in the meantime.
+    pub(crate) fn required_version(&self, object: &ObjectRef) -> Option<&str> {
+        let version = self.copied_versions.get(&find_configuration(object)?);
+        version.map(String::as_str)
     }
 
     /// Returns whether the objects that the component no longer has can be deleted.
@@ -68,4 +75,9 @@ impl WebhookPlan {
     pub(super) fn wait_for(&mut self, missing: impl Into<String>) {
         self.waiting_for.get_or_insert_with(|| missing.into());
     }
+}
+
+fn find_configuration(object: &ObjectRef) -> Option<Configuration> {
+    let mut all = Configuration::ALL.into_iter();
+    all.find(|one| one.name() == object.name && one.kind() == object.kind)
 }
