@@ -2,10 +2,7 @@
 //!
 //! A text that contains `[`, `{` or `"` is a JSON array of objects. Any other text is a list of `[namespace/]name[@interface]`.
 
-use std::{borrow::Cow, collections::BTreeMap, net::IpAddr};
-
-use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::Value;
+use std::{borrow::Cow, net::IpAddr};
 
 use super::json_object::JsonObject;
 use crate::{
@@ -115,6 +112,7 @@ fn text_element(element: &str) -> Result<SelectedNetwork, String> {
 /// Parses an object of the JSON format. As in Go, field names match in any letter case, null means absent, and the last of two
 /// equal fields counts. The fields of Multus must have the right type, because Multus would not start the pod otherwise.
 fn json_element(element: &str) -> Result<SelectedNetwork, String> {
+    const ADDRESSES: &str = "a list of IP addresses, with or without prefix length";
     const PORTS: &str = "a list of {hostPort, containerPort, protocol, hostIP}";
     const BANDWIDTH: &str =
         "an object of whole numbers {ingressRate, ingressBurst, egressRate, egressBurst}";
@@ -128,58 +126,50 @@ fn json_element(element: &str) -> Result<SelectedNetwork, String> {
             "namespace" => namespace = string("namespace", value)?,
             "interface" => check_interface(&string("interface", value)?)?,
             "interfacerequest" => check_interface(&string("interfaceRequest", value)?)?,
-            "mac" => check("mac", value, "a MAC address", |mac: String| {
-                mac.is_empty() || is_mac(&mac)
+            "mac" => check("mac", value, "a MAC address", |mac| {
+                is_string(mac, |mac| mac.is_empty() || is_mac(mac))
             })?,
-            "infiniband-guid" => check(
-                "infiniband-guid",
-                value,
-                "a GUID of 8 octets",
-                |guid: String| guid.is_empty() || octets(&guid) == Some(8),
-            )?,
-            "ips" => check(
-                "ips",
-                value,
-                "a list of IP addresses, with or without prefix length",
-                |ips: Vec<String>| ips.iter().all(|ip| is_address(ip)),
-            )?,
-            "default-route" => check(
-                "default-route",
-                value,
-                "a list of IP addresses",
-                |_: Vec<IpAddr>| true,
-            )?,
-            "deviceid" => check("deviceID", value, "a string", |_: String| true)?,
-            "portmappings" => check(
-                "portMappings",
-                value,
-                PORTS,
-                |ports: Vec<Option<Members>>| ports.iter().flatten().flatten().all(has_right_type),
-            )?,
-            "bandwidth" => check("bandwidth", value, BANDWIDTH, |rates: Members| {
-                rates.iter().all(has_right_type)
+            "infiniband-guid" => check("infiniband-guid", value, "a GUID of 8 octets", |guid| {
+                is_string(guid, |guid| guid.is_empty() || octets(guid) == Some(8))
             })?,
-            "cni-args" => check("cni-args", value, "an object", |IgnoredAny| {
-                value.starts_with('{')
+            "ips" => check("ips", value, ADDRESSES, |ips| {
+                is_list(ips, |ip| is_string(ip, is_address))
             })?,
+            "default-route" => check("default-route", value, "a list of IP addresses", |ips| {
+                is_list(ips, |ip| is_string(ip, is_ip))
+            })?,
+            "deviceid" => string("deviceID", value).map(drop)?,
+            "portmappings" => check("portMappings", value, PORTS, |ports| {
+                is_list(ports, |port| port == "null" || has_right_types(port))
+            })?,
+            "bandwidth" => check("bandwidth", value, BANDWIDTH, has_right_types)?,
+            "cni-args" => check("cni-args", value, "an object", |args| args.starts_with('{'))?,
             _ => {}
         }
     }
     selected(&namespace, &name)
 }
 
-/// An object inside a field.
-type Members = BTreeMap<String, Value>;
+fn is_string(json: &str, is_valid: impl FnOnce(&str) -> bool) -> bool {
+    json_scan::string(json).is_some_and(|text| is_valid(&text))
+}
 
-/// Returns true if a member of `portMappings` or `bandwidth` has the type that Multus expects.
-fn has_right_type((name, value): (&String, &Value)) -> bool {
-    value.is_null()
-        || match name.to_ascii_lowercase().as_str() {
-            "hostport" | "containerport" | "ingressrate" | "ingressburst" | "egressrate"
-            | "egressburst" => value.is_i64(),
-            "protocol" | "hostip" => value.is_string(),
-            _ => true,
-        }
+fn is_list(json: &str, is_valid: impl Fn(&str) -> bool) -> bool {
+    json_scan::elements(json).is_ok_and(|elements| elements.into_iter().all(is_valid))
+}
+
+/// Returns true if the members of a port mapping or of `bandwidth` have the types that Multus expects.
+fn has_right_types(json: &str) -> bool {
+    let Some(members) = JsonObject::read(&mut Scanner::new(json)).flatten() else {
+        return false;
+    };
+    let mut members = members.iter().filter(|(_, value)| *value != "null");
+    members.all(|(name, value)| match name.to_ascii_lowercase().as_str() {
+        "hostport" | "containerport" | "ingressrate" | "ingressburst" | "egressrate"
+        | "egressburst" => value.parse::<i64>().is_ok(),
+        "protocol" | "hostip" => value.starts_with('"'),
+        _ => true,
+    })
 }
 
 fn selected(namespace: &str, name: &str) -> Result<SelectedNetwork, String> {
@@ -223,14 +213,14 @@ fn string<'a>(field: &'static str, value: &'a str) -> Result<Cow<'a, str>, Strin
     json_scan::string(value).ok_or_else(|| format!("{field}: {} is not a string", quote(value)))
 }
 
-/// Checks that a value has the type `T` and is valid.
-fn check<T: DeserializeOwned>(
+/// Checks the JSON text of a field. It is not decoded with serde, whose errors copy a long value slowly.
+fn check(
     field: &'static str,
     value: &str,
     expected: &'static str,
-    is_valid: impl FnOnce(T) -> bool,
+    is_valid: impl FnOnce(&str) -> bool,
 ) -> Result<(), String> {
-    if serde_json::from_str(value).is_ok_and(is_valid) {
+    if is_valid(value) {
         Ok(())
     } else {
         Err(format!("{field}: {} is not {expected}", quote(value)))
