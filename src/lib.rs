@@ -13,7 +13,7 @@
 //!
 //! | layer | modules |
 //! | --- | --- |
-//! | text and data | [`text`], [`names`], [`field_error`], [`json_scan`], [`api`], [`settings`] |
+//! | text and data | [`text`], [`names`], [`field_error`], [`json_scan`], [`quantity`], [`api`], [`settings`] |
 //! | pure logic: no tokio, no client, no clock that is not an argument | [`cluster`], [`network_definition`], [`node_state`], [`rollout_plan`], [`rollout_hold`], [`validate`], [`inject`], [`drain`], [`rollout_status`], [`render`], [`machine_config`] |
 //! | observation | [`metrics`], [`health`] |
 //! | everything that talks to the API server | [`k8s`], [`stores`], [`certs`] |
@@ -37,6 +37,7 @@ pub mod metrics;
 pub mod names;
 pub mod network_definition;
 pub mod node_state;
+pub mod quantity;
 pub mod render;
 pub mod rollout_hold;
 pub mod rollout_plan;

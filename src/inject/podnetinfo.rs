@@ -10,7 +10,7 @@ use super::{
     patch::{Patch, PodPart},
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
-use crate::{field_error::FieldError, names::MAX_LABEL};
+use crate::{field_error::FieldError, names::MAX_LABEL, quantity::ParsedQuantity};
 
 /// The name of the volume and of its mounts.
 const VOLUME: &str = "podnetinfo";
@@ -219,13 +219,9 @@ fn hugepages<'s>(container: &'s ContainerParts<'_>) -> Vec<VolumeItem<'s>> {
     items
 }
 
-/// Returns true if the JSON text of a quantity is zero, such as `"0"` or `"0Mi"`.
+/// Returns true if the JSON text of a quantity is zero or invalid.
 fn is_zero(quantity: &str) -> bool {
-    let number = quantity.trim_start_matches('"');
-    let number = number.split(|character: char| character.is_ascii_alphabetic());
-    !number
-        .take(1)
-        .any(|digits| digits.contains(|digit| ('1'..='9').contains(&digit)))
+    ParsedQuantity::from_json(quantity).is_none_or(|quantity| quantity.billionths() == 0)
 }
 
 /// Adds the variable with the name of the container, if it is missing.

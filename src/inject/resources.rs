@@ -11,8 +11,8 @@ use super::{
 };
 use crate::{
     field_error::{FieldError, annotation_path, entry_path},
-    json_scan::string,
     names::MAX_ANNOTATIONS,
+    quantity::ParsedQuantity,
 };
 
 /// The annotation that records the added devices if the feature `enableHonorExistingResources` is on: a JSON object of counts.
@@ -158,56 +158,5 @@ impl RequestedDevices {
 /// Parses a number of devices from the JSON text of a Kubernetes quantity, such as `"3"`, `"1k"` or `2`. Fractions are an error,
 /// and the API server denies them as well.
 pub(super) fn count(json: &str) -> Option<u64> {
-    let text = if json.starts_with('"') {
-        string(json)?
-    } else {
-        json.into()
-    };
-    let end = text.find(|character: char| !character.is_ascii_digit());
-    let (digits, suffix) = text.split_at(end.unwrap_or(text.len()));
-    let factor = match suffix {
-        "" => 1,
-        "k" => 10_u64.pow(3),
-        "M" => 10_u64.pow(6),
-        "G" => 10_u64.pow(9),
-        "Ki" => 1 << 10,
-        "Mi" => 1 << 20,
-        "Gi" => 1 << 30,
-        _ => 10_u64.checked_pow(suffix.strip_prefix(['e', 'E'])?.parse().ok()?)?,
-    };
-    digits.parse::<u64>().ok()?.checked_mul(factor)
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    #[test]
-    fn whole_numbers_in_all_notations_are_counts() {
-        for (json, expected) in [
-            (r#""0""#, Some(0)),
-            (r#""3""#, Some(3)),
-            ("3", Some(3)),
-            (r#""1k""#, Some(1000)),
-            (r#""2e3""#, Some(2000)),
-            (r#""2Ki""#, Some(2048)),
-            (r#""1500m""#, None),
-            (r#""1.5""#, None),
-            (r#""-1""#, None),
-            (r#""""#, None),
-            (r#""1e30""#, None),
-            ("[]", None),
-        ] {
-            assert_eq!(count(json), expected, "{json}");
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn any_text_is_parsed_without_panic(text in r#""?[+-]?[0-9.]{0,25}[eEkKMGi]{0,3}[+-]?[0-9]{0,25}"?"#) {
-            let _ = count(&text);
-        }
-    }
+    ParsedQuantity::from_json(json)?.count()
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::{api::core::v1::Pod, apimachinery::pkg::api::resource::Quantity};
 
+use crate::quantity::ParsedQuantity;
+
 /// The number of devices, by resource.
 pub(crate) type DeviceCounts = BTreeMap<String, i64>;
 
@@ -47,13 +49,8 @@ pub(crate) fn requested_devices(pod: &Pod) -> DeviceCounts {
 
 /// Parses a number of devices. The API server writes 2000 as `2k`.
 fn count(quantity: &str) -> i64 {
-    let (number, factor) = match quantity.strip_suffix('k') {
-        Some(thousands) => (thousands, 1000),
-        None => (quantity, 1),
-    };
-    number
-        .parse::<i64>()
-        .map_or(0, |number| number.saturating_mul(factor))
+    let count = ParsedQuantity::parse(quantity).and_then(ParsedQuantity::count);
+    count.map_or(0, |count| u32::try_from(count).unwrap_or(u32::MAX).into())
 }
 
 #[cfg(test)]

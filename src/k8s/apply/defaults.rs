@@ -4,6 +4,8 @@
 
 use serde_json::{Value, json};
 
+use crate::quantity::ParsedQuantity;
+
 /// A default: the path of a field, and its value as JSON. `*` stands for all items of a list.
 type Default = (&'static str, &'static str);
 
@@ -65,11 +67,6 @@ const DROPPED: &[Default] = &[
     ("volumeMounts.*.readOnly", "false"),
 ];
 
-/// The units of decimal quantities from the smallest one, each 1000 times larger than the one before.
-const DECIMAL_UNITS: [&str; 10] = ["n", "u", "m", "", "k", "M", "G", "T", "P", "E"];
-/// The units of binary quantities, each 1024 times larger than the one before.
-const BINARY_UNITS: [&str; 7] = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
-
 /// Writes an object as the API server stores it.
 pub(super) fn complete(object: &mut Value) {
     match object["kind"].as_str().unwrap_or_default() {
@@ -108,7 +105,8 @@ fn complete_pod(pod: &mut Value) {
             for amounts in ["resources.limits", "resources.requests"] {
                 each(container, amounts, &mut |amounts| {
                     for (_, amount) in amounts.as_object_mut().into_iter().flatten() {
-                        if let Some(stored) = stored_quantity(amount) {
+                        let quantity = ParsedQuantity::from_json(&amount.to_string());
+                        if let Some(stored) = quantity.and_then(ParsedQuantity::stored_text) {
                             *amount = stored.into();
                         }
                     }
@@ -133,47 +131,6 @@ fn complete_pod(pod: &mut Value) {
             }
         });
     }
-}
-
-/// Returns a quantity with the largest unit that needs no fraction, such as `500m` for `0.5`. Returns `None` for an exponent such as
-/// `1e3`, which stays as it is.
-fn stored_quantity(quantity: &Value) -> Option<String> {
-    let text = match quantity {
-        Value::Number(number) => number.to_string(),
-        Value::String(text) => text.clone(),
-        _ => return None,
-    };
-    let end = text.find(|character: char| !character.is_ascii_digit() && character != '.');
-    let (number, unit) = text.split_at(end.unwrap_or(text.len()));
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let digits: i128 = format!("{whole}{fraction}").parse().ok()?;
-    let power_in = |units: &[&str]| {
-        let power = units.iter().position(|known| *known == unit)?;
-        u32::try_from(power).ok()
-    };
-    let one = 1_000_000_000;
-    let decimal = power_in(&DECIMAL_UNITS);
-    let factor = match decimal {
-        Some(power) => 1000_i128.checked_pow(power)?,
-        None => 1024_i128.checked_pow(power_in(&BINARY_UNITS)?)? * one,
-    };
-    let decimals = u32::try_from(fraction.len()).ok()?;
-    let billionths = digits.checked_mul(factor)? / 10_i128.checked_pow(decimals)?;
-    if billionths == 0 {
-        return Some("0".to_owned());
-    }
-    let is_binary = decimal.is_none() && billionths % one == 0 && billionths >= 1024 * one;
-    let (mut amount, base, units) = if is_binary {
-        (billionths / one, 1024, &BINARY_UNITS[..])
-    } else {
-        (billionths, 1000, &DECIMAL_UNITS[..])
-    };
-    let mut power = 0;
-    while amount % base == 0 && power + 1 < units.len() {
-        amount /= base;
-        power += 1;
-    }
-    Some(format!("{amount}{}", units.get(power)?))
 }
 
 /// Returns the pull policy of an image if none is set.
@@ -255,24 +212,6 @@ mod tests {
         let once = daemon_set.clone();
         complete(&mut daemon_set);
         assert_eq!(daemon_set, once);
-    }
-
-    #[test]
-    fn quantities_have_the_largest_unit_without_a_fraction() {
-        for (given, stored) in [
-            (json!(1), Some("1")),
-            (json!(0.5), Some("500m")),
-            (json!("1000m"), Some("1")),
-            (json!("100m"), Some("100m")),
-            (json!("2000"), Some("2k")),
-            (json!("0"), Some("0")),
-            (json!("1024Mi"), Some("1Gi")),
-            (json!("1.5Gi"), Some("1536Mi")),
-            (json!("100Mi"), Some("100Mi")),
-            (json!("1e3"), None),
-        ] {
-            assert_eq!(stored_quantity(&given).as_deref(), stored, "{given}");
-        }
     }
 
     #[test]
