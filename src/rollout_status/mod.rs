@@ -16,11 +16,13 @@
 
 mod condition;
 mod node;
+mod progress_timeout;
 mod selected_nodes;
 mod stored;
 
 pub use condition::{ConditionKind, WantedCondition};
 pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
+pub use progress_timeout::ProgressTimeout;
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
 

@@ -1,17 +1,19 @@
 //! The progress of a config daemon, as the node state shows it.
 
-use jiff::{SignedDuration, Timestamp};
+use std::time::Duration;
+
+use jiff::Timestamp;
 use kube::core::ObjectMeta;
 use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovNetworkNodeState},
     drain::{CURRENT_STATE, DESIRED_STATE, protocol::is_daemon_next},
-    rollout_status::{ConditionKind, OwnedFields, STATUS_MANAGER},
+    rollout_status::{ConditionKind, OwnedFields, ProgressTimeout, STATUS_MANAGER},
 };
 
 /// A config daemon that changes nothing for this time makes no progress. A node needs less time to restart.
-const QUIET: SignedDuration = SignedDuration::from_mins(10);
+const QUIET: ProgressTimeout = ProgressTimeout(Duration::from_secs(600));
 
 /// The progress of the config daemon of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +51,9 @@ impl DaemonProgress {
     pub(crate) fn is_stuck(&self, now: Timestamp) -> bool {
         match self {
             Self::Finished | Self::Waiting => false,
-            Self::Working(since) => since.is_some_and(|since| now.duration_since(since) >= QUIET),
+            Self::Working(since) => {
+                since.is_some_and(|since| QUIET.time_left(since, now).is_none())
+            }
             Self::Failed(_) => true,
         }
     }

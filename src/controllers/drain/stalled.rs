@@ -22,6 +22,7 @@ use crate::{
         pod::{is_for_node, why_not_running},
     },
     metrics::Metrics,
+    rollout_status::ProgressTimeout,
     stores::{CONFIG_DAEMON, Cached, NodeStateSummary},
     text::{ShortList, node_count},
 };
@@ -67,7 +68,7 @@ pub(crate) struct StalledNodeFinder {
     caches: Arc<DrainCaches>,
     pods: Api<Pod>,
     slots: CallSlots,
-    timeout: Duration,
+    timeout: ProgressTimeout,
     metrics: Arc<Metrics>,
     /// The reasons that the pods of the listed nodes gave, with the time.
     reasons: Mutex<HashMap<Box<str>, (Instant, String)>>,
@@ -86,7 +87,7 @@ impl StalledNodeFinder {
             caches: Arc::clone(caches),
             pods: Api::namespaced(context.client.clone(), context.caches.namespace()),
             slots: slots.clone(),
-            timeout: context.settings.components.node_progress_timeout,
+            timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
             metrics: Arc::clone(&context.metrics),
             reasons: Mutex::default(),
         }
@@ -97,12 +98,9 @@ impl StalledNodeFinder {
         let mut found = StalledNodes::default();
         let mut stalled = Vec::new();
         for (name, state, since) in self.working() {
-            let idle = Duration::try_from(now.duration_since(since)).unwrap_or_default();
-            let left = self.timeout.saturating_sub(idle);
-            if left.is_zero() {
-                stalled.push((name, state, since));
-            } else {
-                found.check_in = found.check_in.into_iter().chain([left]).min();
+            match self.timeout.time_left(since, now) {
+                None => stalled.push((name, state, since)),
+                Some(left) => found.check_in = found.check_in.into_iter().chain([left]).min(),
             }
         }
         // Other nodes wait for the drained ones.

@@ -60,6 +60,7 @@ use crate::{
         placement::{DaemonPlacement, daemon_selector, find_placement, has_managed_bridges},
     },
     rollout_hold::{HoldReason, rollout_settings},
+    rollout_status::ProgressTimeout,
     stores::{
         CONFIG_DAEMON, Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy,
         StoredPool, node_selector,
@@ -102,7 +103,7 @@ pub struct NodePolicies {
     queue: Queue<PolicyKey>,
     namespace: String,
     stale_after: Duration,
-    progress_timeout: Duration,
+    progress_timeout: ProgressTimeout,
 }
 
 impl Controller for NodePolicies {
@@ -210,7 +211,7 @@ impl Controller for NodePolicies {
             queue: inputs.queue().clone(),
             namespace: namespace.to_owned(),
             stale_after: context.settings.components.stale_node_state_cleanup_delay,
-            progress_timeout: context.settings.components.node_progress_timeout,
+            progress_timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
         }
     }
 

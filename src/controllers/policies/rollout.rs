@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use jiff::{SignedDuration, Timestamp, Unit};
+use jiff::{Timestamp, Unit};
 use kube::{Resource, ResourceExt};
 
 use super::{
@@ -214,15 +214,12 @@ impl NodePolicies {
         let Some(since) = since else {
             return CanaryProgress::Working { fails_at: None };
         };
-        let timeout = SignedDuration::try_from(self.progress_timeout);
-        let fails_at = since.saturating_add(timeout.unwrap_or(SignedDuration::MAX));
-        match fails_at {
-            Ok(fails_at) if fails_at <= now => {
-                let reason = format!("its config daemon has made no progress since {since}");
-                CanaryProgress::Failed { reason }
-            }
-            fails_at => CanaryProgress::Working {
-                fails_at: fails_at.ok(),
+        match self.progress_timeout.time_left(since, now) {
+            None => CanaryProgress::Failed {
+                reason: format!("its config daemon has made no progress since {since}"),
+            },
+            Some(left) => CanaryProgress::Working {
+                fails_at: now.checked_add(left).ok(),
             },
         }
     }

@@ -36,7 +36,7 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    rollout_status::{DrainPhase, NodeHold, StoredConditions},
+    rollout_status::{DrainPhase, NodeHold, ProgressTimeout, StoredConditions},
     stores::{Cache, ClusterStores, Key, NodeSummary, StoredPolicy, StoredPool},
 };
 
@@ -79,7 +79,7 @@ impl Controller for RolloutStatus {
 
     fn start(context: &Context, inputs: &mut Inputs<StatusKey>) -> Self {
         let caches = &context.caches;
-        let timeout = context.settings.components.node_progress_timeout;
+        let timeout = ProgressTimeout(context.settings.components.node_progress_timeout);
         let nodes = Arc::new(NodeTable::new(caches, timeout));
         let selecting = SelectingObjects {
             cluster: Arc::clone(&context.cluster),

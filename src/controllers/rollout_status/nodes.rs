@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use crate::{
     k8s::apply::Repairs,
-    rollout_status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness},
+    rollout_status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
     stores::{Cache, Cached, Caches, Change, NodeStateSummary, NodeSummary},
 };
 
@@ -21,7 +21,7 @@ pub(super) struct NodeTable {
     namespace: String,
     nodes: Cache<NodeSummary>,
     pub(super) states: Cache<NodeStateSummary>,
-    timeout: Duration,
+    timeout: ProgressTimeout,
     known: Mutex<HashMap<Box<str>, NodeReadiness>>,
     /// When the spec of a node state has changed, until the config daemon begins to apply it.
     unread: Mutex<HashMap<Box<str>, Instant>>,
@@ -51,8 +51,7 @@ impl CurrentNode {
 }
 
 impl NodeTable {
-    /// `timeout` is the time after which a config daemon without a change makes no progress.
-    pub(super) fn new(caches: &Caches, timeout: Duration) -> Self {
+    pub(super) fn new(caches: &Caches, timeout: ProgressTimeout) -> Self {
         Self {
             namespace: caches.namespace().to_owned(),
             nodes: caches.nodes(),
@@ -125,17 +124,12 @@ impl NodeTable {
             report => report.clone(),
         };
         let idle_since = state.idle_since(node.wanted());
-        let idle = idle_since.map(|since| Timestamp::now().duration_since(since));
-        let idle = idle.map(|idle| Duration::try_from(idle).unwrap_or_default());
-        let left = idle.map(|idle| self.timeout.saturating_sub(idle));
+        let left = idle_since.and_then(|since| self.timeout.time_left(since, Timestamp::now()));
         Some(CurrentNode {
             drain: DrainPhase::new(node.wanted(), state.current()),
-            check_in: [unread_for, left.filter(|left| !left.is_zero())]
-                .into_iter()
-                .flatten()
-                .min(),
+            check_in: [unread_for, left].into_iter().flatten().min(),
             report,
-            stalled_since: idle_since.filter(|_| left.is_some_and(|left| left.is_zero())),
+            stalled_since: idle_since.filter(|_| left.is_none()),
             state,
         })
     }

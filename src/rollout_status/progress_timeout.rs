@@ -1,0 +1,35 @@
+//! Decides when a config daemon that has to do the next step is stalled.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+/// How long a config daemon may leave its node state unchanged.
+#[derive(Clone, Copy, Debug)]
+pub struct ProgressTimeout(pub Duration);
+
+impl ProgressTimeout {
+    /// Returns the time until a config daemon is stalled, or `None` if it is stalled now. `since` is the time of its last change.
+    pub fn time_left(self, since: Timestamp, now: Timestamp) -> Option<Duration> {
+        let idle = Duration::try_from(now.duration_since(since)).unwrap_or_default();
+        self.0.checked_sub(idle).filter(|left| !left.is_zero())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_config_daemon_is_stalled_at_the_timeout() {
+        let timeout = ProgressTimeout(Duration::from_secs(10));
+        let at = |second| Timestamp::from_second(second).unwrap();
+        // The clock of the API server can be ahead.
+        for (now, left) in [(95, Some(10)), (109, Some(1)), (110, None), (999, None)] {
+            assert_eq!(
+                timeout.time_left(at(100), at(now)),
+                left.map(Duration::from_secs)
+            );
+        }
+    }
+}
