@@ -138,6 +138,11 @@ impl Nodes {
         self.by_name.get(name)
     }
 
+    /// Returns all nodes, in no particular order.
+    pub fn iter(&self) -> impl Iterator<Item = &Node> {
+        self.by_name.values()
+    }
+
     /// Returns the names of all nodes, in no particular order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.by_name.keys().map(AsRef::as_ref)

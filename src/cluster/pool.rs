@@ -68,12 +68,21 @@ impl Pool {
         Some(format!("the pool selects no node: {error}"))
     }
 
-    /// Returns how many nodes may drain at the same time, or the text of an invalid value. `None` means all nodes.
-    pub fn max_unavailable(&self) -> Result<Option<MaxUnavailable>, &str> {
-        self.max_unavailable
-            .as_ref()
-            .copied()
-            .map_err(String::as_str)
+    pub fn selected_nodes<'n>(&self, nodes: &'n Nodes) -> impl Iterator<Item = &'n Node> {
+        nodes
+            .iter()
+            .filter(|node| self.selects(|key| node.label(key)))
+    }
+
+    /// Returns how many nodes may drain at the same time, or the text of an invalid value. `usize::MAX` means all nodes. `size`
+    /// counts the nodes of the pool, which only a percentage needs.
+    pub fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &str> {
+        match &self.max_unavailable {
+            Ok(None) => Ok(usize::MAX),
+            Ok(Some(MaxUnavailable::Nodes(count))) => Ok(*count),
+            Ok(Some(percentage)) => Ok(percentage.node_count(size())),
+            Err(value) => Err(value),
+        }
     }
 
     pub fn rdma_mode(&self) -> Option<&str> {
@@ -107,15 +116,8 @@ pub fn common_drain_limit(pools: &[&Pool], nodes: &Nodes, drained: &[&Node]) -> 
         [index] => pools.get(index)?,
         _ => return None,
     };
-    match pool.max_unavailable().ok()? {
-        None => Some(usize::MAX),
-        Some(MaxUnavailable::Nodes(count)) => (count > 0).then_some(count),
-        Some(percentage) => {
-            let nodes = nodes.names().filter_map(|name| nodes.get(name));
-            let size = nodes.filter(|node| pool.selects(|key| node.label(key)));
-            Some(percentage.node_count(size.count()))
-        }
-    }
+    let limit = pool.drain_limit(|| pool.selected_nodes(nodes).count());
+    limit.ok().filter(|limit| *limit > 0)
 }
 
 #[cfg(test)]

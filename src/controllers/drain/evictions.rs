@@ -37,7 +37,7 @@ use crate::{
 };
 
 /// The pause between two attempts to evict a pod.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
 /// How many evictions of one node run at the same time.
@@ -49,10 +49,7 @@ const LISTED_PODS: usize = 3;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum EvictionProgress {
     /// The operator does not know the pods yet.
-    Listing {
-        /// The time until the next check if the list has failed.
-        again: Duration,
-    },
+    Listing,
     /// All pods have stopped.
     Done,
     /// Some pods are left, or the pods cannot be listed.
@@ -125,7 +122,7 @@ impl Evictions {
     ) -> EvictionProgress {
         if !self.pods.health().is_filled() {
             return match self.pods.health().error() {
-                None => EvictionProgress::Listing { again: RETRY_PAUSE },
+                None => EvictionProgress::Listing,
                 Some(error) => EvictionProgress::Waiting {
                     reason: Some(error.to_string()),
                     again: RETRY_PAUSE,

@@ -345,7 +345,7 @@ impl Drains {
             .await;
         self.evictions.lock().insert(name.into(), evictions);
         match progress {
-            EvictionProgress::Listing { again } => Ok(Outcome::Again(again)),
+            EvictionProgress::Listing => Ok(Outcome::Again(evictions::RETRY_PAUSE)),
             EvictionProgress::Done => self.complete(name, state, "the node is drained").await,
             EvictionProgress::Waiting { reason, again } => {
                 let reason = match exceeded {

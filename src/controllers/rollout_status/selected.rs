@@ -86,11 +86,7 @@ impl RolloutStatus {
         };
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.look(|cluster| {
-            let selected = cluster
-                .nodes()
-                .names()
-                .filter_map(|name| cluster.nodes().get(name));
-            let selected = selected.filter(|node| nodes.selects(|key| node.label(key)));
+            let selected = nodes.selected_nodes(cluster.nodes());
             self.selection(selected.map(Node::name))
         });
         let selection = Selection {

@@ -317,12 +317,9 @@ pub(super) fn drain_limit(pool: Option<&Pool>, size: usize) -> Result<usize, Dra
     let Some(pool) = pool else {
         return Ok(WITHOUT_POOL);
     };
-    match pool.max_unavailable() {
-        Ok(None) => Ok(usize::MAX),
-        Ok(Some(max_unavailable)) => match max_unavailable.node_count(size) {
-            0 => Err(DrainDenial::Never(Arc::clone(pool.name()))),
-            limit => Ok(limit),
-        },
+    match pool.drain_limit(|| size) {
+        Ok(0) => Err(DrainDenial::Never(Arc::clone(pool.name()))),
+        Ok(limit) => Ok(limit),
         Err(value) => Err(DrainDenial::Invalid {
             pool: Arc::clone(pool.name()),
             value: value.to_owned(),
