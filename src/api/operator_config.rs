@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use serde_with::skip_serializing_none;
 
-use super::{condition::Condition, resource::custom_resource};
+use super::{API_VERSION, DEFAULT_CONFIG_NAME, condition::Condition, resource::custom_resource};
 
 custom_resource!(
     /// Configures the components that the operator deploys.
@@ -65,4 +66,16 @@ pub struct SriovOperatorConfigStatus {
     pub injector: Option<String>,
     /// Not used. The field exists for old objects.
     pub operator_webhook: Option<String>,
+}
+
+/// Returns the owner reference to the config with this uid.
+pub fn owner_reference(uid: &str) -> Value {
+    json!({
+        "apiVersion": API_VERSION,
+        "kind": "SriovOperatorConfig",
+        "name": DEFAULT_CONFIG_NAME,
+        "uid": uid,
+        "controller": true,
+        "blockOwnerDeletion": true,
+    })
 }

@@ -65,8 +65,8 @@ pub struct Owner {
 /// The owners of the rendered objects. `sriov-operator render` prints objects without owners.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Owners {
-    /// The config, which owns the objects in its namespace.
-    pub config: Option<Owner>,
+    /// The uid of the config, which owns the objects in its namespace.
+    pub config_uid: Option<String>,
     /// The namespace of the operator, which owns cluster-scoped objects.
     pub namespace: Option<Owner>,
 }

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use serde_saphyr::{DuplicateKeyPolicy, MergeKeyPolicy};
 
 use super::{Owner, Owners, RenderError};
+use crate::api::operator_config::owner_reference;
 
 /// The label that names the manager of an object.
 pub const MANAGED_BY_LABEL: &str = "app.kubernetes.io/managed-by";
@@ -161,7 +162,7 @@ pub(super) fn stamp(object: &mut Value, owners: &Owners) {
         labels.insert(MANAGED_BY_LABEL.to_owned(), MANAGED_BY.into());
     }
     let reference = if metadata.contains_key("namespace") {
-        owners.config.as_ref().map(config_reference)
+        owners.config_uid.as_deref().map(owner_reference)
     } else if kind.as_ref().and_then(Value::as_str) == Some("MachineConfig") {
         None
     } else {
@@ -170,17 +171,6 @@ pub(super) fn stamp(object: &mut Value, owners: &Owners) {
     if let Some(reference) = reference {
         metadata.insert("ownerReferences".to_owned(), json!([reference]));
     }
-}
-
-fn config_reference(owner: &Owner) -> Value {
-    json!({
-        "apiVersion": crate::api::API_VERSION,
-        "kind": "SriovOperatorConfig",
-        "name": owner.name,
-        "uid": owner.uid,
-        "controller": true,
-        "blockOwnerDeletion": true,
-    })
 }
 
 fn namespace_reference(owner: &Owner) -> Value {
@@ -265,7 +255,7 @@ mod tests {
             })
         };
         let owners = Owners {
-            config: owner("default"),
+            config_uid: Some("uid-default".to_owned()),
             namespace: owner("sriov"),
         };
         let stamped = |kind: &str, namespace: Value| {

@@ -168,9 +168,8 @@ fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
     };
     let namespace = cluster.live("Namespace", "", &cluster.namespace);
     let namespace = namespace.and_then(|namespace| namespace["metadata"]["uid"].as_str());
-    let config = config.metadata.uid.as_deref();
     Owners {
-        config: config.map(|uid| owner(DEFAULT_CONFIG_NAME, uid)),
+        config_uid: config.metadata.uid.clone(),
         namespace: namespace.map(|uid| owner(&cluster.namespace, uid)),
     }
 }

@@ -13,7 +13,7 @@ use super::{
     webhooks::{WebhookPlan, Webhooks, is_webhook},
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, features::Features},
+    api::{SriovOperatorConfig, features::Features},
     certs::published::Configuration,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::Context,
@@ -131,10 +131,7 @@ impl Deployer {
     fn owners(&self, config: &SriovOperatorConfig) -> Owners {
         let namespace = self.caches.namespace();
         Owners {
-            config: config.metadata.uid.clone().map(|uid| Owner {
-                name: DEFAULT_CONFIG_NAME.into(),
-                uid,
-            }),
+            config_uid: config.metadata.uid.clone(),
             namespace: namespace.map(|namespace| Owner {
                 name: self.context.caches.namespace().to_owned(),
                 uid: namespace.uid.to_string(),

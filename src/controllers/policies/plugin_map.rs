@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::state_object::owner_reference;
 use crate::{
+    api::operator_config::owner_reference,
     node_state::{
         Resource, is_same_plugin_config,
         plugin::{Spelling, text},

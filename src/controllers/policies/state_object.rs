@@ -3,23 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::{
-    api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
+    api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
     drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
     rollout_hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
     stores::{KEEP_UNTIL, WrittenState},
 };
-
-/// Returns the owner reference to the config with this uid.
-pub(crate) fn owner_reference(uid: &str) -> Value {
-    json!({
-        "apiVersion": API_VERSION,
-        "kind": "SriovOperatorConfig",
-        "name": DEFAULT_CONFIG_NAME,
-        "uid": uid,
-        "controller": true,
-        "blockOwnerDeletion": true,
-    })
-}
 
 /// Returns the node state to create.
 pub(crate) fn new_state(

@@ -80,7 +80,7 @@ impl World {
             operator: bundle.clone(),
             injector: bundle,
             owners: Owners {
-                config: owner("default", "0c0f"),
+                config_uid: Some("0c0f".to_owned()),
                 namespace: owner("sriov", "0a0b"),
             },
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proptest::{prelude::*, test_runner::TestRunner};
 use serde_json::{Value, json};
 
-use super::super::{Component, Owner, Owners, Renderer};
+use super::super::{Component, Owners, Renderer};
 use super::World;
 use crate::{
     api::{SriovOperatorConfigSpec, features::Features},
@@ -257,15 +257,15 @@ proptest! {
     }
 
     #[test]
-    fn any_owner_is_rendered(name in text(), uid in text()) {
+    fn any_owner_is_rendered(uid in text()) {
         let mut world = World::new();
         world.owners = Owners {
-            config: Some(Owner { name: name.clone(), uid: uid.clone() }),
+            config_uid: Some(uid.clone()),
             namespace: None,
         };
         let service = world.object(Component::Injector, "Service");
         let owner = &service["metadata"]["ownerReferences"][0];
-        prop_assert_eq!(&owner["name"], &json!(name));
+        prop_assert_eq!(&owner["name"], "default");
         prop_assert_eq!(&owner["uid"], &json!(uid));
     }
 }
