@@ -198,8 +198,7 @@ pub fn check_spec(
                 "networkNamespace cannot be set outside namespace {operator_namespace:?}; other networks are for their own namespace"
             );
             errors.push(FieldError::forbidden(field, detail));
-        } else if check_dns_label(target).is_err() {
-            let detail = "a namespace has 1 to 63 lower-case letters, digits and '-', and begins and ends with a letter or digit";
+        } else if let Err(detail) = check_dns_label(target) {
             errors.push(FieldError::invalid(field, target, detail));
         }
     }

@@ -11,6 +11,7 @@ use crate::{
         devices::devices,
         explanation::{Evidence, Explanation},
     },
+    cluster::vf_range::VfRange,
     field_error::annotation_path,
     k8s::pod::why_not_running,
     render::DEVICE_PLUGIN_CONFIG,
@@ -137,19 +138,10 @@ fn existing_vfs(state: &SriovNetworkNodeState) -> BTreeMap<String, i64> {
         let nic = reported.find(|nic| nic.pci_address == wanted.pci_address);
         let total = nic.and_then(|nic| nic.num_vfs).unwrap_or_default();
         for group in wanted.vf_groups.iter().flatten() {
-            let range = group
-                .vf_range
-                .as_deref()
-                .and_then(|range| range.split_once('-'));
-            let range = range.and_then(|(first, last)| {
-                Some((first.parse::<i64>().ok()?, last.parse::<i64>().ok()?))
-            });
-            if let (Some(resource), Some((first, last))) = (&group.resource_name, range) {
-                let count = last
-                    .saturating_add(1)
-                    .min(total)
-                    .saturating_sub(first)
-                    .max(0);
+            let range = group.vf_range.as_deref().and_then(VfRange::parse);
+            if let (Some(resource), Some(range)) = (&group.resource_name, range) {
+                let (first, last) = (i64::from(range.start()), i64::from(range.end()));
+                let count = total.clamp(first, last + 1) - first;
                 *existing.entry(resource.clone()).or_default() += count;
             }
         }
