@@ -1,7 +1,7 @@
 //! The nodes whose changes wait, and why. The commands compute this with the functions of the operator, because only its process knows the
 //! decisions.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use anyhow::Result;
 use jiff::Timestamp;
@@ -16,6 +16,7 @@ use super::{
     },
     client::ConnectedCluster,
     config_daemon::progress::DaemonProgress,
+    part::READ_TIMEOUT,
 };
 use crate::{
     api::{
@@ -31,9 +32,6 @@ use crate::{
     stores::StoredPool,
     validate::ResourceKind,
 };
-
-/// The time limit of a request.
-const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Nodes that wait for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -59,9 +57,9 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
     let configs: Api<SriovOperatorConfig> = Api::namespaced(client.clone(), namespace);
     let pools: Api<SriovNetworkPoolConfig> = Api::namespaced(client.clone(), namespace);
     let config = configs.get_opt(DEFAULT_CONFIG_NAME);
-    let config = call_within(TIMEOUT, "read", "the SriovOperatorConfig", config).await?;
+    let config = call_within(READ_TIMEOUT, "read", "the SriovOperatorConfig", config).await?;
     let params = ListParams::default();
-    let pools = call_within(TIMEOUT, "list", "the pools", pools.list(&params)).await?;
+    let pools = call_within(READ_TIMEOUT, "list", "the pools", pools.list(&params)).await?;
     let mut pools = pools.items.into_iter().map(StoredPool::from);
     let can_hold = rollout_settings(config.as_ref()).can_hold()
         || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.rollout().can_hold()));
@@ -69,7 +67,8 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
         return Ok(Vec::new());
     }
     let kinds = [ResourceKind::NodePolicy.as_str()].into();
-    let state = live::read(cluster, &kinds).await?;
+    let mut state = ClusterState::new(namespace);
+    live::read_each(cluster, &kinds, |object| state.insert(&object)).await?;
     Ok(find(&state, Timestamp::now()))
 }
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::k8s::call::call_within;
 
 /// The time limit of each request.
-const READ_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// Why the objects of a kind cannot be read if its CRD is not installed.
 pub(crate) const UNKNOWN_KIND: &str = "the API server does not know the kind";
 
@@ -64,11 +64,26 @@ pub(crate) async fn read_part<T>(
     right: &str,
     request: impl Future<Output = Result<T, kube::Error>>,
 ) -> Part<T> {
+    read_with(request, right, &format!("failed to {right}: ")).await
+}
+
+/// Does the same for a report that names the part before the reason.
+pub(crate) async fn read_named_part<T>(
+    request: impl Future<Output = Result<T, kube::Error>>,
+) -> Part<T> {
+    read_with(request, "read it", "").await
+}
+
+async fn read_with<T>(
+    request: impl Future<Output = Result<T, kube::Error>>,
+    right: &str,
+    prefix: &str,
+) -> Part<T> {
     let unreadable = match call_within(READ_TIMEOUT, "read", right, request).await {
         Ok(read) => return Part::Read(read),
         Err(error) if error.is_forbidden() => format!("you have no right to {right}"),
-        Err(error) if error.is_unknown_kind() => format!("failed to {right}: {UNKNOWN_KIND}"),
-        Err(error) => format!("failed to {right}: {}", error.message()),
+        Err(error) if error.is_unknown_kind() => format!("{prefix}{UNKNOWN_KIND}"),
+        Err(error) => format!("{prefix}{}", error.message()),
     };
     Part::Unreadable { unreadable }
 }

@@ -1,6 +1,6 @@
 //! Reads everything that the report needs, all at the same time.
 
-use std::{collections::BTreeMap, fmt::Debug, time::Duration};
+use std::{collections::BTreeMap, fmt::Debug};
 
 use futures::future::join_all;
 use jiff::Timestamp;
@@ -31,16 +31,14 @@ use crate::{
             progress::{DaemonProgress, is_degraded},
         },
         held_nodes::{self, HeldGroup},
-        part::{Part, UNKNOWN_KIND},
+        part::{Part, read_named_part},
     },
-    k8s::{apply::Kind, call::call_within, lease::LEASE_NAME, pod::find_pod},
+    k8s::{apply::Kind, lease::LEASE_NAME, pod::find_pod},
     network_definition::NetworkKind,
     settings::SecretNames,
     stores::CONFIG_DAEMON,
 };
 
-/// The time limit of each request.
-const TIMEOUT: Duration = Duration::from_secs(10);
 /// The most config daemons whose log is read.
 const MAX_LOGS: usize = 5;
 
@@ -87,7 +85,7 @@ pub(crate) async fn gather(
     let secrets = secrets.map(async |name| (name.to_owned(), get_own(cluster, name).await));
     let configurations = Configuration::ALL.map(async |configuration| {
         let api = configuration.kind().everywhere(client);
-        let live = part(api.get_opt(configuration.name())).await;
+        let live = read_named_part(api.get_opt(configuration.name())).await;
         let live = live.map(|live| live.and_then(|live| serde_json::to_value(live).ok()));
         (configuration, live)
     });
@@ -196,7 +194,7 @@ where
         + DeserializeOwned,
 {
     let api: Api<K> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
-    part(api.get_opt(name)).await
+    read_named_part(api.get_opt(name)).await
 }
 
 async fn list_own<K>(cluster: &ConnectedCluster) -> Part<Vec<K>>
@@ -211,22 +209,14 @@ where
 
 async fn list<K: Clone + Debug + DeserializeOwned>(api: &Api<K>) -> Part<Vec<K>> {
     let params = ListParams::default();
-    part(api.list(&params)).await.map(|list| list.items)
-}
-
-async fn list_metadata(api: &Api<DynamicObject>) -> Part<Vec<Metadata>> {
-    let params = ListParams::default();
-    part(api.list_metadata(&params))
+    read_named_part(api.list(&params))
         .await
         .map(|list| list.items)
 }
 
-async fn part<T>(request: impl Future<Output = Result<T, kube::Error>>) -> Part<T> {
-    let unreadable = match call_within(TIMEOUT, "read", "a part of the status", request).await {
-        Ok(read) => return Part::Read(read),
-        Err(error) if error.is_forbidden() => "you have no right to read it".to_owned(),
-        Err(error) if error.is_unknown_kind() => UNKNOWN_KIND.to_owned(),
-        Err(error) => error.message().to_owned(),
-    };
-    Part::Unreadable { unreadable }
+async fn list_metadata(api: &Api<DynamicObject>) -> Part<Vec<Metadata>> {
+    let params = ListParams::default();
+    read_named_part(api.list_metadata(&params))
+        .await
+        .map(|list| list.items)
 }
