@@ -13,10 +13,7 @@ use super::{
 };
 use crate::{
     certs::serving::ServingStore,
-    controllers::{
-        self, BlockedDrains, held_nodes::HeldNodes, outdated_requests::OutdatedRequests,
-        policies::PendingNodes,
-    },
+    controllers::{self, NodeDelays},
     k8s::{
         events::Events,
         lease::{self, Elector, Leadership},
@@ -89,10 +86,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
         cluster,
         events,
         metrics,
-        held_nodes: HeldNodes::default(),
-        outdated_requests: OutdatedRequests::default(),
-        pending_nodes: PendingNodes::default(),
-        blocked_drains: BlockedDrains::default(),
+        delays: NodeDelays::default(),
         renderer,
         serving: serving_certificates,
         published,

@@ -16,31 +16,29 @@ mod calls;
 pub mod config;
 pub mod drain;
 mod drift;
-pub mod held_nodes;
 mod inputs;
 mod leader;
 pub mod networks;
-pub mod outdated_requests;
+mod node_delays;
 pub mod policies;
 pub mod pools;
 mod queue;
 pub mod rollout_status;
 
-use std::{collections::BTreeMap, fmt::Debug, hash::Hash, sync::Arc, time::Duration};
+use std::{fmt::Debug, hash::Hash, sync::Arc, time::Duration};
 
 use futures::{
     FutureExt,
     future::{self, BoxFuture},
 };
 use kube::Client;
-use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::{held_nodes::HeldNodes, outdated_requests::OutdatedRequests, policies::PendingNodes};
 pub use self::{
     inputs::{Inputs, Lists},
     leader::run,
+    node_delays::NodeDelays,
     queue::Queue,
 };
 pub use crate::k8s::call::CallError as Error;
@@ -57,9 +55,6 @@ use crate::{
 
 /// A new leader starts no drain and releases no held node for this time. After it, the caches show all writes of the previous leader.
 const LEADER_SETTLE: Duration = Duration::from_secs(3);
-
-/// Why nodes cannot drain until a user does something, by node. The controller of drains writes this.
-pub type BlockedDrains = Arc<Mutex<BTreeMap<Box<str>, String>>>;
 
 /// The parts of the process that the controllers share.
 #[derive(Clone)]
@@ -78,14 +73,8 @@ pub struct Context {
     pub events: Events,
     /// The metrics of the process.
     pub metrics: Arc<Metrics>,
-    /// The nodes whose changes wait.
-    pub held_nodes: HeldNodes,
-    /// The nodes that requested a drain for earlier settings.
-    pub outdated_requests: OutdatedRequests,
-    /// The nodes whose node states are not up to date.
-    pub pending_nodes: PendingNodes,
-    /// Why nodes cannot drain.
-    pub blocked_drains: BlockedDrains,
+    /// Why the changes of nodes are delayed.
+    pub delays: NodeDelays,
     /// The templates of the components.
     pub renderer: Arc<Renderer>,
     /// The certificates that this replica serves.

@@ -1,13 +1,11 @@
 //! Records Events about the drains of nodes, and remembers which nodes cannot drain.
 
-use std::collections::BTreeMap;
-
 use k8s_openapi::api::core::v1::ObjectReference;
 use tracing::info;
 
 use super::{DrainKey, GATHER};
 use crate::{
-    controllers::{BlockedDrains, Context, Queue, calls::reference},
+    controllers::{Context, NodeDelays, Queue, calls::reference},
     k8s::events::{Events, Reason},
     stores::{Cached, NodeStateSummary},
 };
@@ -17,19 +15,20 @@ pub(crate) struct DrainEvents {
     events: Events,
     namespace: String,
     queue: Queue<DrainKey>,
-    /// Why nodes cannot drain until a user does something, by node.
-    blocked: BlockedDrains,
+    delays: NodeDelays,
 }
 
 impl DrainEvents {
     pub(crate) fn new(context: &Context, queue: &Queue<DrainKey>) -> Self {
         // The nodes of an earlier leadership.
-        context.blocked_drains.lock().clear();
+        context
+            .delays
+            .update_all(|delay| delay.blocked_drain = None);
         Self {
             events: context.events.clone(),
             namespace: context.caches.namespace().to_owned(),
             queue: queue.clone(),
-            blocked: context.blocked_drains.clone(),
+            delays: context.delays.clone(),
         }
     }
 
@@ -65,11 +64,6 @@ impl DrainEvents {
         self.set_blocked(node, None);
     }
 
-    /// Returns why nodes cannot drain, by node.
-    pub(crate) fn blocked(&self) -> BTreeMap<Box<str>, String> {
-        self.blocked.lock().clone()
-    }
-
     /// Records the invalid annotations of a pool. Call this at each change.
     pub(crate) fn record_errors(&self, pool: &ObjectReference, errors: &[String]) {
         self.events
@@ -81,14 +75,11 @@ impl DrainEvents {
     }
 
     fn set_blocked(&self, node: &str, reason: Option<&str>) {
-        let mut blocked = self.blocked.lock();
-        if blocked.get(node).map(String::as_str) == reason {
-            return;
+        if self.delays.get(node).blocked_drain.as_deref() != reason {
+            let reason = reason.map(str::to_owned);
+            self.delays
+                .update(node, |delay| delay.blocked_drain = reason);
+            self.queue.add_after(DrainKey::Conditions, GATHER);
         }
-        match reason {
-            Some(reason) => blocked.insert(node.into(), reason.to_owned()),
-            None => blocked.remove(node),
-        };
-        self.queue.add_after(DrainKey::Conditions, GATHER);
     }
 }

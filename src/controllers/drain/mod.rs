@@ -40,10 +40,7 @@ use self::{
     stalled::StalledNodeFinder,
     writer::DrainWriter,
 };
-use super::{
-    Context, Controller, Error, Inputs, LEADER_SETTLE, Outcome, Queue,
-    outdated_requests::OutdatedRequests,
-};
+use super::{Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outcome, Queue};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     cluster::drain_timeout::TimeoutAction,
@@ -85,7 +82,7 @@ pub struct Drains {
     machine_pools: MachinePools,
     events: DrainEvents,
     stalled_nodes: StalledNodeFinder,
-    outdated_requests: OutdatedRequests,
+    delays: NodeDelays,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     started: Instant,
 }
@@ -115,7 +112,7 @@ impl Controller for Drains {
             machine_pools: MachinePools::new(&caches, &writer),
             events: DrainEvents::new(context, queue),
             stalled_nodes: StalledNodeFinder::new(context, &slots, &caches),
-            outdated_requests: context.outdated_requests.clone(),
+            delays: context.delays.clone(),
             evictions: Mutex::default(),
             started: Instant::now(),
             caches,
@@ -251,7 +248,7 @@ impl Drains {
                 Outcome::Again(pause.max(GATHER))
             }));
         }
-        if self.outdated_requests.contains(name) {
+        if self.delays.get(name).has_outdated_request() {
             self.caches.record_held(name);
             let note = "the policies have changed, so the drain waits until the node state has the new settings; see: sriov-operator status";
             self.events
@@ -414,7 +411,7 @@ impl Drains {
             let mut states = states.values();
             states.any(|state| protocol::is_busy(state.current()))
         });
-        let blocked = self.events.blocked();
+        let blocked = self.delays.blocked_drains();
         let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);
         if let Some(conditions) = changed {
             let uid = config.metadata.uid.as_deref();

@@ -12,15 +12,15 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    controllers::held_nodes::{HeldNodes, Hold, HoldReason},
+    controllers::NodeDelays,
     metrics::Metrics,
-    rollout_hold::{CanaryProgress, PendingChange},
+    rollout_hold::{CanaryProgress, Hold, HoldReason, PendingChange},
 };
 
 /// The changes of nodes that an administrator may hold.
 pub(crate) struct RolloutGate {
     pub(crate) started: Instant,
-    held: HeldNodes,
+    delays: NodeDelays,
     metrics: Arc<Metrics>,
     nodes: Mutex<GateNodes>,
 }
@@ -66,16 +66,16 @@ pub(crate) enum Release {
 
 impl Drop for RolloutGate {
     fn drop(&mut self) {
-        self.held.clear();
+        self.delays.update_all(|delay| delay.decide(None));
         self.metrics.held_nodes.clear();
     }
 }
 
 impl RolloutGate {
-    pub(crate) fn new(held: &HeldNodes, metrics: &Arc<Metrics>) -> Self {
+    pub(crate) fn new(delays: &NodeDelays, metrics: &Arc<Metrics>) -> Self {
         Self {
             started: Instant::now(),
-            held: held.clone(),
+            delays: delays.clone(),
             metrics: Arc::clone(metrics),
             nodes: Mutex::default(),
         }
@@ -119,7 +119,7 @@ impl RolloutGate {
         nodes.waiting.insert(node.into(), waiting);
         if !nodes.held.contains_key(node) {
             // Otherwise, the policy would count as applied until the decision.
-            self.held.set_undecided(node);
+            self.delays.update(node, |delay| delay.is_undecided = true);
             nodes.undecided.insert(node.into());
         }
         None
@@ -197,10 +197,10 @@ impl RolloutGate {
         let undecided = std::mem::take(&mut nodes.undecided);
         let before = nodes.held.keys().chain(&undecided);
         for node in before.filter(|node| !held.contains_key(&***node)) {
-            self.held.set(node, None);
+            self.delays.update(node, |delay| delay.decide(None));
         }
         let reasons = held.iter().map(|(node, hold)| {
-            self.held.set(node, Some((*hold).clone()));
+            self.delays.update(node, |delay| delay.decide(Some(hold)));
             (Box::from(*node), hold.reason)
         });
         nodes.held = reasons.collect();
@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn a_permission_is_for_one_change() {
-        let gate = RolloutGate::new(&HeldNodes::default(), &Arc::default());
+        let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
         assert_eq!(gate.ask("a", 1, CHANGE), None);
         assert!(gate.set_release("a", Some(Release::Canary)));
         assert_eq!(gate.ask("a", 1, CHANGE), Some(Release::Canary));
@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn a_new_leader_knows_all_changes_after_it_has_reconciled_all_nodes() {
-        let gate = RolloutGate::new(&HeldNodes::default(), &Arc::default());
+        let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
         gate.settle("a");
         assert!(!gate.is_complete());
         gate.expect(&["a".into(), "b".into()]);
@@ -263,7 +263,7 @@ mod tests {
 
     #[test]
     fn a_canary_counts_as_failed_until_it_is_ready_or_changes_again() {
-        let gate = RolloutGate::new(&HeldNodes::default(), &Arc::default());
+        let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
         let failed = |reason: &str| CanaryProgress::Failed {
             reason: reason.to_owned(),
         };
@@ -287,29 +287,32 @@ mod tests {
 
     #[test]
     fn a_node_with_a_change_is_undecided_until_the_decision() {
-        let held = HeldNodes::default();
-        let gate = RolloutGate::new(&held, &Arc::default());
+        let delays = NodeDelays::default();
+        let gate = RolloutGate::new(&delays, &Arc::default());
         gate.ask("a", 1, CHANGE);
-        assert!(held.is_undecided("a") && gate.has_nodes());
+        assert!(delays.get("a").is_undecided && gate.has_nodes());
         gate.set_held(&BTreeMap::new());
-        assert!(!held.is_undecided("a"));
-        assert_eq!(held.get("a"), None);
+        assert!(!delays.get("a").is_undecided);
+        assert_eq!(delays.get("a").hold, None);
     }
 
     #[test]
     fn held_nodes_are_shared_until_the_leadership_ends() {
-        let held = HeldNodes::default();
+        let delays = NodeDelays::default();
         let metrics = Arc::new(Metrics::new());
-        let gate = RolloutGate::new(&held, &metrics);
+        let gate = RolloutGate::new(&delays, &metrics);
         let hold = Hold {
             reason: HoldReason::Paused,
             text: "x".into(),
         };
         gate.set_held(&BTreeMap::from([("a", &hold), ("b", &hold)]));
         gate.set_held(&BTreeMap::from([("b", &hold)]));
-        assert_eq!((held.get("a"), held.get("b")), (None, Some(hold)));
+        assert_eq!(
+            (delays.get("a").hold, delays.get("b").hold),
+            (None, Some(hold))
+        );
         assert_eq!(metrics.held_nodes.with(["Paused"]).get(), 1);
         drop(gate);
-        assert_eq!(held.get("b"), None);
+        assert_eq!(delays.get("b").hold, None);
     }
 }

@@ -35,7 +35,6 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 pub(crate) use self::node::plugin_label;
-pub use self::pending::PendingNodes;
 use self::{
     deleted_states::DeletedStates,
     gate::RolloutGate,
@@ -45,8 +44,7 @@ use self::{
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
-    Context, Controller, Error, Inputs, Outcome, Queue, calls::reference, drift::Drift,
-    outdated_requests::OutdatedRequests,
+    Context, Controller, Error, Inputs, NodeDelays, Outcome, Queue, calls::reference, drift::Drift,
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
@@ -93,8 +91,7 @@ pub struct NodePolicies {
     plugin: PluginConfig,
     writer: NodeWriter,
     gate: RolloutGate,
-    pending_nodes: PendingNodes,
-    outdated_requests: OutdatedRequests,
+    delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
     holders: Mutex<BTreeMap<Holder, HoldReason>>,
     events: Events,
@@ -189,7 +186,10 @@ impl Controller for NodePolicies {
             }
         });
         inputs.queue().add(PolicyKey::All);
-        context.pending_nodes.follow(inputs.queue());
+        context.delays.set_queue(inputs.queue().downgrade());
+        context
+            .delays
+            .update_all(|delay| delay.has_conflict = false);
         let slots = CallSlots::default();
         Self {
             cluster: Arc::clone(&context.cluster),
@@ -202,9 +202,8 @@ impl Controller for NodePolicies {
             daemon_sets,
             plugin: PluginConfig::new(client, &slots, namespace, plugin_map),
             writer: NodeWriter::new(client, &slots, namespace),
-            gate: RolloutGate::new(&context.held_nodes, &context.metrics),
-            pending_nodes: context.pending_nodes.clone(),
-            outdated_requests: context.outdated_requests.clone(),
+            gate: RolloutGate::new(&context.delays, &context.metrics),
+            delays: context.delays.clone(),
             holders: Mutex::default(),
             events: context.events.clone(),
             drift: Drift::new("node-states", &context.metrics),
@@ -374,8 +373,10 @@ impl NodePolicies {
         let placement = self.placement(name, known.as_ref().map(|state| &state.body));
         if !matches!(placement, DaemonPlacement::Selected(_)) {
             self.settle(name);
-            self.pending_nodes.set_has_conflict(name, false);
-            self.outdated_requests.forget(name);
+            self.delays.update(name, |delay| {
+                delay.has_conflict = false;
+                delay.new_spec = None;
+            });
             self.gate.forget_canary(name);
         }
         match placement {

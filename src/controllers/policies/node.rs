@@ -10,7 +10,10 @@ use super::{
 };
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    controllers::drift::WriteCause,
+    controllers::{
+        drift::WriteCause,
+        node_delays::{NewSpec, NodeDelay},
+    },
     drain::protocol::is_asking,
     k8s::{apply::FieldManagerConflict, events::Reason},
     node_state::{Plan, hash_spec, placement::SelectedNode},
@@ -69,8 +72,8 @@ impl NodePolicies {
                 Err(retry_in) => (None, Some(retry_in)),
             }
         };
-        self.pending_nodes
-            .set_has_conflict(name, retry_in.is_some());
+        self.delays
+            .update(name, |delay| delay.has_conflict = retry_in.is_some());
         let has_plugin = label.as_deref() == Some(ENABLED);
         let mut is_configured = false;
         let edit = self.plugin_edit(name, &plan, |had_key| {
@@ -121,7 +124,7 @@ impl NodePolicies {
             self.record_spec(name, is_new);
             let written = self.writer.write_state(name, state, &plan.spec, written);
             let written = written.await?;
-            self.outdated_requests.record_written(name);
+            self.delays.update(name, NodeDelay::record_written);
             match cause {
                 None => self.drift.record_unchanged(&node, spec_hash),
                 Some(cause) => self.drift.written(&node, spec_hash, cause, None),
@@ -155,9 +158,10 @@ impl NodePolicies {
         if is_new {
             let node = self.nodes.get("", name);
             let has_request = node.is_some_and(|node| is_asking(node.wanted()));
-            self.outdated_requests.record_new_spec(name, has_request);
+            let spec = Some(NewSpec::Unwritten { has_request });
+            self.delays.update(name, |delay| delay.new_spec = spec);
         } else {
-            self.outdated_requests.record_written(name);
+            self.delays.update(name, NodeDelay::record_written);
         }
     }
 

@@ -29,14 +29,11 @@ use self::{
     selected::PendingSince,
     writer::{NODE_STATE, RolloutStatusWriter},
 };
-use super::{
-    BlockedDrains, Context, Controller, Error, Inputs, LEADER_SETTLE, Outcome, Queue,
-    held_nodes::{HeldNodes, Hold},
-    policies::PendingNodes,
-};
+use super::{Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outcome, Queue};
 use crate::{
     api::SriovOperatorConfig,
-    rollout_status::{DrainPhase, NodeHold, ProgressTimeout, StoredConditions},
+    rollout_hold::Hold,
+    rollout_status::{NodeHold, ProgressTimeout, StoredConditions},
     stores::{Cache, ClusterStores, Key, NodeSummary, StoredPolicy, StoredPool},
 };
 
@@ -44,8 +41,6 @@ use crate::{
 const GATHER: Duration = Duration::from_secs(1);
 /// A new leader changes no conditions for this time, because it does not know yet which nodes are held and which drains are blocked.
 const SETTLE: Duration = LEADER_SETTLE.saturating_add(Duration::from_secs(2));
-/// How often the controller asks for the cause of a blocked drain.
-const DRAIN_CHECK: Duration = Duration::from_secs(5);
 
 /// The object whose status a reconcile writes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -61,9 +56,7 @@ pub struct RolloutStatus {
     config: Cache<SriovOperatorConfig>,
     nodes: Arc<NodeTable>,
     selecting: SelectingObjects,
-    held_nodes: HeldNodes,
-    blocked_drains: BlockedDrains,
-    pending_nodes: PendingNodes,
+    delays: NodeDelays,
     pending_since: Mutex<PendingSince>,
     writer: RolloutStatusWriter,
     queue: Queue<StatusKey>,
@@ -130,9 +123,7 @@ impl Controller for RolloutStatus {
             config,
             nodes,
             selecting,
-            held_nodes: context.held_nodes.clone(),
-            blocked_drains: context.blocked_drains.clone(),
-            pending_nodes: context.pending_nodes.clone(),
+            delays: context.delays.clone(),
             pending_since: Mutex::default(),
             writer: RolloutStatusWriter::new(context),
             queue: inputs.queue().clone(),
@@ -142,7 +133,7 @@ impl Controller for RolloutStatus {
 
     async fn follow(&self) {
         loop {
-            for node in self.held_nodes.changed().await {
+            for node in self.delays.changed().await {
                 self.selecting.add_of(&node, &self.queue);
                 self.queue.add_after(StatusKey::NodeState(node), GATHER);
             }
@@ -167,24 +158,23 @@ impl RolloutStatus {
         if let Some(left) = self.settles_in(&node.state.conditions) {
             return Ok(Outcome::Again(left));
         }
-        let is_undecided = self.held_nodes.is_undecided(name);
-        if is_undecided || self.is_starting() && self.pending_nodes.contains(name) {
+        let (delay, is_pending) = self.delays.get_with_pending(name);
+        if delay.is_undecided || self.is_starting() && is_pending {
             return Ok(Outcome::Again(GATHER));
         }
         // Time has passed, so that the node can be stalled now.
         if self.nodes.refresh(name) {
             self.selecting.add_of(name, &self.queue);
         }
-        let hold = self.held_nodes.get(name);
-        let blocked = self.blocked_drains.lock().get(name).cloned();
+        let hold = delay.hold.as_ref().map(node_hold);
         let progress = node.progress(name);
-        let wanted = progress.conditions(hold.as_ref().map(node_hold), blocked.as_deref());
+        let wanted = progress.conditions(hold, delay.blocked_drain.as_deref());
         let stored = &node.state.conditions;
         let conditions = stored.next(&wanted, node.state.generation, Timestamp::now());
         let pause = self.nodes.pause(name);
         if !stored.is_equal_to(&conditions) && pause.is_none() {
             // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
-            if self.pending_nodes.has_backlog() {
+            if self.delays.has_backlog() {
                 return Ok(Outcome::Again(GATHER));
             }
             let status = json!({ "conditions": conditions });
@@ -195,8 +185,7 @@ impl RolloutStatus {
                 self.nodes.states.record(&self.object(name), written);
             }
         }
-        let drain_check = (node.drain != DrainPhase::Idle).then_some(DRAIN_CHECK);
-        let again = [node.check_in, pause, drain_check].into_iter().flatten();
+        let again = [node.check_in, pause].into_iter().flatten();
         Ok(again.min().map_or(Outcome::Done, Outcome::Again))
     }
 
@@ -204,13 +193,6 @@ impl RolloutStatus {
     fn settles_in(&self, stored: &StoredConditions) -> Option<Duration> {
         let left = SETTLE.saturating_sub(self.started.elapsed());
         (!left.is_zero() && !stored.is_empty()).then_some(left)
-    }
-
-    /// Returns true if the operator may still change the node state. A reconcile of the node can end between the first two questions, and
-    /// then the last one notices its change.
-    fn is_pending(&self, node: &str) -> bool {
-        let is_undecided = || self.held_nodes.is_undecided(node);
-        is_undecided() || self.pending_nodes.contains(node) || is_undecided()
     }
 
     fn object(&self, name: &str) -> Key {

@@ -32,7 +32,7 @@ pub(super) struct NodeTable {
 /// A node at the moment.
 pub(super) struct CurrentNode {
     pub(super) state: Arc<Cached<NodeStateSummary>>,
-    pub(super) drain: DrainPhase,
+    drain: DrainPhase,
     /// When the progress changes, even if no object changes.
     pub(super) check_in: Option<Duration>,
     report: DaemonReport,

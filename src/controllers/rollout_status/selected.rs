@@ -137,9 +137,9 @@ impl RolloutStatus {
         let mut selection = Selection::default();
         for name in names {
             // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
-            let hold = self.held_nodes.get(name);
-            let is_pending = hold.is_none() && self.is_pending(name);
-            let hold = hold.or_else(|| self.held_nodes.get(name));
+            let (delay, is_pending) = self.delays.get_with_pending(name);
+            let hold = delay.hold;
+            let is_pending = is_pending && hold.is_none();
             // A deleted node state does not return during a hold.
             let without_state = hold.as_ref().map(|_| NodeReadiness::UNCHECKED);
             let Some(readiness) = self.nodes.readiness(name).or(without_state) else {
