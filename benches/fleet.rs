@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
 
 use crate::{
@@ -11,7 +12,14 @@ use crate::{
     load::count,
     operator::memory,
     report::{Limit, Report},
-    support::{NAMESPACE, cluster::Cluster, kinds::POLICY, scene::Scene, world as seed},
+    support::{
+        NAMESPACE,
+        cluster::Cluster,
+        kinds::{NODE_STATE, POLICY},
+        scene::Scene,
+        user::User,
+        world as seed,
+    },
     world,
 };
 
@@ -19,6 +27,8 @@ use crate::{
 const POLICIES: usize = 100;
 /// The policy that selects every node.
 const EVERYWHERE: &str = "all";
+/// The number of concurrent requests of the plain client.
+const PLAIN_WRITERS: usize = 16;
 /// If the operator writes nothing for this time, it has finished.
 const QUIET: Duration = Duration::from_secs(3);
 /// The time limit until the operator has finished.
@@ -55,6 +65,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     report.figure(format!("{of}: memory"), held, "MiB", Limit::AtMost(64.0));
     report.tell(format!("{of}: highest memory until now"), most, "MiB");
 
+    let mut slowest: f64 = 0.0;
     let in_one_rack = (0..nodes).filter(|node| node % racks == 0).count();
     for (what, name, change, expected, limit) in [
         (
@@ -85,6 +96,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
             .merge(POLICY, name, &json!({ "spec": change }))
             .await?;
         let took = written.settled(&scene, began, before + expected).await?;
+        slowest = slowest.max(took);
         report.figure(
             format!("{what}: time until the last write"),
             took,
@@ -111,7 +123,31 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     let (held, most) = memory(process)?;
     report.figure("memory afterwards", held, "MiB", Limit::AtMost(64.0));
     report.tell("highest memory", most, "MiB");
+    scene.operator.stop().await?;
+    let baseline = time_plain_writes(&admin, nodes).await?;
+    report.tell(
+        "a policy of every node: time / plain client",
+        slowest / baseline,
+        "x",
+    );
     scene.was_allowed_everything()
+}
+
+/// Returns the seconds in which a client without any logic changes all node states. The API server determines this time.
+async fn time_plain_writes(admin: &User, nodes: usize) -> Result<f64> {
+    let patch = json!({ "spec": { "system": { "rdmaMode": "shared" } } });
+    let began = Instant::now();
+    stream::iter(0..nodes)
+        .map(async |node| {
+            admin
+                .merge(NODE_STATE, &world::node_name(node), &patch)
+                .await
+                .map(drop)
+        })
+        .buffer_unordered(PLAIN_WRITERS)
+        .try_collect::<()>()
+        .await?;
+    Ok(began.elapsed().as_secs_f64())
 }
 
 fn in_rack(number: usize, rack: &str) -> Value {
