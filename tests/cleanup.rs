@@ -247,6 +247,9 @@ async fn secrets_that_cert_manager_has_left_behind_are_deleted_and_others_are_no
     }
     let names = "operator-webhook-cert,network-resources-injector-cert,missing";
     let arguments = ["cleanup", &format!("--cert-manager-secrets={names}")];
+    let dry_run = [&arguments[..], &["--dry-run"]].concat();
+    let denied = cli::run(&scene.cluster.admin_kubeconfig(), &dry_run).await?;
+    ensure!(denied.code == Some(2), "{denied:?}");
     let output = cli::run(&scene.cluster.admin_kubeconfig(), &arguments).await?;
     let output = output.succeeded()?;
     ensure!(

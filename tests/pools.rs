@@ -94,6 +94,13 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
         "{made}"
     );
 
+    scene.settled_writes().await?;
+    let events = admin.list(EVENT).await?;
+    let repair = events
+        .iter()
+        .find(|event| event["reason"] == "DriftRepaired");
+    ensure!(repair.is_none(), "the creation counts as drift: {repair:?}");
+
     // The operator repairs a changed or deleted MachineConfig, and does not write a correct one.
     let broken = json!({ "spec": { "config": { "systemd": { "units": [] } } } });
     admin.merge(MACHINE_CONFIG, CONFIG, &broken).await?;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 
-use crate::support::kinds::{DAEMON_SET, LEASE, SECRET, text};
+use crate::support::kinds::{DAEMON_SET, EVENT, LEASE, SECRET, text};
 use crate::support::load::Load;
 use crate::support::operator::Operator;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
@@ -64,6 +64,18 @@ async fn somebody_writes(scene: &Scene) -> Result<()> {
 #[tokio::test]
 async fn a_stopped_leader_is_replaced_immediately_and_no_call_is_lost() -> Result<()> {
     let (mut scene, second) = two_replicas().await?;
+    let leader = holder(&scene).await?;
+    eventually(PATIENCE, "an Event that names the leader", async || {
+        let events = scene.admin().list(EVENT).await?;
+        ensure!(
+            events
+                .iter()
+                .any(|event| event["reportingInstance"] == *leader),
+            "{events:?}"
+        );
+        Ok(())
+    })
+    .await?;
     let load = Load::start(scene.admin(), 100).await?;
     tokio::time::sleep(Duration::from_secs(2)).await;
     let probe = scene.operator.health();
