@@ -20,7 +20,7 @@ const SHORT_RESPONSE: usize = 16 * 1024;
 
 /// Limits the memory of all bodies together, or of all long responses. A client address gets only as much as it leaves free, so that
 /// no client can take the memory from the others. If many clients use all memory together, the requests of the one that uses the
-/// most end first.
+/// most end first. All users share the address of an API server, so a small body also gets the memory of a large one from its address.
 #[derive(Clone)]
 pub(super) struct BodyBudget(Arc<Mutex<MemoryUse>>);
 
@@ -47,7 +47,7 @@ struct MemoryShare {
     bytes: usize,
     /// The number of the body. `None` for a response, which cannot end early.
     body: Option<u64>,
-    /// Cancelled when another client gets the memory, which happens only while the budget is locked.
+    /// Cancelled when another body gets the memory, which happens only while the budget is locked.
     eviction: CancellationToken,
 }
 
@@ -107,25 +107,38 @@ impl MemoryUse {
         true
     }
 
-    /// Frees the oldest body of the client that uses the most memory, if `client` uses less even with `bytes` more.
-    fn evict_for(&mut self, client: IpAddr, bytes: usize) -> bool {
+    /// Returns the oldest body of the client that uses the most memory, if `client` uses less even with `bytes` more.
+    fn find_body_of_others(&self, client: IpAddr, bytes: usize) -> Option<(IpAddr, u64)> {
         let wanted = self.used(client).saturating_add(bytes);
-        let clients = self.by_client.iter_mut();
-        let largest = clients.max_by_key(|(_, memory)| memory.bytes);
-        let Some((address, largest)) = largest.filter(|(_, memory)| memory.bytes > wanted) else {
-            return false;
-        };
-        let Some((_, (freed, eviction))) = largest.bodies.pop_first() else {
-            return false;
-        };
-        largest.bytes = largest.bytes.saturating_sub(freed);
-        if largest.bytes == 0 {
-            let address = *address;
-            self.by_client.remove(&address);
+        let largest = self.by_client.iter().max_by_key(|(_, memory)| memory.bytes);
+        let (address, largest) = largest.filter(|(_, memory)| memory.bytes > wanted)?;
+        Some((*address, *largest.bodies.keys().next()?))
+    }
+
+    /// Returns the largest body of `client`, if it has more than `size` bytes.
+    fn find_larger_body(&self, client: IpAddr, size: usize) -> Option<(IpAddr, u64)> {
+        let bodies = self.by_client.get(&client)?.bodies.iter();
+        let (number, (bytes, _)) = bodies.max_by_key(|(_, (bytes, _))| *bytes)?;
+        (*bytes > size).then_some((client, *number))
+    }
+
+    /// Frees the memory of a body, and ends its request.
+    fn evict(&mut self, client: IpAddr, body: u64) {
+        let memory = self.by_client.get_mut(&client);
+        if let Some((bytes, eviction)) = memory.and_then(|memory| memory.bodies.remove(&body)) {
+            self.release(client, bytes);
+            eviction.cancel();
         }
-        self.free += freed;
-        eviction.cancel();
-        true
+    }
+
+    fn release(&mut self, client: IpAddr, bytes: usize) {
+        self.free += bytes;
+        if let Some(memory) = self.by_client.get_mut(&client) {
+            memory.bytes = memory.bytes.saturating_sub(bytes);
+            if memory.bytes == 0 {
+                self.by_client.remove(&client);
+            }
+        }
     }
 
     fn used(&self, client: IpAddr) -> usize {
@@ -142,9 +155,10 @@ impl MemoryShare {
             return Err(HttpError::Overloaded);
         }
         while !memory.take(self.client, missing) {
-            if !memory.evict_for(self.client, missing) {
-                return Err(HttpError::Overloaded);
-            }
+            let body = memory.find_body_of_others(self.client, missing);
+            let body = body.or_else(|| memory.find_larger_body(self.client, size));
+            let (client, body) = body.ok_or(HttpError::Overloaded)?;
+            memory.evict(client, body);
         }
         self.bytes += missing;
         if let Some(number) = self.body {
@@ -161,16 +175,10 @@ impl Drop for MemoryShare {
         if self.eviction.is_cancelled() {
             return;
         }
-        memory.free += self.bytes;
-        if let Some(client) = memory.by_client.get_mut(&self.client) {
-            client.bytes = client.bytes.saturating_sub(self.bytes);
-            if let Some(number) = self.body {
-                client.bodies.remove(&number);
-            }
-            if client.bytes == 0 {
-                memory.by_client.remove(&self.client);
-            }
+        if let Some((client, number)) = memory.by_client.get_mut(&self.client).zip(self.body) {
+            client.bodies.remove(&number);
         }
+        memory.release(self.client, self.bytes);
     }
 }
 
@@ -195,7 +203,7 @@ pub(super) struct ReceivedBody {
 }
 
 impl ReceivedBody {
-    /// Waits until another client needs the memory. The request must end then.
+    /// Waits until another body needs the memory. The request must end then.
     pub(super) async fn evicted(&self) {
         self.share.eviction.cancelled().await;
     }

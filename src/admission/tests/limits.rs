@@ -158,8 +158,11 @@ async fn clients_cannot_take_the_memory_from_others() {
     let mut held = hold(&webhooks, 1, 10_000);
     tokio::time::sleep(Duration::from_millis(50)).await;
     let review = review_of("x").to_string();
-    let flooding = request_of(1, review.clone().into());
+    let flooding = request_of(1, vec![b' '; 10_000].into());
     webhooks.send(flooding).await.http_error(429);
+    // The reviews of all users come from the address of an API server.
+    let small = request_of(1, review.clone().into());
+    webhooks.send(small).await.response();
     let other = request_of(2, review.clone().into());
     webhooks.send(other).await.response();
     // Together, many clients can use all memory.
