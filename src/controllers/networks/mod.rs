@@ -12,6 +12,7 @@ mod caches;
 mod calls;
 pub(crate) mod objects;
 pub(crate) mod plan;
+mod turns;
 
 use jiff::Timestamp;
 use kube::api::DynamicObject;
@@ -25,6 +26,7 @@ use self::{
         DefinitionWrite, FinalizerChange, LastNamespaceChange, NetworkPlan, NetworkReady,
         NetworkView, plan,
     },
+    turns::NamespaceTurns,
 };
 use super::{
     Context, Controller, Error, Inputs, Outcome,
@@ -48,6 +50,7 @@ pub struct Networks {
     settings: NetworkSettings,
     caches: NetworkCaches,
     calls: NetworkCalls,
+    turns: NamespaceTurns,
     events: Events,
     /// The fingerprint of the `NetworkAttachmentDefinition` that each network has.
     drift: Drift<NetworkRef, u64>,
@@ -58,7 +61,8 @@ impl Controller for Networks {
     type Context = Context;
     const NAME: &'static str = "networks";
     const DUTY: &'static str = "create NetworkAttachmentDefinitions";
-    const WORKERS: usize = 4;
+    // The turns limit the reconciles.
+    const WORKERS: usize = usize::MAX;
 
     fn start(context: &Context, inputs: &mut Inputs<NetworkRef>) -> Self {
         let namespace = context.caches.namespace();
@@ -66,12 +70,21 @@ impl Controller for Networks {
             settings: NetworkSettings::new(&context.settings, namespace),
             caches: NetworkCaches::new(&context.caches, inputs),
             calls: NetworkCalls::new(context.client.clone()),
+            turns: NamespaceTurns::new(namespace),
             events: context.events.clone(),
             drift: Drift::new(COMPONENT, &context.metrics),
         }
     }
 
     async fn reconcile(&self, network: &NetworkRef) -> Result<Outcome, Error> {
+        self.turns
+            .run(&network.namespace, || self.reconcile_network(network))
+            .await
+    }
+}
+
+impl Networks {
+    async fn reconcile_network(&self, network: &NetworkRef) -> Result<Outcome, Error> {
         let object = self
             .caches
             .networks(network.kind)
@@ -91,9 +104,7 @@ impl Controller for Networks {
             None => self.clean_up(network, &plan).await,
         }
     }
-}
 
-impl Networks {
     /// Deletes what a deleted network has left, after the API server has confirmed that the network does not exist.
     async fn clean_up(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<Outcome, Error> {
         self.drift.forget(network);
