@@ -230,3 +230,32 @@ async fn the_time_limit_of_a_cordoned_node_begins_after_the_update_of_its_pool()
     ensure!(!is_deleted(admin, "guarded").await?, "the pod was deleted");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_node_pauses_only_its_own_pool_and_only_with_a_drain() -> Result<()> {
+    let mut scene = installed().await?;
+    let admin = scene.admin().clone();
+    workers(&admin).await?;
+    let role = |role: &str| json!({ "metadata": { "labels": { "role": role } } });
+    admin.merge(NODE, "one", &role("other")).await?;
+    let external = json!({ "metadata": { "annotations": { EXTERNAL: "true" } } });
+    admin.merge(NODE_STATE, "two", &external).await?;
+    scene.operator.start()?;
+    ask(&admin, "two", DRAIN).await?;
+    ask(&admin, "one", DRAIN).await?;
+    has_event(
+        &admin,
+        "one",
+        "Warning",
+        "DrainBlocked",
+        "does not select the node",
+    )
+    .await?;
+    pool_is(&admin, "", false).await?;
+
+    admin.merge(NODE, "one", &role("workers")).await?;
+    becomes(&admin, "one", COMPLETE, true).await?;
+    ask(&admin, "one", IDLE).await?;
+    becomes(&admin, "one", IDLE, false).await?;
+    pool_is(&admin, IDLE, false).await
+}

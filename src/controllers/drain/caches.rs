@@ -191,6 +191,9 @@ fn on_state(
     if change.has_changed(|state| (state.view(), &state.written.owner)) {
         let is_busy = protocol::is_busy(change.after.and_then(|state| state.current()));
         add_nodes(queue, &budget.lock().set_busy(&change.key.name, is_busy));
+        if change.has_changed(|state| state.view().external) {
+            queue.add_after(DrainKey::PausedPools, GATHER);
+        }
         queue.add(DrainKey::Node(change.key.name.clone()));
     }
 }

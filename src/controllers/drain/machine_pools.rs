@@ -2,10 +2,7 @@
 //!
 //! The operator reads the pools from the API server and not from a cache, because the pool must be paused before the first eviction.
 
-use std::{
-    collections::{BTreeSet, HashMap},
-    sync::Arc,
-};
+use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
@@ -18,7 +15,7 @@ use crate::{
     controllers::Error,
     drain::{
         pause::{self, PauseStep},
-        protocol::{is_asking, is_busy},
+        protocol::{DrainStep, is_asking, is_busy, next},
     },
     k8s::call::found,
     names::check_dns_subdomain,
@@ -85,6 +82,12 @@ impl MachinePools {
             }
             live => live?,
         };
+        // A kubelet can name the MachineConfig of any pool in the annotation of its Node.
+        if selector_of(&live).is_some_and(|selector| !is_selected(&selector, node)) {
+            return Ok(PoolPause::Unknown(format!(
+                "MachineConfigPool {pool} owns the MachineConfig of the node, but does not select the node"
+            )));
+        }
         match pause::step_before_drain(live.view()) {
             PauseStep::Go => {}
             PauseStep::Pause => self.writer.pause_pool(&pool, &live, true).await?,
@@ -125,26 +128,29 @@ impl MachinePools {
         Ok(())
     }
 
-    /// Returns whether the config daemon of a node in the pool has a request, except for nodes whose drain is held or was given up.
-    /// The next drain pauses the pool again. A pool with an invalid selector stays paused.
+    /// Returns whether a node of the pool drains, or waits only for other nodes. A later drain pauses the pool again. A pool with an
+    /// invalid selector stays paused.
     fn has_requests(&self, pool: &MachinePool) -> bool {
-        let Ok(selector) = Selector::parse("spec.nodeSelector", pool.node_selector()) else {
+        let Some(selector) = selector_of(pool) else {
             return true;
         };
-        let held = self.caches.held.lock().clone();
-        let postponed: BTreeSet<Box<str>> = self.caches.states.read(|states| {
-            let postponed = states.iter().filter(|(key, state)| {
-                let is_held = held.contains(&key.name) && !is_busy(state.current());
-                is_held || state.drain_given_up().is_some()
-            });
-            postponed.map(|(key, _)| key.name.clone()).collect()
+        let asking: HashMap<Box<str>, _> = self.caches.nodes.read(|nodes| {
+            let asking = nodes
+                .iter()
+                .filter(|(_, node)| is_asking(node.wanted()) && is_selected(&selector, node));
+            asking
+                .map(|(key, node)| (key.name.clone(), Arc::clone(node)))
+                .collect()
         });
-        self.caches.nodes.read(|nodes| {
-            nodes.iter().any(|(key, node)| {
-                let labels = &node.labels;
-                is_asking(node.wanted())
-                    && !postponed.contains(&key.name)
-                    && selector.matches(|label| labels.get(label))
+        let held = self.caches.held.lock().clone();
+        self.caches.states.read(|states| {
+            states.iter().any(|(key, state)| {
+                asking.get(&key.name).is_some_and(|node| {
+                    let is_next =
+                        matches!(next(node.view(), Some(state.view())), DrainStep::Begin(_));
+                    let is_postponed = held.contains(&key.name) || state.drain_given_up().is_some();
+                    is_busy(state.current()) || is_next && !is_postponed
+                })
             })
         })
     }
@@ -180,4 +186,12 @@ impl MachinePools {
             Err(error) => Err(error),
         }
     }
+}
+
+fn selector_of(pool: &MachinePool) -> Option<Selector> {
+    Selector::parse("spec.nodeSelector", pool.node_selector()).ok()
+}
+
+fn is_selected(selector: &Selector, node: &NodeSummary) -> bool {
+    selector.matches(|label| node.labels.get(label))
 }
