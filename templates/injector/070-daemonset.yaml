@@ -97,11 +97,14 @@ spec:
               path: /readyz
               port: 8081
             periodSeconds: 5
+            timeoutSeconds: 2
           livenessProbe:
             httpGet:
               path: /healthz
               port: 8081
             initialDelaySeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -110,5 +113,5 @@ spec:
               drop: [ALL]
             seccompProfile:
               type: RuntimeDefault
-          resources: {{ pods.resources | default({"requests": {"cpu": "10m", "memory": "50Mi"}}) }}
+          resources: {{ pods.resources | default({"requests": {"cpu": "100m", "memory": "50Mi"}}) }}
 {% endif %}

@@ -458,3 +458,14 @@ fn the_secrets_of_certificates_are_deleted_after_the_release() -> Result<()> {
     ensure!(named == secrets, "{named:?} and not {secrets:?}");
     Ok(())
 }
+
+#[test]
+fn dedicated_servers_limit_their_clients_if_the_operator_uses_the_host_network() -> Result<()> {
+    let clients = json!([{ "ipBlock": { "cidr": "10.0.0.0/28" } }]);
+    let objects = render(&json!({
+        "operator": { "hostNetwork": true, "admissionControllers": { "serving": "dedicated" } },
+        "networkPolicy": { "webhookClients": clients },
+    }))?;
+    ensure!(objects.environment()?.get("WEBHOOK_CLIENTS") == Some(&clients.to_string()));
+    Ok(())
+}

@@ -33,7 +33,7 @@ OVS_CNI_IMAGE: {{ $images.ovsCni | quote }}
 RDMA_CNI_IMAGE: {{ $images.rdmaCni | quote }}
 SRIOV_DEVICE_PLUGIN_IMAGE: {{ $images.sriovDevicePlugin | quote }}
 {{- if eq $operator.admissionControllers.serving "dedicated" }}
-{{- if and .Values.networkPolicy.enabled (not $operator.hostNetwork) }}
+{{- if .Values.networkPolicy.enabled }}
 WEBHOOK_CLIENTS: {{ .Values.networkPolicy.webhookClients | default list | toJson | quote }}
 METRICS_CLIENTS: {{ .Values.networkPolicy.metricsClients | default list | toJson | quote }}
 {{- end }}
