@@ -13,6 +13,9 @@ const MAX_REPEATED: usize = 256 << 20;
 /// The most levels of a YAML document, because each level needs a part of the stack.
 const MAX_DEPTH: usize = 64;
 
+/// The most bytes of the kind and the apiVersion of a List, which each item gets.
+const MAX_TYPE: usize = 400;
+
 /// An object and the file that contains it.
 #[derive(Clone, Debug)]
 pub(crate) struct Document {
@@ -36,7 +39,8 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
     Ok(documents)
 }
 
-fn parse(text: &str) -> Result<Vec<Value>> {
+/// Parses all documents. An error does not quote the text, because a symbolic link can lead to a file with secrets.
+pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
     if text.trim_start().starts_with('{') {
         let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text)
             .into_iter()
@@ -47,6 +51,7 @@ fn parse(text: &str) -> Result<Vec<Value>> {
     }
     // The size of the text is limited already.
     let options = serde_saphyr::options! {
+        with_snippet: false,
         budget: serde_saphyr::budget! {
             max_depth: MAX_DEPTH,
             flow_nesting_limit: MAX_DEPTH,
@@ -78,14 +83,21 @@ fn add_objects(mut object: Value, source: &str, documents: &mut Vec<Document>) -
             Value::Null => Vec::new(),
             _ => bail!("{source}: the items of a {kind} must be an array"),
         };
+        let version = &object["apiVersion"];
+        if kind.len() + version.to_string().len() > MAX_TYPE {
+            bail!(
+                "{source}: the kind and the apiVersion of a List must have at most {MAX_TYPE} bytes"
+            );
+        }
         for mut item in items {
             // The items of a typed List do not repeat its kind.
             if let Some(fields) = item.as_object_mut()
                 && !item_kind.is_empty()
             {
                 fields.entry("kind").or_insert_with(|| item_kind.into());
-                let version = object["apiVersion"].clone();
-                fields.entry("apiVersion").or_insert(version);
+                fields
+                    .entry("apiVersion")
+                    .or_insert_with(|| version.clone());
             }
             add_objects(item, source, documents)?;
         }
@@ -182,5 +194,21 @@ mod tests {
         }
         assert!(parse("a: [").is_err());
         assert!(parse("a: 1\na: 2").is_err(), "a key given twice");
+    }
+
+    #[test]
+    fn an_error_names_the_line_without_its_text() {
+        let error = parse("[default]\nkey = secret\n").unwrap_err().to_string();
+        assert!(
+            error.contains("line") && !error.contains("secret"),
+            "{error}"
+        );
+    }
+
+    #[test]
+    fn the_type_of_a_list_is_limited() {
+        let list =
+            serde_json::json!({"kind": "PodList", "apiVersion": "v".repeat(1000), "items": [{}]});
+        assert!(add_objects(list, "f", &mut Vec::new()).is_err());
     }
 }

@@ -7,7 +7,10 @@ use serde_json::Value;
 
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfigSpec},
-    cli::file::{self, FileLimit},
+    cli::{
+        check::input,
+        file::{self, FileLimit},
+    },
 };
 
 /// The config of a file.
@@ -23,8 +26,7 @@ impl ConfigFile {
     }
 
     fn parse(text: &str) -> Result<Self> {
-        let documents: Vec<Value> =
-            serde_saphyr::from_multiple(text).context("must be YAML or JSON")?;
+        let documents: Vec<Value> = input::parse(text).context("must be YAML or JSON")?;
         let is_config = |document: &&Value| {
             document["apiVersion"] == API_VERSION && document["kind"] == "SriovOperatorConfig"
         };
