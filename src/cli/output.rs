@@ -111,9 +111,14 @@ pub(crate) fn print(out: &mut impl Write, text: &str) -> Result<bool> {
     }
 }
 
+/// Prints one line about work in progress. The work continues if nobody reads the line.
+pub(crate) fn print_progress(text: impl std::fmt::Display) {
+    let _ = writeln!(stdout(), "{}", escape_control(&text.to_string()));
+}
+
 /// Prints one line to standard error.
 pub(crate) fn complain(text: impl std::fmt::Display) {
-    eprintln!("{}", escape_control(&text.to_string()));
+    let _ = writeln!(std::io::stderr(), "{}", escape_control(&text.to_string()));
 }
 
 /// Colors the text of each line if `colors` is true. Control characters in the text must be escaped already.

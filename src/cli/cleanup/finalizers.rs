@@ -16,6 +16,7 @@ use crate::{
         NETWORK_FINALIZER, OVSNetwork, POOL_FINALIZER, SriovIBNetwork, SriovNetwork,
         SriovNetworkPoolConfig,
     },
+    cli::output,
     k8s::{apply::finalizers, call::call},
 };
 
@@ -44,9 +45,9 @@ impl Cleaner {
         let objects = match call("list", K::plural(&()), everywhere.list_metadata(&params)).await {
             Err(error) if error.is_forbidden() => {
                 let namespace = &self.namespace;
-                println!(
+                output::print_progress(format_args!(
                     "skipped: {kind} objects outside of {namespace}, because you have no right to list them"
-                );
+                ));
                 let own: Api<K> = self.namespaced();
                 call("list", K::plural(&()), own.list_metadata(&params)).await
             }

@@ -49,7 +49,6 @@ use crate::{
     },
     render::Component,
     settings::{self, ClusterType, LeaderElection, SecretNames},
-    text::escape_control,
 };
 
 const CONFIG: &str = "SriovOperatorConfig";
@@ -102,7 +101,7 @@ impl CleanupCommand {
         let ConnectedCluster { client, namespace } = self.cluster.connect().await?;
         if !self.cert_manager_secrets.is_empty() {
             for name in delete_left_behind(&client, &namespace, &self.cert_manager_secrets).await? {
-                println!("deleted Secret {name}");
+                output::print_progress(format_args!("deleted Secret {name}"));
             }
             return Ok(());
         }
@@ -128,9 +127,9 @@ impl CleanupCommand {
             bail!("not everything is deleted");
         }
         if cleaner.steps.is_empty() {
-            println!("there is nothing to delete");
+            output::print_progress("there is nothing to delete");
         } else if !self.dry_run {
-            println!("everything is deleted");
+            output::print_progress("everything is deleted");
         }
         Ok(())
     }
@@ -171,7 +170,7 @@ impl Cleaner {
     fn say(&mut self, step: &str) {
         if self.steps.insert(step.to_owned()) {
             let mark = if self.dry_run { "would " } else { "" };
-            println!("{}", escape_control(&format!("{mark}{step}")));
+            output::print_progress(format_args!("{mark}{step}"));
         }
     }
 
@@ -241,12 +240,14 @@ impl Cleaner {
             }
             if !leads {
                 if !is_announced && began.elapsed() > PATIENCE {
-                    println!("waiting for the running operator to delete its objects");
+                    output::print_progress(
+                        "waiting for the running operator to delete its objects",
+                    );
                     is_announced = true;
                 }
             } else if problems != waiting {
                 for problem in &problems {
-                    println!("waiting for {}", escape_control(&problem.text));
+                    output::print_progress(format_args!("waiting for {}", problem.text));
                 }
                 waiting = problems;
             }
