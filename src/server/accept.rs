@@ -239,6 +239,10 @@ pub async fn serve(
     Ok(())
 }
 
+fn is_link_local(address: IpAddr) -> bool {
+    matches!(address, IpAddr::V6(address) if address.is_unicast_link_local())
+}
+
 /// Returns true if the client closed the connection before the server accepted it, so that the listener still works.
 fn is_client_error(error: &io::Error) -> bool {
     matches!(
@@ -264,6 +268,10 @@ struct Server {
 impl Server {
     /// Starts the task of a new connection.
     fn start(&self, stream: TcpStream, client: IpAddr, tasks: &TaskTracker) {
+        // The NetworkPolicies of an IPv4 cluster do not cover the link-local IPv6 address, which the pods of the node can reach.
+        if stream.local_addr().is_ok_and(|own| is_link_local(own.ip())) {
+            return;
+        }
         let permit = self.limit.admit(client);
         let server = self.clone();
         tasks.spawn(async move {
@@ -373,5 +381,24 @@ impl Server {
         };
         let router = self.router.clone();
         connection::serve(stream, router, permit, &self.stages, timeouts).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_address_of_a_pod_or_a_node_is_link_local() {
+        assert!(is_link_local("fe80::1".parse().unwrap()));
+        for address in [
+            "::1",
+            "fd00::1",
+            "2001:db8::1",
+            "::ffff:10.0.0.1",
+            "169.254.0.2",
+        ] {
+            assert!(!is_link_local(address.parse().unwrap()), "{address}");
+        }
     }
 }
