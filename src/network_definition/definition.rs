@@ -33,6 +33,8 @@ static FINGERPRINTS: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 pub struct NetworkSettings {
     /// The operator's namespace: only networks in it can be for other namespaces.
     pub operator_namespace: String,
+    /// Networks outside the operator's namespace have an effect.
+    pub in_all_namespaces: bool,
     /// The prefix of resource names.
     pub resource_prefix: String,
     /// The annotations of a `NetworkAttachmentDefinition` that name resources for the injector.
@@ -44,6 +46,7 @@ impl NetworkSettings {
     pub fn new(settings: &Settings, operator_namespace: &str) -> Self {
         Self {
             operator_namespace: operator_namespace.to_owned(),
+            in_all_namespaces: settings.components.networks_in_all_namespaces,
             resource_prefix: settings.components.resource_prefix.clone(),
             resource_name_keys: settings.admission.injector.resource_name_keys.clone(),
         }
@@ -78,6 +81,17 @@ impl NetworkDefinition {
         spec: &Value,
         settings: &NetworkSettings,
     ) -> Result<Self, Vec<FieldError>> {
+        let own = &settings.operator_namespace;
+        if !settings.in_all_namespaces && network.namespace != *own {
+            let detail = format!(
+                "must be {own:?}, because NETWORKS_IN_ALL_NAMESPACES of the operator is false"
+            );
+            return Err(vec![FieldError::invalid(
+                "metadata.namespace",
+                &network.namespace,
+                detail,
+            )]);
+        }
         match network.kind {
             NetworkKind::Sriov => Self::decode::<SriovNetworkSpec>(network, uid, spec, settings),
             NetworkKind::Ib => Self::decode::<SriovIBNetworkSpec>(network, uid, spec, settings),

@@ -353,6 +353,7 @@ mod tests {
         };
         let settings = NetworkSettings {
             operator_namespace: "sriov".into(),
+            in_all_namespaces: true,
             resource_prefix: "openshift.io".into(),
             resource_name_keys: vec!["example.com/resource".into()],
         };

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use super::helm::{Objects, RELEASE, everything, render};
+use super::helm::{Helm, Objects, RELEASE, everything, path, render, values_file};
 use crate::support::NAMESPACE;
 use crate::support::kinds::text;
 use crate::support::manifests::{read_yaml, root};
@@ -467,5 +467,24 @@ fn dedicated_servers_limit_their_clients_if_the_operator_uses_the_host_network()
         "networkPolicy": { "webhookClients": clients },
     }))?;
     ensure!(objects.environment()?.get("WEBHOOK_CLIENTS") == Some(&clients.to_string()));
+    Ok(())
+}
+
+#[test]
+fn the_olm_bundle_turns_the_networks_of_users_off() -> Result<()> {
+    let chart = render(&json!({}))?;
+    let values = values_file(&json!({ "objects": [chart.get("Deployment", RELEASE)?] }))?;
+    let (bundle, file) = (path(&root().join("deploy/olm")), path(values.path()));
+    let bundle = Objects::parse(&Helm::Four.run(&["template", &bundle, "--values", &file])?)?;
+    let version = bundle
+        .of("ClusterServiceVersion")
+        .next()
+        .context("the bundle is empty")?;
+    let variable = json!({ "name": "NETWORKS_IN_ALL_NAMESPACES", "value": "false" });
+    let deployments = &version["spec"]["install"]["spec"]["deployments"];
+    ensure!(
+        deployments.to_string().contains(&variable.to_string()),
+        "{deployments}"
+    );
     Ok(())
 }

@@ -217,7 +217,7 @@ documented grant-right team sriov-e2e
 kubectl -n sriov-e2e auth can-i create network-attachment-definitions --as jane
 kubectl delete clusterrole network-attachment-editor
 # These commands would damage the installation.
-documented apply-policies 'apply -f' 'apply --dry-run=server -f'
+documented apply-policies openshift-sriov sriov 'apply -f' 'apply --dry-run=server -f'
 documented apply-template 'apply -f' 'apply --dry-run=server -f'
 documented delete-own-objects delete 'delete --dry-run=server'
 finish

@@ -187,3 +187,24 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     // An Event can arrive too late for its namespace, so that the API server denies some requests.
     is_provisioned(admin, NETWORK, "net").await.map(drop)
 }
+
+#[tokio::test]
+async fn networks_of_users_can_be_turned_off() -> Result<()> {
+    let mut scene = super::installed(Scene::installed().await?, &["a"]).await?;
+    scene.operator.set("NETWORKS_IN_ALL_NAMESPACES", "false");
+    scene.operator.start()?;
+    let admin = scene.admin();
+    admin.create(&resident(NETWORK, "of-user", "a")).await?;
+    admin.create(&network(NETWORK, "of-admin", "a")).await?;
+    is_provisioned(admin, NETWORK, "of-admin").await?;
+    let reason = "NetworkAttachmentDefinitionInvalid";
+    is(
+        admin,
+        NETWORK,
+        "a/of-user",
+        reason,
+        "NETWORKS_IN_ALL_NAMESPACES",
+    )
+    .await?;
+    has_no_definition(admin, "a/of-user").await
+}

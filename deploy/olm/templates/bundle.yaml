@@ -8,6 +8,8 @@
 {{- end }}
 {{- $version := get $operator.metadata.labels "app.kubernetes.io/version" }}
 {{- $container := first $operator.spec.template.spec.containers }}
+{{- /* OLM lets every user with the role "edit" create networks, and does not install the admission policy that checks them. */}}
+{{- $_ := set $container "env" (append $container.env (dict "name" "NETWORKS_IN_ALL_NAMESPACES" "value" "false")) }}
 {{- $bound := list }}
 apiVersion: operators.coreos.com/v1alpha1
 kind: ClusterServiceVersion
@@ -30,6 +32,9 @@ spec:
     The operator configures SR-IOV network cards, and gives their virtual functions to pods. It keeps the API of the SR-IOV network operator.
 
     Create a `SriovOperatorConfig` with the name `default` in the namespace of the operator. Networks need Multus.
+
+    **Apply the ValidatingAdmissionPolicies and the NetworkPolicy of the chart first**, because OLM does not install them. Without them, a compromised node can
+    change other nodes and the pods of the operator. `docs/olm.md` has the command, and shows how to allow networks outside the namespace of the operator.
   version: {{ $version }}
   maturity: alpha
   minKubeVersion: 1.30.0

@@ -60,6 +60,7 @@ impl Checker {
             },
             networks: NetworkSettings {
                 operator_namespace: state.namespace.clone(),
+                in_all_namespaces: state.settings.networks_in_all_namespaces,
                 resource_prefix: state.settings.resource_prefix.clone(),
                 resource_name_keys: Vec::new(),
             },

@@ -19,6 +19,7 @@ fn of(kind: NetworkKind, namespace: &str, spec: &Value) -> Result<Value, Vec<Fie
     let settings = NetworkSettings {
         resource_name_keys: Vec::new(),
         operator_namespace: NAMESPACE.into(),
+        in_all_namespaces: true,
         resource_prefix: "openshift.io".into(),
     };
     NetworkDefinition::new(&network, Some("u"), spec, &settings).map(|it| it.object())

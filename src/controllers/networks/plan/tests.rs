@@ -114,6 +114,7 @@ fn settings() -> NetworkSettings {
     NetworkSettings {
         resource_name_keys: vec!["example.com/resource".into()],
         operator_namespace: NS.into(),
+        in_all_namespaces: true,
         resource_prefix: "openshift.io".into(),
     }
 }
