@@ -2,8 +2,6 @@
 
 use std::{sync::Arc, time::Instant};
 
-use serde_json::Value;
-
 use super::{
     caches::ConfigCaches,
     certificates::IssuedCertificates,
@@ -163,7 +161,7 @@ impl Deployer {
         let (mut kept, mut has_created) = (Vec::new(), false);
         let once = rendered.created_once.into_iter();
         let objects = rendered.objects.into_iter().map(|object| (object, false));
-        for (mut object, once) in once.map(|object| (object, true)).chain(objects) {
+        for (object, once) in once.map(|object| (object, true)).chain(objects) {
             let reference = match ObjectRef::of(&object) {
                 Ok(reference) => reference,
                 Err(error) => {
@@ -171,13 +169,15 @@ impl Deployer {
                     continue;
                 }
             };
-            if let Some(version) = webhook.required_version(&reference) {
-                object["metadata"]["resourceVersion"] = version.into();
-            }
             if webhook.can_apply(&reference) {
-                has_created |= self
-                    .apply(config, component, &reference, &object, once, report)
-                    .await;
+                let applied = if once {
+                    self.applier.create_once(&object).await
+                } else {
+                    let version = webhook.required_version(&reference);
+                    self.applier.apply_to(&object, version).await
+                };
+                has_created |= matches!(applied, Ok(Applied::Created));
+                self.record_apply(config, component, &reference, applied, report);
             }
             kept.push(reference);
         }
@@ -187,21 +187,15 @@ impl Deployer {
         has_created
     }
 
-    /// Applies one object. Returns whether it created the object.
-    async fn apply(
+    /// Records the result of an apply in the metrics, the Events and the report.
+    fn record_apply(
         &self,
         config: &SriovOperatorConfig,
         component: Component,
         reference: &ObjectRef,
-        object: &Value,
-        once: bool,
+        applied: Result<Applied, Error>,
         report: &mut KeyReport,
-    ) -> bool {
-        let applied = if once {
-            self.applier.create_once(object).await
-        } else {
-            self.applier.apply(object).await
-        };
+    ) {
         let metrics = &self.context.metrics;
         let result = match &applied {
             Ok(Applied::Unchanged) => "skipped",
@@ -210,8 +204,7 @@ impl Deployer {
         };
         metrics.applies.with([component.name(), result]).inc();
         match applied {
-            Ok(Applied::Created) => return true,
-            Ok(Applied::Applied | Applied::Unchanged) => {}
+            Ok(Applied::Created | Applied::Applied | Applied::Unchanged) => {}
             Ok(Applied::Repaired(repair)) => {
                 metrics.drift_repairs.with([component.name()]).inc();
                 self.events.record_repair(config, reference, &repair);
@@ -227,7 +220,6 @@ impl Deployer {
                 _ => report.add_lasting_error(component, error),
             },
         }
-        false
     }
 
     /// Deletes the objects of a component that are not in `kept`. Returns whether there was one.

@@ -117,16 +117,30 @@ impl Applier {
     /// - [`Error::Malformed`] and [`Error::Unsupported`]: the template is wrong
     /// - [`Error::Call`]: the API server denied a request
     pub async fn apply(&self, rendering: &Value) -> Result<Applied, Error> {
+        self.apply_to(rendering, None).await
+    }
+
+    /// Does the same, but fails with a conflict if the live object does not have this `resourceVersion`.
+    pub async fn apply_to(
+        &self,
+        rendering: &Value,
+        version: Option<&str>,
+    ) -> Result<Applied, Error> {
         let object = ObjectRef::of(rendering)?;
         let mut applied = Applied::Unchanged;
         // Somebody can change the object before the answer arrives. The next apply is a repair, and repairs are limited.
         while !self.known.is_current(&object, rendering) {
-            applied = self.apply_once(&object, rendering).await?;
+            applied = self.apply_once(&object, rendering, version).await?;
         }
         Ok(applied)
     }
 
-    async fn apply_once(&self, object: &ObjectRef, rendering: &Value) -> Result<Applied, Error> {
+    async fn apply_once(
+        &self,
+        object: &ObjectRef,
+        rendering: &Value,
+        version: Option<&str>,
+    ) -> Result<Applied, Error> {
         let is_repair = self.prepare_write(object, rendering)?;
         let live = self.get(object).await?;
         if let Some(live) = &live {
@@ -136,7 +150,11 @@ impl Applier {
                 self.calls.adopt(object, patch).await?;
             }
         }
-        let answer = match (self.calls.apply(object, rendering).await, &live) {
+        let mut guarded = rendering.clone();
+        if let Some(version) = version {
+            guarded["metadata"]["resourceVersion"] = version.into();
+        }
+        let answer = match (self.calls.apply(object, &guarded).await, &live) {
             (Err(error), Some(live)) if error.is_immutable() => {
                 info!(%object, "recreating the object, because an immutable field differs");
                 self.calls.delete(object, uid(live)).await?;
