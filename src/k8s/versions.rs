@@ -51,6 +51,11 @@ impl Versions {
         (*list == self.lists).then_some(write)
     }
 
+    /// Returns true if the cache has the object from an own write, so that its content can be incomplete.
+    pub(crate) fn has_write(&self, key: &Key) -> bool {
+        self.written.contains_key(key)
+    }
+
     /// The list contains the object in this version. Returns whether that counts.
     pub(crate) fn is_listed(&self, key: &Key, uid: &str, version: u64) -> bool {
         let write = self.last_write(key);

@@ -122,7 +122,7 @@ impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
             .read()
             .get(&object.key)
             .is_some_and(|held| held.version == object.version && held.uid == object.uid);
-        if !is_known
+        if (!is_known || order.versions.has_write(&object.key))
             && order
                 .versions
                 .is_listed(&object.key, &object.uid, object.version)

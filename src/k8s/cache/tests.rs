@@ -341,3 +341,16 @@ async fn own_writes_are_visible_immediately_and_are_never_undone() {
         "the watch shows what was before the deletion"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_list_replaces_the_expected_result_of_an_own_write() {
+    let scene = Scene::filled(api(&[("a", 1)])).await;
+    let before = scene.cache.get("", "a").unwrap();
+    scene.api.compact(|api| {
+        let version = api.put(NODES, node("a", 3));
+        let expected = before.with(version, Sized { size: 2 });
+        scene.cache.record(&Key::new("", "a"), expected);
+    });
+    assert_eq!(scene.held(), [("a".to_owned(), 2)]);
+    scene.until(&[("a", 3)]).await;
+}
