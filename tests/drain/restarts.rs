@@ -8,7 +8,7 @@ use serde_json::json;
 use super::daemons::Daemons;
 use super::*;
 use crate::support::gateway::Trouble;
-use crate::support::kinds::POOL;
+use crate::support::kinds::{CONFIG, POOL};
 use crate::support::world;
 
 const NODES: usize = 20;
@@ -164,4 +164,26 @@ async fn drains_continue_with_another_leader() -> Result<()> {
     drains_left_nothing(&admin).await?;
     println!("the end of the second replica's log:\n{}", second.log(20));
     scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
+    let mut scene = scene().await?;
+    let admin = scene.admin().clone();
+    scene.configure(&json!({})).await?;
+    admin
+        .create(&world::custom(POOL, "all", &json!({ "maxUnavailable": 0 })))
+        .await?;
+    join(&admin, "one", &json!({})).await?;
+    ask(&admin, "one", DRAIN).await?;
+    let is_blocked = async || {
+        let condition = world::condition(&admin.must_get(CONFIG, "default").await?, "Draining")?;
+        ensure!(condition["reason"] == "DrainBlocked", "{condition}");
+        Ok(())
+    };
+    eventually(PATIENCE, "the condition", is_blocked).await?;
+    scene.operator.kill();
+    scene.operator.start()?;
+    scene.operator.ready().await?;
+    throughout(A_WHILE * 3, "the condition", is_blocked).await
 }

@@ -42,8 +42,14 @@ impl DrainEvents {
     ) {
         info!(node, ?reason, note, "the drain has advanced");
         self.unblock(node);
-        self.events
-            .publish(&self.reference(node, state), reason, note);
+        let about = self.reference(node, state);
+        self.events.publish(&about, reason, note);
+        if reason == Reason::DrainEnded {
+            // The next drain gets its own Events, even for the same cause.
+            for cause in [Reason::DrainBlocked, Reason::DrainWaiting] {
+                self.events.record_new(&about, cause, &[""; 0]);
+            }
+        }
     }
 
     /// Records why a node waits or makes no progress. Call this at each reconcile.
@@ -54,7 +60,9 @@ impl DrainEvents {
         reason: Reason,
         note: &str,
     ) {
-        self.set_blocked(node, (reason == Reason::DrainBlocked).then_some(note));
+        if reason != Reason::NodeStalled {
+            self.set_blocked(node, (reason == Reason::DrainBlocked).then_some(note));
+        }
         let about = self.reference(node, state);
         self.events.record_new(&about, reason, &[note]);
     }

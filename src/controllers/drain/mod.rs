@@ -101,8 +101,7 @@ impl Controller for Drains {
         let writer = Arc::new(DrainWriter::new(context, &slots, &caches));
         let queue = inputs.queue();
         queue.add(DrainKey::PausedPools);
-        // After this time, the controller knows which nodes cannot drain.
-        queue.add_after(DrainKey::Conditions, LEADER_SETTLE);
+        queue.add(DrainKey::Conditions);
         Self {
             client: context.client.clone(),
             namespace: namespace.to_owned(),
@@ -395,6 +394,11 @@ impl Drains {
 
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
     async fn conditions(&self) -> Result<Outcome, Error> {
+        // Only after this time, a new leader knows which nodes cannot drain.
+        let left = (LEADER_SETTLE + GATHER).saturating_sub(self.started.elapsed());
+        if !left.is_zero() {
+            return Ok(Outcome::Again(left));
+        }
         let now = Timestamp::now();
         let stalled = self.stalled_nodes.find(now).await;
         for node in &stalled.listed {
