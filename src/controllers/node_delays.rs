@@ -8,7 +8,7 @@
 //! | the drain request can be for an earlier spec | `policies` | `drain` |
 //! | the drain is blocked | `drain` | `rollout_status` |
 //!
-//! A new leader finds the facts again when it reconciles the nodes.
+//! A new leader finds the facts again when it reconciles the nodes, except for the time of the last spec.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,7 +33,7 @@ pub struct NodeDelays {
 
 #[derive(Default)]
 struct DelayTable {
-    /// Contains only nodes with a delay.
+    /// A node without facts has no entry.
     nodes: BTreeMap<Box<str>, NodeDelay>,
     /// The nodes for the next call of [`NodeDelays::changed`].
     changed: BTreeSet<Box<str>>,

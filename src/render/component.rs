@@ -1,6 +1,7 @@
 //! The components that the config deploys.
 //!
 //! To add a component, add a directory of templates, a module in `components` and a line to the table here.
+//! `docs/architecture.md` lists the steps for the chart and the tests.
 
 use std::fmt;
 

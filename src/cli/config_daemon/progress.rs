@@ -12,7 +12,8 @@ use crate::{
     rollout_status::{ConditionKind, OwnedFields, ProgressTimeout, STATUS_MANAGER},
 };
 
-/// A config daemon that changes nothing for this time makes no progress. A node needs less time to restart.
+/// The commands report a config daemon earlier than the operator, because their user looks for a problem and no alert fires. A node
+/// needs less time to restart.
 const QUIET: ProgressTimeout = ProgressTimeout(Duration::from_secs(600));
 
 /// The progress of the config daemon of a node.
