@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::chart;
 use crate::support::kinds::{CONFIG, DAEMON_SET, MUTATING, NODE, POLICY, text};
-use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, Scene, both_webhooks};
+use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::{eventually, throughout};
 use crate::support::{NAMESPACE, world};
 
@@ -96,23 +96,19 @@ async fn after_a_change_to_in_process_the_workloads_are_deleted() -> Result<()> 
     chart::grant(scene.admin(), "in-process").await?;
     scene.operator.set("ADMISSION_SERVING", "in-process");
     scene.operator.start()?;
-    eventually(
-        Duration::from_secs(20),
-        "the workload to be deleted",
-        async || {
-            let left: Vec<String> = scene
-                .objects()
-                .await?
-                .into_keys()
-                .filter(|name| {
-                    let of_webhook = name.contains(" operator-webhook");
-                    of_webhook && !name.contains("-service") && !name.contains("-cert")
-                })
-                .collect();
-            ensure!(left.is_empty(), "these objects still exist: {left:?}");
-            Ok(())
-        },
-    )
+    eventually(PATIENCE, "the workload to be deleted", async || {
+        let left: Vec<String> = scene
+            .objects()
+            .await?
+            .into_keys()
+            .filter(|name| {
+                let of_webhook = name.contains(" operator-webhook");
+                of_webhook && !name.contains("-service") && !name.contains("-cert")
+            })
+            .collect();
+        ensure!(left.is_empty(), "these objects still exist: {left:?}");
+        Ok(())
+    })
     .await?;
     let service = scene
         .admin()
@@ -131,7 +127,7 @@ async fn the_keys_stay_on_the_control_plane_if_it_has_nodes() -> Result<()> {
         let labels = json!({ "node-role.kubernetes.io/control-plane": label });
         let patch = json!({ "metadata": { "labels": labels } });
         scene.admin().merge(NODE, "worker-0", &patch).await?;
-        eventually(Duration::from_secs(20), "the affinity", async || {
+        eventually(PATIENCE, "the affinity", async || {
             for name in ["operator-webhook", "network-resources-injector"] {
                 let live = scene.admin().must_get(DAEMON_SET, name).await?;
                 let nodes = &live["spec"]["template"]["spec"]["affinity"]["nodeAffinity"];
@@ -150,7 +146,7 @@ async fn the_condition_names_a_workload_without_a_node() -> Result<()> {
     let scene = start_dedicated().await?;
     scene.configure(&both_webhooks()).await?;
     let status = json!({ "observedGeneration": 1, "desiredNumberScheduled": 0 });
-    eventually(Duration::from_secs(20), "the condition", async || {
+    eventually(PATIENCE, "the condition", async || {
         let admin = scene.admin();
         admin
             .merge_status(DAEMON_SET, "operator-webhook", &status)

@@ -90,6 +90,15 @@ async fn a_failure_affects_one_component_is_named_and_recovers_without_a_restart
             "ValidatingWebhookConfiguration policy-engine",
         ])
         .await?;
+    eventually(PATIENCE, "the operator webhook to be ready", async || {
+        let ready = world::condition(&scene.admin().must_get(CONFIG, "default").await?, "Ready")?;
+        ensure!(
+            !text(&ready, "/message").contains("operator-webhook:"),
+            "{ready}"
+        );
+        Ok(())
+    })
+    .await?;
     tokio::time::sleep(Duration::from_secs(1)).await;
     // The condition does not change while nothing changes, so that it triggers no reconcile.
     let read_status = async || -> Result<Value> {

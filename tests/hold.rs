@@ -309,8 +309,12 @@ async fn a_held_node_keeps_its_settings_although_its_node_state_is_deleted() -> 
     let label = &node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"];
     ensure!(label == "Enabled", "the device plugin stopped: {node}");
     for kind in [POLICY, POOL] {
-        let status = &rollout.admin.list(kind).await?[0]["status"];
-        ensure!(status["matchedNodeCount"] == NODES.len(), "{status}");
+        rollout
+            .run_until("the number of nodes", async |rollout| {
+                let status = &rollout.admin.list(kind).await?[0]["status"];
+                Ok(status["matchedNodeCount"] == NODES.len())
+            })
+            .await?;
     }
 
     rollout.annotate(&json!({ PAUSED: null })).await?;

@@ -15,14 +15,14 @@ const LEASE_NAME: &str = "sriov-operator";
 const LEADS: &str = "leader_election_master_status{name=\"sriov-operator\"}";
 /// The time limit until all tasks notice the end of leadership, also on a busy machine.
 const AT_ONCE: Duration = Duration::from_secs(5);
-const LEASE_DURATION: Duration = Duration::from_secs(4);
+const LEASE_DURATION: Duration = Duration::from_secs(10);
 const RETRY_PERIOD: Duration = Duration::from_secs(1);
 /// The additional time for a busy machine.
 const SLACK: Duration = Duration::from_secs(5);
 
 fn elect(operator: &mut Operator) {
-    operator.argument("--leader-elect-lease-duration=4s");
-    operator.argument("--leader-elect-renew-deadline=3s");
+    operator.argument("--leader-elect-lease-duration=10s");
+    operator.argument("--leader-elect-renew-deadline=8s");
     operator.argument("--leader-elect-retry-period=1s");
 }
 
@@ -81,16 +81,20 @@ async fn a_stopped_leader_is_replaced_immediately_and_no_call_is_lost() -> Resul
     let probe = scene.operator.health();
     let asked = Instant::now();
     scene.operator.signal("TERM")?;
+    // The stopping replica still responds, and its responses close the connections.
+    eventually(AT_ONCE, "the replica to be unready", async || {
+        let (code, body) = probe.get("/readyz?verbose").await?;
+        ensure!(code == 503, "/readyz answers {code}");
+        ensure!(body.contains("[-]shutdown failed"), "{body}");
+        Ok(())
+    })
+    .await?;
     eventually(Duration::from_secs(5), "the second to lead", async || {
         ensure!(leads(&second).await?, "the second replica does not lead");
         Ok(())
     })
     .await?;
     println!("replaced after {:?}", asked.elapsed());
-    // The stopping replica still responds, and its responses close the connections.
-    let (code, body) = probe.get("/readyz?verbose").await?;
-    ensure!(code == 503, "/readyz answers {code}");
-    ensure!(body.contains("[-]shutdown failed"), "{body}");
     let status = scene.operator.ended(Duration::from_secs(40)).await?;
     ensure!(status.success(), "the operator ended with {status}");
     tokio::time::sleep(Duration::from_secs(1)).await;

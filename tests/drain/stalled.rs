@@ -101,8 +101,10 @@ async fn a_node_without_progress_is_reported_with_the_nodes_that_wait_for_it() -
     tokio::time::sleep(A_WHILE).await;
     ensure!(writes()? == before, "it wrote the condition again");
 
-    report(&admin, "one", "Succeeded").await?;
-    ask(&admin, "one", IDLE).await?;
+    for node in nodes.into_iter().rev() {
+        report(&admin, node, "Succeeded").await?;
+        ask(&admin, node, IDLE).await?;
+    }
     condition_is(&admin, "False", &[]).await?;
     scene.was_allowed_everything()
 }

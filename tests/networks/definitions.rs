@@ -187,7 +187,12 @@ async fn a_correct_definition_is_not_written_and_events_are_recorded_once() -> R
     let stored = admin.must_get(NETWORK, "sriovnetwork").await?;
     scene.operator.stop().await?;
     scene.operator.start()?;
-    scene.operator.ready().await?;
+    eventually(PATIENCE, "a reconcile of the networks", async || {
+        let name = r#"controller_runtime_reconcile_total{controller="networks",result="success"}"#;
+        ensure!(scene.operator.metric(name).await? > Some(0.0));
+        Ok(())
+    })
+    .await?;
     stays(&admin, "team/sriovnetwork", &definition).await?;
     let now = admin.must_get(NETWORK, "sriovnetwork").await?;
     ensure!(now["metadata"]["resourceVersion"] == stored["metadata"]["resourceVersion"]);
