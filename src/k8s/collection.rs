@@ -17,6 +17,8 @@ use super::{
 /// The default number of objects in a page of a list. For nodes, this is about a megabyte. The pages are small, because several
 /// caches are filled at the same time.
 const PAGE_SIZE: u32 = 100;
+/// The same for objects that untrusted users can create, with more than a megabyte each.
+pub const SMALL_PAGE: u32 = 20;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the API server keeps one watch open. This limits how long a dead connection goes unnoticed.
 const WATCH_SECONDS: u32 = 60;
@@ -89,10 +91,10 @@ impl Collection {
         self
     }
 
-    /// Lists so many objects at a time. Use a small number if users can create large objects, because a page is held in memory.
+    /// Lists few objects at a time. Use this if users can create large objects, because a page is held in memory.
     #[must_use]
-    pub fn in_pages_of(mut self, objects: u32) -> Self {
-        self.page_size = objects;
+    pub fn in_small_pages(mut self) -> Self {
+        self.page_size = SMALL_PAGE;
         self
     }
 

@@ -22,7 +22,7 @@ const MAX_WAITING: usize = 100;
 
 /// The NADs of all namespaces. Tenants can create them, with more than a megabyte each.
 pub(super) fn collection() -> Collection {
-    Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions").in_pages_of(20)
+    Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions").in_small_pages()
 }
 
 /// The NADs could not be listed. A retry may succeed.

@@ -15,7 +15,12 @@ use tracing::debug;
 use super::ConfigKey;
 use crate::{
     controllers::Queue,
-    k8s::{cache::Subscription, call::call, collection::Collection, pod::waiting_cause},
+    k8s::{
+        cache::Subscription,
+        call::call,
+        collection::{Collection, SMALL_PAGE},
+        pod::waiting_cause,
+    },
     render::Component,
     stores::{Cache, Caches},
     text::{one_line, shorten},
@@ -295,7 +300,8 @@ impl Pods {
     /// Returns the message of the last Event that warns about a pod.
     async fn last_warning(&self, pod: &str) -> Option<String> {
         let selector = format!("involvedObject.kind=Pod,involvedObject.name={pod},type=Warning");
-        let params = ListParams::default().fields(&selector);
+        // A pod has few different warnings, but its node can create many large ones.
+        let params = ListParams::default().fields(&selector).limit(SMALL_PAGE);
         let warnings = call("list the Events of", pod, self.events.list(&params)).await;
         let warnings = warnings.inspect_err(|error| debug!(%error, "a pod has no explanation"));
         let last = warnings.ok()?.items.into_iter().max_by_key(|event| {

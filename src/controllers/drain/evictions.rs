@@ -79,7 +79,9 @@ pub(crate) struct Evictions {
 impl Evictions {
     /// Starts to watch the pods of a node. The node must be cordoned, so that the first list contains all pods to evict.
     pub(crate) fn start(client: &Client, node: &str, queue: &Queue<DrainKey>) -> Self {
-        let pods = Collection::new("/api/v1/pods").with_field("spec.nodeName", node);
+        let pods = Collection::new("/api/v1/pods")
+            .with_field("spec.nodeName", node)
+            .in_small_pages();
         let (pods, watch) = Cache::new(client, pods, from_json);
         let key = DrainKey::Node(node.into());
         let subscription = pods.subscribe({

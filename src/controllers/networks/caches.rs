@@ -36,7 +36,8 @@ impl NetworkCaches {
     /// Watches the objects, and adds the affected networks to the queue.
     pub(crate) fn new(caches: &Caches, inputs: &mut Inputs<NetworkRef>) -> Self {
         let networks = NetworkKind::ALL.map(|kind| {
-            let all = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
+            let all =
+                Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural())).in_small_pages();
             inputs.watch(caches.get(all), move |change, queue| {
                 queue.add(network(kind, &change.key.namespace, &change.key.name));
             })
