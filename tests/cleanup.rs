@@ -5,12 +5,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use crate::support::cluster::Cluster;
+use crate::support::cluster::{Cluster, client};
 use crate::support::kinds::{
-    ACCOUNT, CONFIG, LEASE, NETWORK, NODE, NODE_STATE, POOL, ROLE_BINDING, SECRET, text,
+    ACCOUNT, CLUSTER_ROLE, CONFIG, LEASE, NETWORK, NODE, NODE_STATE, POOL, ROLE_BINDING, SECRET,
+    VALIDATING, text,
 };
 use crate::support::operator::account_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
+use crate::support::user::User;
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, cli, world};
 
@@ -184,13 +186,11 @@ async fn missing_rights_are_named_and_the_rest_is_deleted() -> Result<()> {
     scene.operator.start()?;
     scene.is_ready().await?;
     scene.operator.stop().await?;
+    let all_of = |group| json!({ "apiGroups": [group], "resources": ["*"], "verbs": ["*"] });
     let role = json!({
         "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
         "metadata": { "name": "some-rights" },
-        "rules": [
-            { "apiGroups": ["sriovnetwork.openshift.io"], "resources": ["*"], "verbs": ["*"] },
-            { "apiGroups": ["admissionregistration.k8s.io"], "resources": ["*"], "verbs": ["*"] },
-        ],
+        "rules": [all_of("sriovnetwork.openshift.io"), all_of("")],
     });
     let binding = json!({
         "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
@@ -210,6 +210,25 @@ async fn missing_rights_are_named_and_the_rest_is_deleted() -> Result<()> {
     let kubeconfig = directory.path().join("somebody.kubeconfig");
     let own = account_kubeconfig(scene.admin(), &admin, "somebody").await?;
     std::fs::write(&kubeconfig, own)?;
+
+    // While the webhooks stay registered, their certificates stay too.
+    cli::run(&kubeconfig, &["cleanup", "--timeout=1s"])
+        .await?
+        .failed()?;
+    scene
+        .admin()
+        .must_get(SECRET, "operator-webhook-cert")
+        .await?;
+    let rules = json!({ "rules": [all_of("sriovnetwork.openshift.io"), all_of("admissionregistration.k8s.io")] });
+    scene
+        .admin()
+        .merge(CLUSTER_ROLE, "some-rights", &rules)
+        .await?;
+    let user = User::new(client(&std::fs::read_to_string(&kubeconfig)?).await?);
+    eventually(PATIENCE, "the new rights", async || {
+        user.list(VALIDATING).await
+    })
+    .await?;
 
     let began = Instant::now();
     let complaint = cli::run(&kubeconfig, &["cleanup", "--timeout=5m"])

@@ -267,11 +267,16 @@ impl Cleaner {
             let objects = teardown::all_objects(component, ClusterType::OpenShift);
             teardown::remove(&self.applier, objects)
         });
-        for removal in join_all(removals).await {
+        let removals = join_all(removals).await;
+        let is_registered = removals.iter().any(|removal| removal.is_registered);
+        for removal in removals {
             for object in removal.removed {
                 self.say(&format!("remove {object}"));
             }
             problems.extend(removal.errors.into_iter().map(CleanupProblem::from));
+        }
+        if is_registered {
+            return problems;
         }
         let api: Api<Secret> = self.namespaced();
         for secret in self.own_secrets().await {

@@ -23,6 +23,8 @@ pub(crate) struct Removal {
     pub(crate) removed: Vec<ObjectRef>,
     /// Objects that could not be deleted.
     pub(crate) errors: Vec<Error>,
+    /// A webhook configuration stays, so that the API server still needs its backend and its certificate.
+    pub(crate) is_registered: bool,
 }
 
 /// Deletes those of the objects that exist and belong to the operator: webhook configurations first, then the others in
@@ -32,10 +34,10 @@ pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> Re
     objects.reverse();
     objects.sort_by_key(|object| !is_webhook_configuration(object.kind));
     let mut removal = Removal::default();
-    let (mut calls_may_come, mut is_registered) = (false, false);
+    let mut calls_may_come = false;
     for object in objects {
         let is_configuration = is_webhook_configuration(object.kind);
-        if is_registered && !is_configuration {
+        if removal.is_registered && !is_configuration {
             break;
         }
         if calls_may_come && !is_configuration {
@@ -49,7 +51,7 @@ pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> Re
             }
             Ok(false) => {}
             Err(error) => {
-                is_registered |= is_configuration;
+                removal.is_registered |= is_configuration;
                 removal.errors.push(error);
             }
         }
