@@ -230,23 +230,16 @@ async fn an_idle_operator_sends_no_requests_about_certificates() -> Result<()> {
     let scene = Scene::registered().await?;
     both_answer(&scene).await?;
     scene.settled_writes().await?;
-    let asked = |calls: Vec<crate::support::audit::Call>| -> Vec<String> {
-        calls
-            .into_iter()
-            // The Lease is renewed all the time.
-            .filter(|call| call.verb != "watch" && !call.uri.contains("/leases"))
-            .map(|call| format!("{} {}", call.verb, call.uri))
-            .collect()
-    };
-    let before = asked(scene.cluster.calls()?).len();
+    let mark = scene.mark()?;
     // After each change of the config, the operator reads all objects once.
     for round in 0..3 {
         let note = json!({ "metadata": { "annotations": { "round": format!("{round}") } } });
         scene.admin().merge(CONFIG, "default", &note).await?;
         tokio::time::sleep(Duration::from_millis(700)).await;
     }
-    let since = asked(scene.cluster.calls()?).split_off(before);
-    ensure!(since.is_empty(), "unexpected requests: {since:#?}");
+    scene
+        .stays_quiet(&mark, "after changes without an effect")
+        .await?;
 
     let metrics = &scene.operator;
     for certificate in ["ca", "operator-webhook", "injector"] {
@@ -410,7 +403,12 @@ async fn cert_manager_and_the_operator_do_not_overwrite_each_others_secrets() ->
     let issuer = Issuer::new("cert-manager")?;
     let bundle = issuer.bundle();
     let _stand_in = StandIn::start(scene.admin(), Role::CertManager, issuer);
-    says(&scene, "Ready", &["False", ENDPOINTS[0].1, "cert-manager"]).await?;
+    says(
+        &scene,
+        "Ready",
+        &["False", ENDPOINTS[0].1, ENDPOINTS[1].1, "cert-manager"],
+    )
+    .await?;
     let secrets = async || -> Result<Vec<Value>> {
         let mut all = Vec::new();
         for (_, name) in ENDPOINTS {

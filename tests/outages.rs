@@ -180,6 +180,7 @@ async fn the_operator_waits_for_an_api_server_that_denies_or_does_not_respond() 
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;
     scene.is_ready().await?;
+    scene.is_called().await?;
     injects(&scene, "fast").await?;
 
     for (index, trouble) in [
@@ -314,11 +315,16 @@ async fn the_webhook_server_runs_longer_than_its_registration() -> Result<()> {
     let scene = Scene::registered().await?;
     let service = "operator-webhook-service";
     let off = json!({ "enableOperatorWebhook": false });
+    let began = Instant::now();
     scene.reconfigure(&off).await?;
-    scene.has_webhooks(INJECTOR_WEBHOOK).await?;
+    scene.is_deleted(SERVICE, service).await?;
     // The server still answers calls of an API server that does not know about the deletion.
-    scene.admin().must_get(SERVICE, service).await?;
-    scene.is_deleted(SERVICE, service).await
+    ensure!(
+        began.elapsed() >= Duration::from_secs(1),
+        "the Service was deleted too early"
+    );
+    ensure!(scene.webhooks().await? == INJECTOR_WEBHOOK);
+    Ok(())
 }
 
 #[tokio::test]
@@ -384,6 +390,7 @@ async fn with_a_client_ca_only_the_api_server_can_call() -> Result<()> {
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;
     scene.is_ready().await?;
+    scene.is_called().await?;
     // The API server presents its certificate, and gets a response.
     injects(&scene, "fast").await?;
     let answer = scene.admin().ask_create(&policy(500)).await?;

@@ -199,22 +199,19 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
     let first = ca_data(&scene).await?["ca.crt"].clone();
 
     let mut successor = Value::Null;
-    for phase in [Phase::Publishing, Phase::Settling, Phase::Retiring] {
+    let phases = [Phase::Publishing, Phase::Settling, Phase::Retiring];
+    for (index, phase) in phases.into_iter().enumerate() {
         let rotation = Duration::from_secs(pace.ca);
         let data = eventually(rotation, &format!("phase {phase:?}"), async || {
             let data = ca_data(&scene).await?;
-            // The first phase is short, so that the test may only see the next one.
-            let seen = is_in(phase, &data)
-                || (phase == Phase::Publishing && is_in(Phase::Settling, &data));
+            // The first phases are short, so that the test may only see a later one.
+            let seen = phases[index..].iter().any(|phase| is_in(*phase, &data));
             ensure!(seen, "the Secret has the keys {:?}", keys(&data));
             Ok(data)
         })
         .await?;
         scene.operator.kill();
-        let made = match phase {
-            Phase::Publishing | Phase::Settling => data["next.crt"].clone(),
-            Phase::Retiring => data["ca.crt"].clone(),
-        };
+        let made = data.get("next.crt").unwrap_or(&data["ca.crt"]).clone();
         if successor.is_null() {
             successor = made.clone();
         }

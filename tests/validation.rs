@@ -153,6 +153,7 @@ async fn with_dev_mode_unsupported_nics_are_allowed() -> Result<()> {
     scene.operator.start()?;
     scene.configure(&both_webhooks()).await?;
     scene.is_ready().await?;
+    scene.is_validating().await?;
     let answer = scene.admin().ask_create(&policy("nics", "ens1f0")).await?;
     answer.object()?;
     // The other rules still apply.
@@ -177,6 +178,7 @@ async fn invalid_stored_objects_are_ignored() -> Result<()> {
     scene.operator.start()?;
     scene.configure(&both_webhooks()).await?;
     scene.is_ready().await?;
+    scene.is_validating().await?;
     let admin = scene.admin();
     for _ in 0..3 {
         admin

@@ -13,7 +13,7 @@ use super::kinds::{CONFIG, DAEMON_SET, Kind, MUTATING, NEW_EVENT, VALIDATING, te
 use super::load::is_answered;
 use super::operator::Operator;
 use super::proxy::{PROBED_OFTEN, PROBED_RARELY, Pod, ServiceProxy};
-use super::user::User;
+use super::user::{DeniedBy, User};
 use super::wait::eventually;
 use super::workload::Workload;
 use super::{manifests, world};
@@ -97,8 +97,25 @@ impl Scene {
         scene.configure(&both_webhooks()).await?;
         scene.operator.start()?;
         scene.is_ready().await?;
-        is_answered(scene.admin()).await?;
+        scene.is_called().await?;
         Ok(scene)
+    }
+
+    /// Waits until the API server calls all three webhooks. It reads a new configuration later than the operator reports `Ready`.
+    pub(crate) async fn is_called(&self) -> Result<()> {
+        self.is_validating().await?;
+        is_answered(self.admin()).await
+    }
+
+    /// Waits until the API server calls the validating webhook.
+    pub(crate) async fn is_validating(&self) -> Result<()> {
+        let other = world::custom(CONFIG, "other", &json!({}));
+        eventually(PATIENCE, "the validating webhook", async || {
+            let answer = self.admin().ask_create(&other).await?;
+            ensure!(answer.denied_by() == Some(DeniedBy::Webhook), "{answer:?}");
+            Ok(())
+        })
+        .await
     }
 
     /// Probes the readiness as rarely as a kubelet from now on. A replica that is unready for a moment gets no calls for some
