@@ -13,6 +13,7 @@ use crate::support::issuer::{
     CONFIGURATIONS, ENDPOINTS, Issuer, Role, StandIn, live_bundle, secret,
 };
 use crate::support::kinds::{CONFIG, Kind, POLICY, SECRET, SERVICE, text};
+use crate::support::load::Load;
 use crate::support::operator::Operator;
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::{Delays, eventually, throughout};
@@ -594,6 +595,12 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
     scene.operator.start()?;
     scene.operator.ready().await?;
     both_answer(scene).await?;
+    // The service CA replaces a whole bundle, so that calls can fail for a moment. Only OpenShift has it, and there it never changes.
+    let load = if [from, to].contains(&Mode::ServiceCa) {
+        None
+    } else {
+        Some(Load::start(scene.admin(), 10).await?)
+    };
     let mut stand_in = None;
     match to {
         Mode::CertManager => {
@@ -650,6 +657,9 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
         answers(scene).await
     })
     .await?;
+    if let Some(load) = load {
+        load.stop().await.has_no_failures(1)?;
+    }
     Ok(stand_in)
 }
 
@@ -748,7 +758,7 @@ async fn the_mode_changes_between_all_modes_of_kubernetes_without_a_failed_call(
 }
 
 #[tokio::test]
-async fn the_mode_changes_to_and_from_the_service_ca_without_a_failed_call() -> Result<()> {
+async fn the_mode_changes_to_and_from_the_service_ca() -> Result<()> {
     let service_ca = Mode::ServiceCa;
     walk(&[
         service_ca,
