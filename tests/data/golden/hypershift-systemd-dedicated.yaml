@@ -175,10 +175,12 @@ spec:
           value: operator-webhook-cert
         image: example.com/sriov-operator
         livenessProbe:
+          failureThreshold: 6
           httpGet:
             path: /healthz
             port: 8081
           initialDelaySeconds: 10
+          timeoutSeconds: 5
         name: webhook-server
         ports:
         - containerPort: 6443
@@ -188,9 +190,10 @@ spec:
             path: /readyz
             port: 8081
           periodSeconds: 5
+          timeoutSeconds: 2
         resources:
           requests:
-            cpu: 10m
+            cpu: 100m
             memory: 50Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -542,10 +545,12 @@ spec:
           value: network-resources-injector-cert
         image: example.com/sriov-operator
         livenessProbe:
+          failureThreshold: 6
           httpGet:
             path: /healthz
             port: 8081
           initialDelaySeconds: 10
+          timeoutSeconds: 5
         name: webhook-server
         ports:
         - containerPort: 6443
@@ -555,9 +560,10 @@ spec:
             path: /readyz
             port: 8081
           periodSeconds: 5
+          timeoutSeconds: 2
         resources:
           requests:
-            cpu: 10m
+            cpu: 100m
             memory: 50Mi
         securityContext:
           allowPrivilegeEscalation: false
