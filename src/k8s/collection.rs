@@ -35,6 +35,7 @@ pub struct Collection {
     field: Option<String>,
     labels: Option<String>,
     has_metadata_only: bool,
+    pub(super) is_required: bool,
     page_size: u32,
 }
 
@@ -48,6 +49,7 @@ impl Collection {
             field: None,
             labels: None,
             has_metadata_only: false,
+            is_required: false,
             page_size: PAGE_SIZE,
         }
     }
@@ -88,6 +90,14 @@ impl Collection {
     #[must_use]
     pub fn metadata_only(mut self) -> Self {
         self.has_metadata_only = true;
+        self
+    }
+
+    /// An unknown kind is an error, and no empty collection. Use this if the operator deletes or changes something because of missing
+    /// objects: a proxy in front of the API server can also answer with 404.
+    #[must_use]
+    pub fn required(mut self) -> Self {
+        self.is_required = true;
         self
     }
 

@@ -113,6 +113,7 @@ impl MissingKind {
                 }
                 self.version = Some(version);
             }
+            sleep(TRY_PAUSE).await;
         }
     }
 }

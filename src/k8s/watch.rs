@@ -2,7 +2,7 @@
 //!
 //! The `watcher` of kube is not sufficient, because it hides bookmarks and reconnections, which show if a cache is up to date.
 //!
-//! A kind that the API server does not know counts as an empty collection until its definition exists.
+//! A kind that the API server does not know counts as an empty collection until its CRD exists, unless the collection is required.
 
 use std::{collections::HashSet, convert::Infallible, sync::Arc, time::Duration};
 
@@ -118,7 +118,7 @@ impl Reflector {
                         () = health.list_requested(turn) => continue,
                     }
                 }
-                Err(error) if error.is_unknown_kind() => {
+                Err(error) if error.is_unknown_kind() && !self.collection.is_required => {
                     self.cache.end_list(&HashSet::new(), 0);
                     health.set_unknown_kind(true);
                     health.end_list(turn, Ok(()));

@@ -133,7 +133,7 @@ impl Caches {
 
     /// The `SriovOperatorConfig` named `default`.
     pub fn config(&self) -> Cache<SriovOperatorConfig> {
-        let configs = Collection::of::<SriovOperatorConfig>(Some(&self.namespace));
+        let configs = Collection::of::<SriovOperatorConfig>(Some(&self.namespace)).required();
         self.get(configs.named(DEFAULT_CONFIG_NAME))
     }
 
@@ -144,17 +144,17 @@ impl Caches {
 
     /// The Namespaces.
     pub fn namespaces(&self) -> Cache<NamespaceSummary> {
-        self.get(Collection::new("/api/v1/namespaces"))
+        self.get(Collection::new("/api/v1/namespaces").required())
     }
 
     /// The Nodes.
     pub fn nodes(&self) -> Cache<NodeSummary> {
-        self.get(Collection::new("/api/v1/nodes"))
+        self.get(Collection::new("/api/v1/nodes").required())
     }
 
     /// The `SriovNetworkNodeState`s of the operator's namespace.
     pub fn node_states(&self) -> Cache<NodeStateSummary> {
-        let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace));
+        let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace)).required();
         let nics = Arc::clone(&self.nics);
         let decode = move |text: &str| NodeStateSummary::decode(text, &nics);
         self.reflectors.cache_with(states, decode)
@@ -162,16 +162,12 @@ impl Caches {
 
     /// The `SriovNetworkNodePolicy` objects of the operator's namespace.
     pub fn policies(&self) -> Cache<StoredPolicy> {
-        self.get(Collection::of::<SriovNetworkNodePolicy>(Some(
-            &self.namespace,
-        )))
+        self.get(Collection::of::<SriovNetworkNodePolicy>(Some(&self.namespace)).required())
     }
 
     /// The `SriovNetworkPoolConfig`s of the operator's namespace.
     pub fn pools(&self) -> Cache<StoredPool> {
-        self.get(Collection::of::<SriovNetworkPoolConfig>(Some(
-            &self.namespace,
-        )))
+        self.get(Collection::of::<SriovNetworkPoolConfig>(Some(&self.namespace)).required())
     }
 
     /// The `ConfigMap` with the supported NICs.
@@ -188,7 +184,9 @@ impl Caches {
 
     /// The `ConfigMap` `nri-control-switches`. `start_up` applies to what it does not set.
     pub fn switches(&self, start_up: Switches) -> Cache<LoadedSwitches> {
-        let config_map = Collection::of::<ConfigMap>(Some(&self.namespace)).named(SWITCHES);
+        let config_map = Collection::of::<ConfigMap>(Some(&self.namespace))
+            .required()
+            .named(SWITCHES);
         self.reflectors.cache_with(config_map, move |text| {
             let ConfigMapData { data } = from_json(text)?;
             let text = data.as_ref().and_then(|data| data.get(CONFIG_KEY));
@@ -201,12 +199,20 @@ impl Caches {
     where
         T: DeserializeOwned + Send + Sync + 'static,
     {
-        self.get(Collection::of::<ConfigMap>(Some(&self.namespace)).named(name))
+        self.get(
+            Collection::of::<ConfigMap>(Some(&self.namespace))
+                .required()
+                .named(name),
+        )
     }
 
     /// One Secret of the operator's namespace.
     pub fn secret(&self, name: &str) -> Cache<Secret> {
-        self.get(Collection::of::<Secret>(Some(&self.namespace)).named(name))
+        self.get(
+            Collection::of::<Secret>(Some(&self.namespace))
+                .required()
+                .named(name),
+        )
     }
 
     /// The DaemonSets of the operator's namespace.

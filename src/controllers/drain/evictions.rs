@@ -81,7 +81,8 @@ impl Evictions {
     pub(crate) fn start(client: &Client, node: &str, queue: &Queue<DrainKey>) -> Self {
         let pods = Collection::new("/api/v1/pods")
             .with_field("spec.nodeName", node)
-            .in_small_pages();
+            .in_small_pages()
+            .required();
         let (pods, watch) = Cache::new(client, pods, from_json);
         let key = DrainKey::Node(node.into());
         let subscription = pods.subscribe({

@@ -354,3 +354,17 @@ async fn a_list_replaces_the_expected_result_of_an_own_write() {
     assert_eq!(scene.held(), [("a".to_owned(), 2)]);
     scene.until(&[("a", 3)]).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_required_collection_keeps_its_objects_after_a_404() {
+    let scene = Scene::start(api(&[("a", 1)]), Collection::new(NODES).required());
+    scene.until(&[("a", 1)]).await;
+    scene.api.set_unknown(NODES, true);
+    scene.api.end_watches();
+    sleep(Duration::from_secs(30)).await;
+    assert_eq!(scene.held(), [("a".to_owned(), 1)]);
+    assert!(scene.cache.health().error().is_some());
+    scene.api.set_unknown(NODES, false);
+    scene.api.put(NODES, node("a", 2));
+    scene.until(&[("a", 2)]).await;
+}
