@@ -21,8 +21,13 @@ impl DeletedStates {
         let name = &change.key.name;
         match (change.before, change.after) {
             (Some(before), None) => {
-                self.0.lock().insert(name.clone(), Arc::clone(before));
+                self.0
+                    .lock()
+                    .entry(name.clone())
+                    .or_insert_with(|| Arc::clone(before));
             }
+            // Somebody can delete the new node state too, before its config daemon reports.
+            (_, Some(after)) if after.nics.is_empty() && after.written.configures => {}
             _ => self.forget(name),
         }
     }
@@ -58,6 +63,9 @@ mod tests {
             unknown_state(),
             Key::new("sriov", "a"),
         );
+        let mut restored = state.with(1, state.body.clone());
+        restored.body.written.configures = true;
+        let restored = Arc::new(restored);
         let record = |before, after| {
             let key = &key;
             states.record(&Change { key, before, after });
@@ -65,6 +73,8 @@ mod tests {
         };
         assert!(!record(None, Some(&state)));
         assert!(record(Some(&state), None));
+        assert!(record(None, Some(&restored)) && record(Some(&restored), None));
+        assert!(Arc::ptr_eq(&states.get("a").unwrap(), &state));
         assert!(!record(None, Some(&state)));
     }
 }

@@ -15,6 +15,7 @@
 //!
 //! If somebody deletes the state of an existing node, the operator creates it again with the former spec. If a held change makes the
 //! former spec unknown, the node has no node state until the hold ends. Meanwhile, its config daemon changes nothing.
+//! A leader that has not seen the deletion does not know the NICs, and treats the node as a new one.
 
 mod deleted_states;
 mod gate;
