@@ -259,3 +259,21 @@ async fn a_node_pauses_only_its_own_pool_and_only_with_a_drain() -> Result<()> {
     becomes(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, false).await
 }
+
+#[tokio::test]
+async fn a_node_that_may_not_drain_does_not_keep_its_pool_paused() -> Result<()> {
+    let mut scene = installed().await?;
+    let admin = scene.admin().clone();
+    workers(&admin).await?;
+    scene.operator.start()?;
+    let limit = |nodes: u8| json!({ "spec": { "maxUnavailable": nodes } });
+    admin.merge(POOL, "all", &limit(1)).await?;
+    ask(&admin, "one", DRAIN).await?;
+    becomes(&admin, "one", COMPLETE, true).await?;
+    admin.merge(POOL, "all", &limit(0)).await?;
+    ask(&admin, "two", DRAIN).await?;
+    has_event(&admin, "two", "Warning", "DrainBlocked", "maxUnavailable").await?;
+    ask(&admin, "one", IDLE).await?;
+    becomes(&admin, "one", IDLE, false).await?;
+    pool_is(&admin, IDLE, false).await
+}

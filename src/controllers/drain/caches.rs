@@ -24,7 +24,7 @@ pub(crate) struct DrainCaches {
     pub(crate) states: Cache<NodeStateSummary>,
     pub(crate) config: Cache<SriovOperatorConfig>,
     pub(crate) pools: Cache<StoredPool>,
-    /// The nodes whose drain an administrator holds.
+    /// The nodes whose drain waits for an administrator, or for a new spec.
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
     /// `None` on other platforms.
     pub(crate) openshift: Option<OpenShiftCaches>,

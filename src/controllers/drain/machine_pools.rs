@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     cluster::label_selector::Selector,
-    controllers::Error,
+    controllers::{Error, NodeDelays},
     drain::{
         pause::{self, PauseStep},
         protocol::{DrainStep, is_asking, is_busy, next},
@@ -38,6 +38,7 @@ pub(crate) enum PoolPause {
 pub(crate) struct MachinePools {
     caches: Arc<DrainCaches>,
     writer: Arc<DrainWriter>,
+    delays: NodeDelays,
     /// Locked while a pool is read and written, so that nodes of one pool do not disturb each other.
     turn: tokio::sync::Mutex<()>,
     /// The pool of each MachineConfig, which never changes.
@@ -45,10 +46,15 @@ pub(crate) struct MachinePools {
 }
 
 impl MachinePools {
-    pub(crate) fn new(caches: &Arc<DrainCaches>, writer: &Arc<DrainWriter>) -> Self {
+    pub(crate) fn new(
+        caches: &Arc<DrainCaches>,
+        writer: &Arc<DrainWriter>,
+        delays: &NodeDelays,
+    ) -> Self {
         Self {
             caches: Arc::clone(caches),
             writer: Arc::clone(writer),
+            delays: delays.clone(),
             turn: tokio::sync::Mutex::default(),
             pools: Mutex::default(),
         }
@@ -142,13 +148,15 @@ impl MachinePools {
                 .map(|(key, node)| (key.name.clone(), Arc::clone(node)))
                 .collect()
         });
-        let held = self.caches.held.lock().clone();
+        let mut postponed = self.caches.held.lock().clone();
+        postponed.extend(self.delays.blocked_drains().into_keys());
         self.caches.states.read(|states| {
             states.iter().any(|(key, state)| {
                 asking.get(&key.name).is_some_and(|node| {
                     let is_next =
                         matches!(next(node.view(), Some(state.view())), DrainStep::Begin(_));
-                    let is_postponed = held.contains(&key.name) || state.drain_given_up().is_some();
+                    let is_postponed =
+                        postponed.contains(&key.name) || state.drain_given_up().is_some();
                     is_busy(state.current()) || is_next && !is_postponed
                 })
             })

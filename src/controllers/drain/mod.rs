@@ -108,7 +108,7 @@ impl Controller for Drains {
             resource_prefix: context.settings.components.resource_prefix.clone(),
             queue: queue.clone(),
             pod_calls: PodCalls::new(context, &slots),
-            machine_pools: MachinePools::new(&caches, &writer),
+            machine_pools: MachinePools::new(&caches, &writer, &context.delays),
             events: DrainEvents::new(context, queue),
             stalled_nodes: StalledNodeFinder::new(context, &slots, &caches),
             delays: context.delays.clone(),
@@ -257,6 +257,7 @@ impl Drains {
         self.caches.held.lock().remove(name);
         if let Err(denial) = self.caches.budget(|budget| budget.claim(name)) {
             let reason = if denial.is_lasting() {
+                self.queue.add_after(DrainKey::PausedPools, GATHER);
                 Reason::DrainBlocked
             } else {
                 Reason::DrainWaiting
