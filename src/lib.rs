@@ -13,7 +13,7 @@
 //!
 //! | layer | modules |
 //! | --- | --- |
-//! | text and data | [`text`], [`names`], [`field_error`], [`json_scan`], [`quantity`], [`api`], [`settings`] |
+//! | text and data | [`text`], [`time`], [`names`], [`field_error`], [`json_scan`], [`quantity`], [`api`], [`settings`] |
 //! | pure logic: no tokio, no client, no clock that is not an argument | [`cluster`], [`network_definition`], [`node_state`], [`rollout_plan`], [`rollout_hold`], [`validate`], [`inject`], [`drain`], [`rollout_status`], [`render`], [`machine_config`] |
 //! | observation | [`metrics`], [`health`] |
 //! | everything that talks to the API server | [`k8s`], [`stores`], [`certs`] |
@@ -48,4 +48,5 @@ pub mod stores;
 pub mod supervisor;
 pub mod telemetry;
 pub mod text;
+pub mod time;
 pub mod validate;

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::time::span;
+
 /// The time from `notBefore` to the moment of issuing. A verifier whose clock is slightly slow therefore accepts the
 /// certificate. This time does not count towards the lifetime.
 pub const BACKDATE: Duration = Duration::from_secs(300);
@@ -55,11 +57,6 @@ pub fn after(at: Timestamp, by: Duration) -> Timestamp {
 /// `at - by`, or the earliest possible time.
 pub fn before(at: Timestamp, by: Duration) -> Timestamp {
     at.saturating_sub(signed(by)).unwrap_or(Timestamp::MIN)
-}
-
-/// The time from `from` to `to`. Zero if `to` is earlier.
-pub fn span(from: Timestamp, to: Timestamp) -> Duration {
-    Duration::try_from(to.duration_since(from)).unwrap_or(Duration::ZERO)
 }
 
 fn signed(duration: Duration) -> SignedDuration {

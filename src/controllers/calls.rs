@@ -1,8 +1,20 @@
-//! References and errors that several controllers need for their requests.
+//! Kinds, references and errors that several controllers need for their requests.
 
 use k8s_openapi::api::core::v1::ObjectReference;
 
-use crate::{api::API_VERSION, k8s::call::CallError};
+use crate::{
+    api::{API_VERSION, GROUP},
+    k8s::{apply::Kind, call::CallError},
+};
+
+pub(super) const CONFIG: Kind =
+    Kind::in_namespace(GROUP, "SriovOperatorConfig", "sriovoperatorconfigs");
+pub(super) const NODE_STATE: Kind =
+    Kind::in_namespace(GROUP, "SriovNetworkNodeState", "sriovnetworknodestates");
+pub(super) const POLICY: Kind =
+    Kind::in_namespace(GROUP, "SriovNetworkNodePolicy", "sriovnetworknodepolicies");
+pub(super) const POOL: Kind =
+    Kind::in_namespace(GROUP, "SriovNetworkPoolConfig", "sriovnetworkpoolconfigs");
 
 /// Returns the reference to a custom resource, for Events. `kubectl describe` shows only Events with the uid of the object.
 pub(crate) fn reference(kind: &str, namespace: &str, name: &str, uid: &str) -> ObjectReference {

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use crate::{
     cluster::drain_timeout::{DrainTimeout, TimeoutAction},
     settings::format_duration,
+    time::span,
 };
 
 /// The time limit of a pool for one node.
@@ -21,7 +22,7 @@ pub struct TimeLimit {
 impl TimeLimit {
     /// Returns the time that is left. A start in the future comes from another clock.
     pub fn left(&self, now: Timestamp) -> Duration {
-        let elapsed = Duration::try_from(now.duration_since(self.since)).unwrap_or_default();
+        let elapsed = span(self.since, now);
         self.timeout.after.saturating_sub(elapsed)
     }
 

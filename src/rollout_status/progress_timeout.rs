@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use crate::time::span;
+
 /// How long a config daemon may leave its node state unchanged.
 #[derive(Clone, Copy, Debug)]
 pub struct ProgressTimeout(pub Duration);
@@ -11,7 +13,7 @@ pub struct ProgressTimeout(pub Duration);
 impl ProgressTimeout {
     /// Returns the time until a config daemon is stalled, or `None` if it is stalled now. `since` is the time of its last change.
     pub fn time_left(self, since: Timestamp, now: Timestamp) -> Option<Duration> {
-        let idle = Duration::try_from(now.duration_since(since)).unwrap_or_default();
+        let idle = span(since, now);
         self.0.checked_sub(idle).filter(|left| !left.is_zero())
     }
 }

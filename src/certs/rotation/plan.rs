@@ -12,8 +12,9 @@ use crate::certs::ca::{CA_NAME, CaError};
 use crate::certs::certificate::Certificate;
 use crate::certs::key::CertificateWithKey;
 use crate::{
-    certs::lifetimes::{MAX_CHECK_INTERVAL, after, span},
+    certs::lifetimes::{MAX_CHECK_INTERVAL, after},
     settings::Lifetimes,
+    time::span,
 };
 
 /// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it earlier.

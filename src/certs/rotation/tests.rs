@@ -7,11 +7,13 @@ use k8s_openapi::ByteString;
 use super::*;
 use crate::certs::SecretData;
 use crate::certs::key::CertificateWithKey;
-use crate::certs::lifetimes::{before, span};
+use crate::certs::lifetimes::before;
 use crate::certs::names::Endpoint;
 use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
 use crate::certs::testing::{at, endpoints, now, operator_service};
 use serving_secret::IssueReason;
+
+use crate::time::span;
 
 fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

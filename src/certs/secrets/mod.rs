@@ -31,7 +31,6 @@ use super::{
     bundle::Bundle,
     certificate::Certificate,
     key::CertificateWithKey,
-    lifetimes::span,
     names::Endpoint,
     rotation::{
         CaChange, RotationInput, RotationPlan, plan,
@@ -47,6 +46,7 @@ use crate::{
     },
     settings::Lifetimes,
     stores::{Cache, Cached, Caches},
+    time::span,
 };
 
 pub use new_issuer::{NewIssuer, delete_left_behind};

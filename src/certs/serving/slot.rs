@@ -10,9 +10,9 @@ use super::{Reloads, ServingStatus};
 use crate::certs::SecretData;
 use crate::certs::bundle::Bundle;
 use crate::certs::key::CertificateWithKey;
-use crate::certs::lifetimes::span;
 use crate::certs::names::Endpoint;
 use crate::certs::serving_certificate::UnusableCertificate;
+use crate::time::span;
 
 /// How long a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the
 /// `caBundle` that verifies it.

@@ -12,7 +12,8 @@ use rustls::{
     server::ParsedCertificate,
 };
 
-use super::{bundle::Bundle, certificate::Certificate, lifetimes::span, names::ServiceName};
+use super::{bundle::Bundle, certificate::Certificate, names::ServiceName};
+use crate::time::span;
 
 /// The key with the certificate in a Secret of type `kubernetes.io/tls`.
 pub const TLS_CRT: &str = "tls.crt";

@@ -48,6 +48,7 @@ use crate::{
     k8s::{call::CallSlots, events::Reason},
     stores::{Cached, NodeStateSummary, NodeSummary},
     text::quote,
+    time::span,
 };
 
 /// How long the controller collects changes before it writes the conditions of the config.
@@ -243,7 +244,7 @@ impl Drains {
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, &hold.text);
             return Ok(until.map_or(Outcome::Done, |until| {
-                let pause = Duration::try_from(until.duration_since(now)).unwrap_or_default();
+                let pause = span(now, until);
                 Outcome::Again(pause.max(GATHER))
             }));
         }

@@ -15,8 +15,11 @@ use serde_json::{Value, json};
 
 use super::caches::DrainCaches;
 use crate::{
-    api::{API_VERSION, Condition, DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodeState},
-    controllers::{Context, Error, LEADER_SETTLE},
+    api::{API_VERSION, Condition, DEFAULT_CONFIG_NAME, SriovNetworkNodeState},
+    controllers::{
+        Context, Error, LEADER_SETTLE,
+        calls::{CONFIG, NODE_STATE},
+    },
     drain::{
         CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED,
         DRAINING, IDLE, STATE, pause,
@@ -186,15 +189,14 @@ impl DrainWriter {
         uid: Option<&str>,
         conditions: &[Condition],
     ) -> Result<(), Error> {
-        let kind = "SriovOperatorConfig";
+        let kind = CONFIG.kind;
         let patch = Patch::Apply(json!({
             "apiVersion": API_VERSION,
             "kind": kind,
             "metadata": { "name": DEFAULT_CONFIG_NAME, "uid": uid },
             "status": { "conditions": conditions },
         }));
-        let configs = Kind::in_namespace(GROUP, kind, "sriovoperatorconfigs");
-        let api = configs.api(&self.client, &self.namespace);
+        let api = CONFIG.api(&self.client, &self.namespace);
         let params = PatchParams::apply(CONDITION_MANAGER).force();
         let written = api.patch_status(DEFAULT_CONFIG_NAME, &params, &patch);
         let object = format!("{kind} {}/{DEFAULT_CONFIG_NAME}", self.namespace);
@@ -265,8 +267,7 @@ impl DrainWriter {
         state: &Cached<NodeStateSummary>,
         annotations: Value,
     ) -> Result<(), Error> {
-        let states = Kind::in_namespace(GROUP, "SriovNetworkNodeState", "sriovnetworknodestates");
-        let api = states.api(&self.client, &self.namespace);
+        let api = NODE_STATE.api(&self.client, &self.namespace);
         let body = guarded(state, &annotations);
         let written = self.patch("write", &api, self.state(name), name, body);
         self.caches.states.record_write(&written.await?);

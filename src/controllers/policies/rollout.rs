@@ -24,6 +24,7 @@ use crate::{
     rollout_plan::ReportedNode,
     rollout_status::DaemonReport,
     stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
+    time::span,
 };
 
 /// How long the controller collects changes before it decides.
@@ -94,7 +95,7 @@ impl NodePolicies {
             return Ok(Outcome::Again(LEADER_SETTLE));
         }
         Ok(decisions.next.map_or(Outcome::Done, |next| {
-            let pause = Duration::try_from(next.duration_since(now)).unwrap_or_default();
+            let pause = span(now, next);
             Outcome::Again(pause.max(GATHER))
         }))
     }

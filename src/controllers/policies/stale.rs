@@ -7,6 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{NodePolicies, Outcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::stores::{Cached, NodeStateSummary};
+use crate::time::span;
 
 /// The next step for a stale node state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,9 +28,9 @@ fn next_step(keep_until: Option<&str>, now: Timestamp, stale_after: Duration) ->
         let delay = SignedDuration::try_from(stale_after).unwrap_or(SignedDuration::MAX);
         return StaleStep::Keep(now.saturating_add(delay).unwrap_or(now));
     };
-    match Duration::try_from(until.duration_since(now)) {
-        Ok(left) if !left.is_zero() => StaleStep::Wait(left),
-        _ => StaleStep::Delete,
+    match span(now, until) {
+        Duration::ZERO => StaleStep::Delete,
+        left => StaleStep::Wait(left),
     }
 }
 

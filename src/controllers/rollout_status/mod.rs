@@ -24,12 +24,11 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::Instant;
 
-use self::{
-    nodes::NodeTable,
-    selected::PendingSince,
-    writer::{NODE_STATE, RolloutStatusWriter},
+use self::{nodes::NodeTable, selected::PendingSince, writer::RolloutStatusWriter};
+use super::{
+    Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outcome, Queue,
+    calls::NODE_STATE,
 };
-use super::{Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outcome, Queue};
 use crate::{
     api::SriovOperatorConfig,
     rollout_hold::Hold,

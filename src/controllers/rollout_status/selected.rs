@@ -6,13 +6,11 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{
-    Error, GATHER, Outcome, RolloutStatus, StatusKey, node_hold,
-    writer::{POLICY, POOL},
-};
+use super::{Error, GATHER, Outcome, RolloutStatus, StatusKey, node_hold};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
     cluster::{Cluster, Node, ParsedPolicy},
+    controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
     node_state::{placement::daemon_selector, waiting_nics},
     rollout_status::{NodeReadiness, SelectedNodes},

@@ -8,19 +8,11 @@ use kube::{
 use serde_json::{Value, json};
 
 use crate::{
-    api::GROUP,
     controllers::{Context, Error},
     k8s::{apply::Kind, call::CallSlots},
     rollout_status::STATUS_MANAGER,
     stores::Cached,
 };
-
-pub(super) const NODE_STATE: Kind =
-    Kind::in_namespace(GROUP, "SriovNetworkNodeState", "sriovnetworknodestates");
-pub(super) const POLICY: Kind =
-    Kind::in_namespace(GROUP, "SriovNetworkNodePolicy", "sriovnetworknodepolicies");
-pub(super) const POOL: Kind =
-    Kind::in_namespace(GROUP, "SriovNetworkPoolConfig", "sriovnetworkpoolconfigs");
 
 /// How many writes run at the same time. The specs of node states are more urgent.
 const CONCURRENT_WRITES: usize = 2;

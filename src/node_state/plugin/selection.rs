@@ -167,10 +167,7 @@ pub(crate) fn normalized(mut ranges: Vec<VfRange>) -> Vec<VfRange> {
             .last_mut()
             .filter(|last| last.end().saturating_add(1) >= range.start());
         match last {
-            Some(last) => {
-                let end = last.end().max(range.end());
-                *last = VfRange::new(last.start(), end).unwrap_or(*last);
-            }
+            Some(last) => *last = last.joined(range),
             None => joined.push(range),
         }
     }
