@@ -15,7 +15,7 @@ use crate::{
 
 /// A webhook configuration of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Configuration {
+pub enum WebhookConfiguration {
     /// `MutatingWebhookConfiguration/sriov-operator-webhook-config`.
     OperatorMutating,
     /// `ValidatingWebhookConfiguration/sriov-operator-webhook-config`.
@@ -24,7 +24,7 @@ pub enum Configuration {
     Injector,
 }
 
-impl Configuration {
+impl WebhookConfiguration {
     /// Every configuration.
     pub const ALL: [Self; 3] = [
         Self::OperatorMutating,
@@ -54,7 +54,7 @@ impl Configuration {
     }
 }
 
-impl fmt::Display for Configuration {
+impl fmt::Display for WebhookConfiguration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.kind().kind, self.name())
     }
@@ -62,7 +62,7 @@ impl fmt::Display for Configuration {
 
 /// The live webhook configurations. Clones show the same objects.
 #[derive(Clone)]
-pub struct PublishedWebhooks(BTreeMap<Configuration, Cache<LiveObject>>);
+pub struct PublishedWebhooks(BTreeMap<WebhookConfiguration, Cache<LiveObject>>);
 
 impl LiveWebhookConfiguration {
     /// The CAs that the API server uses. Empty if there is no bundle.
@@ -74,8 +74,11 @@ impl LiveWebhookConfiguration {
 
 impl PublishedWebhooks {
     /// Watches these configurations.
-    pub fn new(caches: &Caches, configurations: impl IntoIterator<Item = Configuration>) -> Self {
-        let watch = |configuration: Configuration| {
+    pub fn new(
+        caches: &Caches,
+        configurations: impl IntoIterator<Item = WebhookConfiguration>,
+    ) -> Self {
+        let watch = |configuration: WebhookConfiguration| {
             let (kind, name) = (configuration.kind(), configuration.name());
             let cache = LiveObject::watch_named(caches.reflectors(), kind, "", name);
             (configuration, cache)
@@ -94,13 +97,16 @@ impl PublishedWebhooks {
     }
 
     /// Returns a configuration, if it exists.
-    pub fn get(&self, configuration: Configuration) -> Option<Arc<LiveWebhookConfiguration>> {
+    pub fn get(
+        &self,
+        configuration: WebhookConfiguration,
+    ) -> Option<Arc<LiveWebhookConfiguration>> {
         let live = self.0.get(&configuration)?.get("", configuration.name())?;
         live.as_webhook_configuration().cloned()
     }
 
     /// Records the answer of the API server to a write of this process.
-    pub fn record_write(&self, configuration: Configuration, answer: &DynamicObject) {
+    pub fn record_write(&self, configuration: WebhookConfiguration, answer: &DynamicObject) {
         if let Some(cache) = self.0.get(&configuration) {
             cache.record_write(answer);
         }
@@ -108,7 +114,7 @@ impl PublishedWebhooks {
 
     /// Returns the certificates that the bundles of all these configurations contain. Returns nothing if none of the
     /// configurations exists, or if one has no bundle.
-    pub fn common_bundle(&self, configurations: &[Configuration]) -> Option<Bundle> {
+    pub fn common_bundle(&self, configurations: &[WebhookConfiguration]) -> Option<Bundle> {
         let mut bundles = configurations
             .iter()
             .filter_map(|configuration| self.get(*configuration))
@@ -119,7 +125,7 @@ impl PublishedWebhooks {
 
     /// Calls `on_change` when the API server has shown a configuration, and after each change, until dropped.
     pub async fn follow(&self, on_change: impl Fn()) {
-        let follow = |(configuration, cache): (&Configuration, _)| {
+        let follow = |(configuration, cache): (&WebhookConfiguration, _)| {
             let cache: &Cache<LiveObject> = cache;
             cache.follow("", configuration.name(), |_| on_change())
         };

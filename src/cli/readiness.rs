@@ -20,7 +20,7 @@ use crate::{
     api::SriovOperatorConfigSpec,
     certs::{
         names::Endpoint,
-        published::{Configuration, PublishedWebhooks},
+        published::{PublishedWebhooks, WebhookConfiguration},
         serving::ServingStore,
     },
     health::{CheckResult, HealthChecks},
@@ -33,16 +33,16 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug)]
 pub(crate) struct ServedWebhook {
     pub(crate) endpoint: Endpoint,
-    pub(crate) configurations: &'static [Configuration],
+    pub(crate) configurations: &'static [WebhookConfiguration],
 }
 
 impl ServedWebhook {
     fn is_enabled(&self, config: &SriovOperatorConfigSpec) -> bool {
-        let enabled = |configuration: &Configuration| match configuration {
-            Configuration::OperatorMutating | Configuration::OperatorValidating => {
+        let enabled = |configuration: &WebhookConfiguration| match configuration {
+            WebhookConfiguration::OperatorMutating | WebhookConfiguration::OperatorValidating => {
                 config.enable_operator_webhook
             }
-            Configuration::Injector => config.enable_injector,
+            WebhookConfiguration::Injector => config.enable_injector,
         };
         self.configurations
             .iter()

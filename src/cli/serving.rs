@@ -27,7 +27,7 @@ use crate::{
     },
     certs::{
         names::{self, OPERATOR_SERVICE},
-        published::{Configuration, PublishedWebhooks},
+        published::{PublishedWebhooks, WebhookConfiguration},
         serving::ServingStore,
     },
     health::{self, HealthChecks},
@@ -98,11 +98,11 @@ fn services(
     );
     let operator = stores.cluster.as_ref().map(|_| ServedWebhook {
         endpoint: operator,
-        configurations: Configuration::OF_OPERATOR,
+        configurations: WebhookConfiguration::OF_OPERATOR,
     });
     let injector = stores.pods.as_ref().map(|_| ServedWebhook {
         endpoint: injector,
-        configurations: Configuration::OF_INJECTOR,
+        configurations: WebhookConfiguration::OF_INJECTOR,
     });
     operator.into_iter().chain(injector).collect()
 }
@@ -306,7 +306,7 @@ async fn follow_bundles(
 
 /// Returns the failure policy of the live webhook configuration of the injector, and `Ignore` if there is none.
 fn injector_failure_policy(published: &PublishedWebhooks) -> FailurePolicy {
-    match published.get(Configuration::Injector) {
+    match published.get(WebhookConfiguration::Injector) {
         Some(registered) if !registered.ignores_failures => FailurePolicy::Fail,
         _ => FailurePolicy::Ignore,
     }

@@ -58,22 +58,30 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         if self.last_wanted.lock().get(what) != Some(wanted) {
             return Ok(WriteCause::Wanted);
         }
-        self.repairs.lock().may_repair(what, Instant::now())?;
+        self.repairs.lock().check_repair(what, Instant::now())?;
         Ok(WriteCause::Drifted)
     }
 
     /// Records a write. `manager` is the field manager that had changed the object, if it is known.
-    pub(crate) fn written(&self, what: &K, wanted: W, change: WriteCause, manager: Option<String>) {
+    pub(crate) fn record_write(
+        &self,
+        what: &K,
+        wanted: W,
+        change: WriteCause,
+        manager: Option<String>,
+    ) {
         self.last_wanted.lock().insert(what.clone(), wanted);
         self.metrics.applies.with([self.component, "applied"]).inc();
         if change == WriteCause::Drifted {
-            self.repairs.lock().repaired(what, manager, Instant::now());
+            self.repairs
+                .lock()
+                .record_repair(what, manager, Instant::now());
             self.metrics.drift_repairs.with([self.component]).inc();
         }
     }
 
     /// Counts a failed write.
-    pub(crate) fn failed(&self) {
+    pub(crate) fn record_failure(&self) {
         self.metrics.applies.with([self.component, "failed"]).inc();
     }
 
@@ -92,7 +100,7 @@ mod tests {
     fn a_change_by_others_is_drift_and_repeated_repairs_have_to_wait() {
         let drift: Drift<&str, u8> = Drift::new("networks", &Arc::default());
         assert_eq!(drift.find_cause(&"a", &1), Ok(WriteCause::Wanted));
-        drift.written(&"a", 1, WriteCause::Wanted, None);
+        drift.record_write(&"a", 1, WriteCause::Wanted, None);
         assert_eq!(
             drift.find_cause(&"a", &2),
             Ok(WriteCause::Wanted),
@@ -100,7 +108,7 @@ mod tests {
         );
         for _ in 0..5 {
             assert_eq!(drift.find_cause(&"a", &1), Ok(WriteCause::Drifted));
-            drift.written(&"a", 1, WriteCause::Drifted, Some("kubectl".into()));
+            drift.record_write(&"a", 1, WriteCause::Drifted, Some("kubectl".into()));
         }
         assert_eq!(drift.find_cause(&"a", &1).unwrap_err().manager, "kubectl");
         drift.record_unchanged(&"b", 1);

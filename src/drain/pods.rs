@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Request;
+use super::DrainRequest;
 
 /// How often the operator looks for new pods, because the scheduler can still place a pod that it assigned before the cordon. After
 /// these rounds, the operator ignores pods that keep coming back.
@@ -24,7 +24,7 @@ pub struct PodView<'a> {
 }
 
 /// Returns whether to evict a pod. `prefix` is the resource prefix without the slash.
-pub fn is_evicted(pod: PodView<'_>, request: Request, prefix: &str) -> bool {
+pub fn is_evicted(pod: PodView<'_>, request: DrainRequest, prefix: &str) -> bool {
     let leaves = !pod.is_mirror && (pod.is_finished || !pod.has_daemon_set);
     let uses = |resource: &str| {
         resource
@@ -33,8 +33,8 @@ pub fn is_evicted(pod: PodView<'_>, request: Request, prefix: &str) -> bool {
     };
     leaves
         && match request {
-            Request::Reboot => true,
-            Request::Drain => pod.requests.iter().any(|resource| uses(resource)),
+            DrainRequest::Reboot => true,
+            DrainRequest::Drain => pod.requests.iter().any(|resource| uses(resource)),
         }
 }
 
@@ -128,7 +128,7 @@ mod tests {
         ] {
             let evicted = |request| is_evicted(pod, request, "openshift.io");
             assert_eq!(
-                (evicted(Request::Drain), evicted(Request::Reboot)),
+                (evicted(DrainRequest::Drain), evicted(DrainRequest::Reboot)),
                 (drain, reboot),
                 "{what}"
             );

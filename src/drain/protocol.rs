@@ -4,7 +4,7 @@ use super::{DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, REBOOT_REQUIRED};
 
 /// The request of a config daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Request {
+pub enum DrainRequest {
     /// Evict the pods that use virtual functions.
     Drain,
     /// Evict all pods.
@@ -50,9 +50,9 @@ pub enum DrainStep<'a> {
         desired: bool,
     },
     /// Begin to drain the node when the budget allows it.
-    Begin(Request),
+    Begin(DrainRequest),
     /// Continue to drain the node.
-    Drain(Request),
+    Drain(DrainRequest),
     /// End the drain.
     End {
         /// The action for the cordon.
@@ -132,8 +132,8 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
                 report: true,
             };
         }
-        DRAIN_REQUIRED => Request::Drain,
-        REBOOT_REQUIRED => Request::Reboot,
+        DRAIN_REQUIRED => DrainRequest::Drain,
+        REBOOT_REQUIRED => DrainRequest::Reboot,
         other => return DrainStep::Unknown(other),
     };
     match current {
@@ -234,17 +234,25 @@ mod tests {
             (lifted(IDLE), IDLE, end(Forget, false)),
             (cordoned_by_others(IDLE), IDLE, DrainStep::Idle),
             (cordoned_by_others(IDLE), DRAIN_COMPLETE, end(Keep, true)),
-            (node(DRAIN_REQUIRED), IDLE, DrainStep::Begin(Request::Drain)),
-            (node(DRAIN_REQUIRED), "", DrainStep::Begin(Request::Drain)),
+            (
+                node(DRAIN_REQUIRED),
+                IDLE,
+                DrainStep::Begin(DrainRequest::Drain),
+            ),
+            (
+                node(DRAIN_REQUIRED),
+                "",
+                DrainStep::Begin(DrainRequest::Drain),
+            ),
             (
                 node(DRAIN_REQUIRED),
                 "Paused",
-                DrainStep::Begin(Request::Drain),
+                DrainStep::Begin(DrainRequest::Drain),
             ),
             (
                 node(DRAIN_REQUIRED),
                 DRAINING,
-                DrainStep::Drain(Request::Drain),
+                DrainStep::Drain(DrainRequest::Drain),
             ),
             (node(DRAIN_REQUIRED), DRAIN_COMPLETE, DrainStep::Idle),
             (
@@ -256,17 +264,17 @@ mod tests {
             (
                 lifted(DRAIN_REQUIRED),
                 DRAINING,
-                DrainStep::Drain(Request::Drain),
+                DrainStep::Drain(DrainRequest::Drain),
             ),
             (
                 node(REBOOT_REQUIRED),
                 IDLE,
-                DrainStep::Begin(Request::Reboot),
+                DrainStep::Begin(DrainRequest::Reboot),
             ),
             (
                 node(REBOOT_REQUIRED),
                 DRAINING,
-                DrainStep::Drain(Request::Reboot),
+                DrainStep::Drain(DrainRequest::Reboot),
             ),
             (
                 cordoned_by_operator(REBOOT_REQUIRED),

@@ -9,7 +9,7 @@ use std::{
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::{Budget, Pool, budget::Labels};
+use super::{DrainBudget, Pool, budget::LabelList};
 
 const NODES: usize = 6;
 
@@ -51,7 +51,7 @@ struct World {
     truth: BTreeMap<usize, bool>,
     /// The changes of each node that the operator has not seen yet.
     news: BTreeMap<usize, VecDeque<News>>,
-    budget: Budget,
+    budget: DrainBudget,
     /// The nodes whose config daemon requests a drain, and those of them that wait for a reconcile.
     asking: BTreeSet<usize>,
     queue: BTreeSet<usize>,
@@ -67,7 +67,7 @@ impl World {
             limit,
             truth: (0..NODES).map(|node| (node, false)).collect(),
             news: BTreeMap::new(),
-            budget: Budget::default(),
+            budget: DrainBudget::default(),
             asking: BTreeSet::new(),
             queue: BTreeSet::new(),
         };
@@ -77,12 +77,13 @@ impl World {
 
     fn restart(&mut self) {
         self.news.clear();
-        self.budget = Budget::default();
+        self.budget = DrainBudget::default();
         let spec = json!({"maxUnavailable": self.limit});
         let pool = Pool::new("pool", &serde_json::from_value(spec).unwrap()).unwrap();
         self.budget.set_pools(vec![pool]);
         for (node, busy) in &self.truth {
-            self.budget.set_node(&name(*node), Some(&Labels::default()));
+            self.budget
+                .set_node(&name(*node), Some(&LabelList::default()));
             self.budget.set_busy(&name(*node), *busy);
         }
         self.queue.clone_from(&self.asking);
@@ -152,7 +153,7 @@ impl World {
         let woken = match self.news.entry(node).or_default().pop_front() {
             Some(News::Busy(busy)) => self.budget.set_busy(&name(node), busy),
             Some(News::Present(present)) => {
-                let labels = present.then(Labels::default);
+                let labels = present.then(LabelList::default);
                 self.budget.set_node(&name(node), labels.as_ref())
             }
             None => return,

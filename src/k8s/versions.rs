@@ -21,18 +21,18 @@ pub(crate) struct Versions {
     /// How many lists were requested.
     lists: u64,
     /// Own writes that the watch has not shown yet, each with the last list that was requested before its answer.
-    written: HashMap<Key, (u64, Write)>,
+    written: HashMap<Key, (u64, OwnWrite)>,
 }
 
 #[derive(Debug)]
-struct Write {
+struct OwnWrite {
     /// The version of the object after the write, or before its deletion.
     version: u64,
     /// The uid of the object, if the write was its deletion.
     deleted: Option<Box<str>>,
 }
 
-impl Write {
+impl OwnWrite {
     /// The write is newer than what the API server shows of the object.
     fn is_newer_than(&self, uid: &str, version: u64) -> bool {
         self.version > version || self.deleted.as_deref() == Some(uid)
@@ -46,7 +46,7 @@ impl Versions {
     }
 
     /// The write of the object that was answered since the last list was requested.
-    fn last_write(&self, key: &Key) -> Option<&Write> {
+    fn last_write(&self, key: &Key) -> Option<&OwnWrite> {
         let (list, write) = self.written.get(key)?;
         (*list == self.lists).then_some(write)
     }
@@ -106,7 +106,7 @@ impl Versions {
         let is_old = write.is_some_and(|(_, write)| write.is_newer_than(uid, version));
         let counts = version > self.shown && !is_old;
         if counts {
-            let write = Write {
+            let write = OwnWrite {
                 version,
                 deleted: None,
             };
@@ -117,7 +117,7 @@ impl Versions {
 
     /// This process has deleted the object with this uid, which the cache still has in this version.
     pub(crate) fn delete(&mut self, key: &Key, uid: &str, version: u64) {
-        let write = Write {
+        let write = OwnWrite {
             version,
             deleted: Some(uid.into()),
         };
@@ -151,7 +151,7 @@ mod tests {
         /// Somebody deletes an object.
         Delete(u8),
         /// This process creates or changes an object. The answer arrives later.
-        Write(u8),
+        OwnWrite(u8),
         /// This process deletes an object that it sees. The answer arrives later.
         Remove(u8),
         /// The next event of the watch arrives.
@@ -168,7 +168,7 @@ mod tests {
         let step = prop_oneof![
             (0..3_u8).prop_map(Step::Change),
             (0..3_u8).prop_map(Step::Delete),
-            (0..3_u8).prop_map(Step::Write),
+            (0..3_u8).prop_map(Step::OwnWrite),
             (0..3_u8).prop_map(Step::Remove),
             Just(Step::Event),
             Just(Step::Event),
@@ -306,7 +306,7 @@ mod tests {
             match step {
                 Step::Change(number) => drop(self.change(&key(*number))),
                 Step::Delete(number) => self.delete(&key(*number)),
-                Step::Write(number) => {
+                Step::OwnWrite(number) => {
                     let key = key(*number);
                     let state = self.change(&key);
                     self.answers.push_back((key, state, true));

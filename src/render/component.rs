@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::{ObjectName, components, definition::Definition};
+use super::{ObjectName, components, definition::ComponentDefinition};
 use crate::api::SriovOperatorConfigSpec;
 
 /// Defines [`Component`] from a table: each component with its file in `components`.
@@ -21,7 +21,7 @@ macro_rules! components {
             /// All components, in the order in which the operator reconciles them.
             pub const ALL: [Self; [$(stringify!($name)),*].len()] = [$(Self::$name),*];
 
-            pub(super) const fn definition(self) -> &'static Definition {
+            pub(super) const fn definition(self) -> &'static ComponentDefinition {
                 match self {
                     $(Self::$name => &components::$file::DEFINITION,)*
                 }

@@ -7,7 +7,7 @@ use super::{ComponentError, ObjectName, RenderInput, Warning, context::to_value}
 use crate::api::SriovOperatorConfigSpec;
 
 /// A component that the config can deploy.
-pub(super) struct Definition {
+pub(super) struct ComponentDefinition {
     /// The name in conditions, metrics and on the command line, and the directory of the templates.
     pub(super) name: &'static str,
     /// Every object that the templates can create, in the order in which the operator applies them.

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::drain::{DrainNodeView, budget::Labels};
+use crate::drain::{DrainNodeView, budget::LabelList};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const OPERATOR: &str = "sriov-operator";
@@ -12,7 +12,7 @@ pub const OPERATOR: &str = "sriov-operator";
 #[serde(from = "NodeBody")]
 pub struct NodeSummary {
     /// The labels.
-    pub labels: Labels,
+    pub labels: LabelList,
     /// `spec.providerID`, empty if absent.
     pub provider_id: Box<str>,
     /// True if the condition `Ready` is False or Unknown.
@@ -34,7 +34,7 @@ struct NodeBody {
 #[derive(Deserialize)]
 struct NodeMetadata {
     #[serde(default)]
-    labels: Labels,
+    labels: LabelList,
     annotations: Option<NodeAnnotations>,
 }
 

@@ -53,7 +53,7 @@ pub use new_issuer::{NewIssuer, delete_left_behind};
 pub use object::{CA_SECRET, is_managed};
 pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
 
-/// How often a reconcile starts again because somebody else has changed a Secret. Each attempt sees that change, so more
+/// How often a reconcile starts again because another client has changed a Secret. Each attempt sees that change, so more
 /// attempts mean that somebody keeps writing.
 const ATTEMPTS: usize = 8;
 
@@ -248,7 +248,7 @@ impl SecretReconciler {
                 if let Some(live) = live {
                     self.delete(live).await?;
                 }
-                // Without force, this fails if somebody else creates the Secret at the same time.
+                // Without force, this fails if another client creates the Secret at the same time.
                 self.apply(&wanted, false).await?;
             }
         }

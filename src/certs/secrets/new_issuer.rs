@@ -60,7 +60,7 @@ impl SecretReconciler {
     /// Checks that OpenShift's service CA can create the Secret of `endpoint`.
     ///
     /// # Errors
-    /// If somebody else has created the Secret, or if a request fails.
+    /// If another client has created the Secret, or if a request fails.
     pub async fn check_service_ca(
         &self,
         endpoint: &Endpoint,

@@ -102,7 +102,7 @@ pub(super) fn serving_secret(
 }
 
 /// The merge patch that changes the CA Secret from `live` to `wanted`. It contains only what the operator owns, and fails if the
-/// Secret has changed since. An apply could not delete a key that somebody else has written as well.
+/// Secret has changed since. An apply could not delete a key that another client has written as well.
 pub(super) fn ca_patch(live: &Secret, wanted: &Secret) -> Value {
     let mut values = serde_json::Map::new();
     let empty = BTreeMap::new();
@@ -154,7 +154,7 @@ pub(super) fn has_immutable_change(live: &Secret, wanted: &Secret) -> bool {
     live.type_ != wanted.type_ || live.immutable == Some(true)
 }
 
-/// The Secret without anything that the operator owns, for a Secret that somebody else writes from now on. It contains the type,
+/// The Secret without anything that the operator owns, for a Secret that another client writes from now on. It contains the type,
 /// because the type cannot be removed.
 pub(super) fn release(live: &Secret) -> Secret {
     Secret {

@@ -130,7 +130,7 @@ pub enum SecretError {
     /// A certificate could not be issued.
     #[error(transparent)]
     Ca(#[from] CaError),
-    /// Somebody else keeps changing the Secrets.
+    /// Another client keeps changing the Secrets.
     #[error(
         "failed to update the certificate Secrets in namespace {namespace}, because others changed them {ATTEMPTS} times in a row"
     )]

@@ -36,7 +36,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The serving certificates of this replica.
 pub struct ServingStore {
     slots: Mutex<Vec<CertificateSlot>>,
-    table: ArcSwap<Table>,
+    table: ArcSwap<CertificateTable>,
     changed: watch::Sender<u64>,
 }
 
@@ -64,7 +64,7 @@ pub struct Reloads {
 
 /// The certificates by DNS name, in lower case.
 #[derive(Default)]
-struct Table {
+struct CertificateTable {
     by_name: HashMap<String, Option<Arc<CertifiedKey>>>,
     first: Option<Arc<CertifiedKey>>,
 }
@@ -179,13 +179,13 @@ impl ServingStore {
         }
         has_changed |= !was_filled && slots.iter().all(CertificateSlot::is_filled);
         if has_changed {
-            self.table.store(Arc::new(Table::of(&slots)));
+            self.table.store(Arc::new(CertificateTable::of(&slots)));
             self.changed.send_modify(|count| *count += 1);
         }
     }
 }
 
-impl Table {
+impl CertificateTable {
     fn of(slots: &[CertificateSlot]) -> Self {
         let mut table = Self::default();
         for slot in slots {

@@ -11,7 +11,7 @@ use kube::{Api, api::ListParams};
 
 use super::input::Document;
 use crate::{
-    certs::published::Configuration,
+    certs::published::WebhookConfiguration,
     cli::{client::ConnectedCluster, images::default_images, output::complain},
     inject::MULTUS_NAMESPACE,
     k8s::call::{CallError, call},
@@ -171,8 +171,8 @@ fn operator_container(deployment: &Deployment) -> Option<&Container> {
 /// user needs no right to read Secrets.
 async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<Option<String>> {
     let configuration = match variable.name.as_str() {
-        OPERATOR_CA_CRT => Configuration::OperatorValidating,
-        INJECTOR_CA_CRT => Configuration::Injector,
+        OPERATOR_CA_CRT => WebhookConfiguration::OperatorValidating,
+        INJECTOR_CA_CRT => WebhookConfiguration::Injector,
         _ => return Ok(None),
     };
     let api = configuration.kind().api(&cluster.client, "");

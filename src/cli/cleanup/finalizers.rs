@@ -69,7 +69,7 @@ impl Cleaner {
             let api: Api<K> = Api::namespaced(self.client.clone(), &namespace);
             let patch = Patch::Json::<()>(removal);
             match self.patch(&api, &what, &name, &patch).await {
-                Ok(true) => self.say(&format!("remove finalizer {finalizer} of {what}")),
+                Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
                 Err(error) => self.problems.push(error.into()),
             }

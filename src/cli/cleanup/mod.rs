@@ -155,7 +155,7 @@ impl Cleaner {
         let (remaining, mut problems) = self.remaining_objects().await;
         if self.dry_run {
             for remaining in remaining {
-                self.say(&format!("remove {}", remaining.object));
+                self.print_step(&format!("remove {}", remaining.object));
             }
         } else if !remaining.is_empty() || !problems.is_empty() {
             problems = Box::pin(self.delete_everything(timeout)).await;
@@ -167,7 +167,7 @@ impl Cleaner {
     }
 
     /// Prints a step, once.
-    fn say(&mut self, step: &str) {
+    fn print_step(&mut self, step: &str) {
         if self.steps.insert(step.to_owned()) {
             let mark = if self.dry_run { "would " } else { "" };
             output::print_progress(format_args!("{mark}{step}"));
@@ -188,7 +188,7 @@ impl Cleaner {
         if config.metadata.deletion_timestamp.is_some() {
             return;
         }
-        self.say(&format!("remove {CONFIG} {DEFAULT_CONFIG_NAME}"));
+        self.print_step(&format!("remove {CONFIG} {DEFAULT_CONFIG_NAME}"));
         if let Err(error) = self.delete(&self.configs, CONFIG, &config.metadata).await {
             self.problems.push(error.into());
         }
@@ -228,14 +228,14 @@ impl Cleaner {
                 problems = unreadable;
             }
             // Nobody else deletes the objects, and waiting brings no right.
-            let in_vain = leads
+            let is_hopeless = leads
                 && !problems.is_empty()
                 && problems.iter().all(|problem| problem.is_forbidden)
                 && remaining
                     .iter()
                     .all(|remaining| remaining.object.starts_with(CONFIG));
             problems.extend(remaining.iter().map(CleanupProblem::from));
-            if problems.is_empty() || in_vain || began.elapsed() >= timeout {
+            if problems.is_empty() || is_hopeless || began.elapsed() >= timeout {
                 return problems;
             }
             if !leads {
@@ -271,7 +271,7 @@ impl Cleaner {
         let is_registered = removals.iter().any(|removal| removal.is_registered);
         for removal in removals {
             for object in removal.removed {
-                self.say(&format!("remove {object}"));
+                self.print_step(&format!("remove {object}"));
             }
             problems.extend(removal.errors.into_iter().map(CleanupProblem::from));
         }
@@ -283,7 +283,7 @@ impl Cleaner {
             let deleted = match secret {
                 Ok(metadata) => {
                     let name = metadata.name.as_deref().unwrap_or_default();
-                    self.say(&format!("remove Secret {name}"));
+                    self.print_step(&format!("remove Secret {name}"));
                     self.delete(&api, "Secret", &metadata).await
                 }
                 Err(error) => Err(error),
@@ -306,7 +306,7 @@ impl Cleaner {
         if let Some(config) = config.filter(finalizer::is_present) {
             finalizer::remove(&self.configs, &config).await?;
             let step = format!("remove finalizer {OPERATOR_CONFIG_FINALIZER} of {CONFIG} default");
-            self.say(&step);
+            self.print_step(&step);
         }
         Ok(())
     }
@@ -323,7 +323,7 @@ impl Cleaner {
         let is_held = lease::current_holder(&lease, Timestamp::now()).is_some();
         let api: Api<Lease> = self.namespaced();
         if !is_held && self.delete(&api, "Lease", &lease.metadata).await.is_ok() {
-            self.say(&format!("remove Lease {LEASE_NAME}"));
+            self.print_step(&format!("remove Lease {LEASE_NAME}"));
         }
     }
 

@@ -95,7 +95,7 @@ impl Cleaner {
             .await;
         for (node, patched) in patches.iter().zip(patched) {
             match patched {
-                Ok(true) => node.steps.iter().for_each(|step| self.say(step)),
+                Ok(true) => node.steps.iter().for_each(|step| self.print_step(step)),
                 Ok(false) => {}
                 Err(error) => self.problems.push(error.into()),
             }
@@ -158,7 +158,7 @@ impl Cleaner {
                 "spec": { "paused": paused },
             }));
             match self.patch(&api, &object, &name, &patch).await {
-                Ok(true) => self.say(&format!("remove pause of {object}")),
+                Ok(true) => self.print_step(&format!("remove pause of {object}")),
                 Ok(false) => {}
                 Err(error) => self.problems.push(error.into()),
             }

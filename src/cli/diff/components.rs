@@ -10,7 +10,7 @@ use crate::{
     api::{
         DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig, features::Features,
     },
-    certs::{bundle::Bundle, published::Configuration},
+    certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::process::start_up_switches,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::config::{finalizer, teardown},
@@ -178,14 +178,14 @@ fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
 async fn registrations(cluster: &DiffCluster, settings: &Settings) -> Result<[Registration; 3]> {
     let mode = settings.certificate_mode();
     let mut registrations = <[Registration; 3]>::default();
-    for (registration, configuration) in registrations.iter_mut().zip(Configuration::ALL) {
+    for (registration, configuration) in registrations.iter_mut().zip(WebhookConfiguration::ALL) {
         let api = configuration.kind().api(&cluster.client, "");
         let live = call("read", configuration, api.get_opt(configuration.name())).await?;
         let live = live.map(LiveWebhookConfiguration::from);
         registration.ca_bundle = match &mode {
             CertificateMode::Provided(bundles) => {
                 let pem = match configuration {
-                    Configuration::Injector => &bundles.injector,
+                    WebhookConfiguration::Injector => &bundles.injector,
                     _ => &bundles.operator,
                 };
                 Some(Bundle::from_live(pem.as_bytes()).to_pem())

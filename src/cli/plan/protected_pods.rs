@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::{
     cli::check::live::list,
     controllers::drain::pod::DrainedPod,
-    drain::{Request, pods::is_evicted},
+    drain::{DrainRequest, pods::is_evicted},
     k8s::collection::Collection,
 };
 
@@ -35,7 +35,7 @@ pub(crate) struct ProtectedPod {
 /// Returns the protected pods on these nodes, sorted by node. `prefix` is the prefix of the SR-IOV resources.
 pub(crate) async fn find(
     client: &Client,
-    evictions: &BTreeMap<&str, Request>,
+    evictions: &BTreeMap<&str, DrainRequest>,
     prefix: &str,
 ) -> Result<Vec<ProtectedPod>> {
     let mut pods = Vec::new();
@@ -59,7 +59,7 @@ pub(crate) async fn find(
 async fn pods_of(
     client: &Client,
     budget: &PodDisruptionBudget,
-    evictions: &BTreeMap<&str, Request>,
+    evictions: &BTreeMap<&str, DrainRequest>,
     prefix: &str,
 ) -> Result<Vec<ProtectedPod>> {
     let mut pods = Vec::new();

@@ -15,7 +15,7 @@ use crate::{
         output,
     },
     cluster::daemon_settings::DaemonSettings,
-    drain::{Request, queue::drain_queues},
+    drain::{DrainRequest, queue::drain_queues},
     node_state::hash_spec,
     rollout_plan::{NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, rollout},
     text::ShortList,
@@ -120,15 +120,15 @@ impl RolloutReport {
     }
 
     /// Returns which pods are evicted from each node.
-    pub(crate) fn evictions(&self) -> BTreeMap<&str, Request> {
+    pub(crate) fn evictions(&self) -> BTreeMap<&str, DrainRequest> {
         // With `disableDrain`, nodes restart without a drain.
         if self.drains.is_empty() {
             return BTreeMap::new();
         }
         let evictions = self.nodes.iter().filter_map(|node| {
             let request = match node.effect {
-                NodeEffect::Drain => Request::Drain,
-                NodeEffect::Restart => Request::Reboot,
+                NodeEffect::Drain => DrainRequest::Drain,
+                NodeEffect::Restart => DrainRequest::Reboot,
                 _ => return None,
             };
             Some((node.name.as_str(), request))

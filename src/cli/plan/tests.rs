@@ -6,7 +6,7 @@ use clap::Parser;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{drain::Request, k8s::fake_api::FakeApi};
+use crate::{drain::DrainRequest, k8s::fake_api::FakeApi};
 
 /// Returns the plan as JSON, after these objects are applied.
 fn plan(objects: &[Value]) -> Result<Value> {
@@ -147,7 +147,10 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         });
         api.put("/api/v1/namespaces/apps/pods", pod);
     }
-    let evictions = BTreeMap::from([("drained", Request::Drain), ("restarted", Request::Reboot)]);
+    let evictions = BTreeMap::from([
+        ("drained", DrainRequest::Drain),
+        ("restarted", DrainRequest::Reboot),
+    ]);
     let found = protected_pods::find(&api.client(), &evictions, "openshift.io").await;
     let found = found.unwrap();
     let names: Vec<&str> = found.iter().map(|pod| &*pod.name).collect();

@@ -14,7 +14,7 @@ use crate::{
         bundle::Bundle,
         key::CertificateWithKey,
         names::{Endpoint, endpoints},
-        published::Configuration,
+        published::WebhookConfiguration,
         secrets::CA_SECRET,
         serving_certificate::CA_CRT,
     },
@@ -81,7 +81,7 @@ pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
 pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
     let names = &gathered.secret_names;
     let [operator, injector] = endpoints(&gathered.namespace, &names.operator, &names.injector);
-    let operator_webhook = Configuration::OperatorValidating;
+    let operator_webhook = WebhookConfiguration::OperatorValidating;
     let mut certificates = vec![
         serving(
             gathered,
@@ -93,7 +93,7 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
             gathered,
             &injector,
             Component::Injector,
-            Configuration::Injector,
+            WebhookConfiguration::Injector,
         ),
     ];
     let ca = gathered.secrets.get(CA_SECRET).and_then(Part::read);
@@ -111,7 +111,7 @@ fn serving(
     gathered: &StatusObjects,
     endpoint: &Endpoint,
     component: Component,
-    configuration: Configuration,
+    configuration: WebhookConfiguration,
 ) -> CertificateStatus {
     let live = gathered.configurations.get(&configuration);
     let live = live.and_then(|live| live.read()?.as_ref());

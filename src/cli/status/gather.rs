@@ -23,7 +23,7 @@ use crate::{
         DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovOperatorConfig,
     },
-    certs::{published::Configuration, secrets::CA_SECRET},
+    certs::{published::WebhookConfiguration, secrets::CA_SECRET},
     cli::{
         client::ConnectedCluster,
         config_daemon::{
@@ -59,7 +59,7 @@ pub(crate) struct StatusObjects {
     pub(crate) node_states: Part<Vec<SriovNetworkNodeState>>,
     /// The Secrets with the serving certificates and the CA, by name.
     pub(crate) secrets: BTreeMap<String, Part<Option<Secret>>>,
-    pub(crate) configurations: BTreeMap<Configuration, Part<Option<Value>>>,
+    pub(crate) configurations: BTreeMap<WebhookConfiguration, Part<Option<Value>>>,
     /// The networks of all namespaces.
     pub(crate) networks: BTreeMap<NetworkKind, Part<Vec<DynamicObject>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
@@ -83,7 +83,7 @@ pub(crate) async fn gather(
     let client = &cluster.client;
     let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
     let secrets = secrets.map(async |name| (name.to_owned(), get_own(cluster, name).await));
-    let configurations = Configuration::ALL.map(async |configuration| {
+    let configurations = WebhookConfiguration::ALL.map(async |configuration| {
         let api = configuration.kind().everywhere(client);
         let live = read_named_part(api.get_opt(configuration.name())).await;
         let live = live.map(|live| live.and_then(|live| serde_json::to_value(live).ok()));

@@ -17,7 +17,7 @@ use crate::{
     certs::{
         bundle::Bundle,
         names::{INJECTOR_SERVICE, OPERATOR_SERVICE},
-        published::Configuration,
+        published::WebhookConfiguration,
     },
     cli::part::{Part, find},
     k8s::pod::{has_labels, is_ready},
@@ -73,10 +73,10 @@ pub(crate) enum WebhookAccess {
 
 /// Returns the status of each webhook configuration.
 pub(crate) fn all(gathered: &StatusObjects) -> Vec<WebhookStatus> {
-    let status = |configuration: Configuration| {
+    let status = |configuration: WebhookConfiguration| {
         let (component, service) = match configuration {
-            Configuration::Injector => (Component::Injector, INJECTOR_SERVICE),
-            Configuration::OperatorMutating | Configuration::OperatorValidating => {
+            WebhookConfiguration::Injector => (Component::Injector, INJECTOR_SERVICE),
+            WebhookConfiguration::OperatorMutating | WebhookConfiguration::OperatorValidating => {
                 (Component::OperatorWebhook, OPERATOR_SERVICE)
             }
         };
@@ -89,7 +89,7 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<WebhookStatus> {
             service,
         }
     };
-    Configuration::ALL.map(status).into()
+    WebhookConfiguration::ALL.map(status).into()
 }
 
 fn registered(live: &Value) -> RegisteredWebhook {

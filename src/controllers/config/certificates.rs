@@ -14,7 +14,7 @@ use crate::{
         bundle::Bundle,
         lifetimes::Validity,
         names::{self, EXPORTER_SERVICE, Endpoint, ServiceName},
-        published::{Configuration, PublishedWebhooks},
+        published::{PublishedWebhooks, WebhookConfiguration},
         secrets::{
             CertificateChange, NewIssuer, SecretError, SecretInput, SecretOutcome, SecretReconciler,
         },
@@ -142,7 +142,7 @@ impl Certificates {
         now: Timestamp,
         report: &mut KeyReport,
     ) -> IssuedCertificates {
-        let live: Vec<Bundle> = Configuration::ALL
+        let live: Vec<Bundle> = WebhookConfiguration::ALL
             .into_iter()
             .filter_map(|configuration| Some(published.get(configuration)?.bundle()))
             .collect();
@@ -265,9 +265,13 @@ impl Certificates {
             (
                 Component::OperatorWebhook,
                 operator,
-                Configuration::OF_OPERATOR,
+                WebhookConfiguration::OF_OPERATOR,
             ),
-            (Component::Injector, injector, Configuration::OF_INJECTOR),
+            (
+                Component::Injector,
+                injector,
+                WebhookConfiguration::OF_INJECTOR,
+            ),
         ] {
             // The service CA replaces the bundle of a configuration that asks for it, so nothing can be kept then.
             let mut live = configurations.iter().filter_map(|one| published.get(*one));

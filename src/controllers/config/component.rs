@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, features::Features},
-    certs::published::Configuration,
+    certs::published::WebhookConfiguration,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::Context,
     inject,
@@ -105,12 +105,12 @@ impl Deployer {
         let platform = caches.platform(settings.components.cluster_type);
         let switches = switches.borrow().clone();
         let [mutating, validating, injector] =
-            Configuration::ALL.map(|configuration| webhook.registration(configuration));
+            WebhookConfiguration::ALL.map(|configuration| webhook.registration(configuration));
         let daemon = caches.daemon_sets().get(caches.namespace(), CONFIG_DAEMON);
         let deployed = daemon
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
-        let facts = RenderInput {
+        let input = RenderInput {
             has_control_plane_nodes: cluster.look(|cluster| cluster.nodes().has_control_plane()),
             default_nodes: &cluster.look(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
             config: &config.spec,
@@ -123,7 +123,7 @@ impl Deployer {
             injector_registration: &injector,
             injector_condition: &inject::match_condition(&switches.switches),
         };
-        component.render(renderer, &facts, &self.owners(config))
+        component.render(renderer, &input, &self.owners(config))
     }
 
     fn owners(&self, config: &SriovOperatorConfig) -> Owners {

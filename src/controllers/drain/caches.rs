@@ -9,7 +9,7 @@ use super::{DrainKey, GATHER};
 use crate::{
     api::SriovOperatorConfig,
     controllers::{Context, Inputs, Queue},
-    drain::{Budget, protocol},
+    drain::{DrainBudget, protocol},
     rollout_hold::{CurrentHolds, Hold, rollout_settings},
     settings::ClusterType,
     stores::{
@@ -28,7 +28,7 @@ pub(crate) struct DrainCaches {
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
     /// `None` on other platforms.
     pub(crate) openshift: Option<OpenShiftCaches>,
-    budget: Arc<Mutex<Budget>>,
+    budget: Arc<Mutex<DrainBudget>>,
     queue: Queue<DrainKey>,
 }
 
@@ -43,7 +43,7 @@ pub(crate) struct OpenShiftCaches {
 impl DrainCaches {
     pub(crate) fn new(context: &Context, inputs: &mut Inputs<DrainKey>) -> Arc<Self> {
         let caches = &context.caches;
-        let budget: Arc<Mutex<Budget>> = Arc::default();
+        let budget: Arc<Mutex<DrainBudget>> = Arc::default();
         let pools = caches.pools();
         let pools = inputs.watch(pools.clone(), {
             let budget = Arc::clone(&budget);
@@ -86,7 +86,7 @@ impl DrainCaches {
     }
 
     /// Uses the drain budget. Be quick, because all changes of nodes wait meanwhile.
-    pub(crate) fn budget<R>(&self, read: impl FnOnce(&mut Budget) -> R) -> R {
+    pub(crate) fn budget<R>(&self, read: impl FnOnce(&mut DrainBudget) -> R) -> R {
         read(&mut self.budget.lock())
     }
 
@@ -164,7 +164,7 @@ fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {
     }
 }
 
-fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<Budget>, queue: &Queue<DrainKey>) {
+fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<DrainBudget>, queue: &Queue<DrainKey>) {
     if !change.has_changed(|node| node) {
         return;
     }
@@ -182,7 +182,7 @@ fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<Budget>, queue: &Que
 
 fn on_state(
     change: &Change<'_, NodeStateSummary>,
-    budget: &Mutex<Budget>,
+    budget: &Mutex<DrainBudget>,
     queue: &Queue<DrainKey>,
 ) {
     if change.has_changed(|state| (state.view(), state.unfinished_since)) {

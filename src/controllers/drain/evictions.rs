@@ -11,7 +11,7 @@ use std::{
 
 use futures::{StreamExt, future, stream};
 use k8s_openapi::api::core::v1::Pod;
-use kube::{Api, Client, api::PostParams, core::Request as ApiRequest};
+use kube::{Api, Client, api::PostParams, core::Request};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -24,7 +24,7 @@ use crate::{
     cluster::drain_timeout::TimeoutAction,
     controllers::{Context, Error, Queue},
     drain::{
-        Request,
+        DrainRequest,
         pods::{Rounds, is_evicted},
     },
     k8s::{
@@ -119,7 +119,7 @@ impl Evictions {
     pub(crate) async fn advance(
         &mut self,
         calls: &PodCalls,
-        request: Request,
+        request: DrainRequest,
         prefix: &str,
         exceeded: Option<TimeoutAction>,
     ) -> EvictionProgress {
@@ -273,7 +273,7 @@ impl PodCalls {
         let evicted = async {
             let path = format!("/api/v1/namespaces/{namespace}/pods/{name}/eviction");
             let body = eviction.to_string().into_bytes();
-            let request = ApiRequest::new(path).create(&PostParams::default(), body);
+            let request = Request::new(path).create(&PostParams::default(), body);
             let request = request.map_err(kube::Error::BuildRequest)?;
             self.client_without_retry.request::<Value>(request).await
         };
@@ -329,10 +329,10 @@ mod tests {
         api.fail("daemonsets", Some(http::StatusCode::FORBIDDEN));
         let (calls, mut evictions) = started(&api).await;
         // No pod uses a virtual function, so the operator asks for no DaemonSet.
-        let progress = evictions.advance(&calls, Request::Drain, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
         assert_eq!(progress.await, EvictionProgress::Done);
         let (calls, mut evictions) = started(&api).await;
-        let progress = evictions.advance(&calls, Request::Reboot, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Reboot, "openshift.io", None);
         let EvictionProgress::Waiting { reason, .. } = progress.await else {
             panic!("the node is not drained");
         };
@@ -350,7 +350,7 @@ mod tests {
         let api = FakeApi::default();
         api.fail("pods", Some(http::StatusCode::FORBIDDEN));
         let (calls, mut evictions) = started(&api).await;
-        let progress = evictions.advance(&calls, Request::Drain, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
         let EvictionProgress::Waiting { reason, .. } = progress.await else {
             panic!("the drain reports no reason");
         };
@@ -382,7 +382,7 @@ mod tests {
             let pod = json!({"metadata": {"name": "web", "namespace": "ns", "uid": "u"}, "spec": {"containers": []}});
             api.put("/api/v1/pods", pod);
             let (calls, mut evictions) = started(&api).await;
-            let progress = evictions.advance(&calls, Request::Reboot, "openshift.io", action);
+            let progress = evictions.advance(&calls, DrainRequest::Reboot, "openshift.io", action);
             assert!(matches!(progress.await, EvictionProgress::Waiting { .. }));
             assert_eq!(api.requests("eviction").len(), evictions_sent, "{action:?}");
             let deleted = api.requests("DELETE");
@@ -409,7 +409,7 @@ mod tests {
         let (calls, mut evictions) = started(&api).await;
         let mut advance = async || {
             evictions
-                .advance(&calls, Request::Reboot, "openshift.io", None)
+                .advance(&calls, DrainRequest::Reboot, "openshift.io", None)
                 .await
         };
         let expected = EvictionProgress::Waiting {

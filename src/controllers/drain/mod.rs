@@ -44,7 +44,7 @@ use super::{Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outco
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     cluster::drain_timeout::TimeoutAction,
-    drain::{Cordon, DrainStep, Request, STATE, next, protocol},
+    drain::{Cordon, DrainRequest, DrainStep, STATE, next, protocol},
     k8s::{call::CallSlots, events::Reason},
     stores::{Cached, NodeStateSummary, NodeSummary},
     text::quote,
@@ -122,13 +122,13 @@ impl Controller for Drains {
 
     async fn reconcile(&self, key: &DrainKey) -> Result<Outcome, Error> {
         match key {
-            DrainKey::Node(name) => self.node(name).await,
+            DrainKey::Node(name) => self.reconcile_node(name).await,
             DrainKey::Pool(name) => {
-                self.pool(name);
+                self.reconcile_pool(name);
                 Ok(Outcome::Done)
             }
             DrainKey::PausedPools => self.machine_pools.resume().await.map(|()| Outcome::Done),
-            DrainKey::Conditions => self.conditions().await,
+            DrainKey::Conditions => self.reconcile_conditions().await,
             DrainKey::Held => {
                 self.caches.add_held();
                 Ok(Outcome::Done)
@@ -138,7 +138,7 @@ impl Controller for Drains {
 }
 
 impl Drains {
-    async fn node(&self, name: &str) -> Result<Outcome, Error> {
+    async fn reconcile_node(&self, name: &str) -> Result<Outcome, Error> {
         let Some(node) = self.caches.nodes.get("", name) else {
             self.stop(name);
             return Ok(Outcome::Done);
@@ -227,7 +227,7 @@ impl Drains {
         &self,
         name: &str,
         state: &Cached<NodeStateSummary>,
-        request: Request,
+        request: DrainRequest,
     ) -> Result<Outcome, Error> {
         self.evictions.lock().remove(name);
         let left = LEADER_SETTLE.saturating_sub(self.started.elapsed());
@@ -272,8 +272,10 @@ impl Drains {
         match self.writer.start_drain(name, state).await {
             Ok(()) => {
                 let note = match request {
-                    Request::Drain => "the operator evicts the pods that use virtual functions",
-                    Request::Reboot => {
+                    DrainRequest::Drain => {
+                        "the operator evicts the pods that use virtual functions"
+                    }
+                    DrainRequest::Reboot => {
                         "the operator evicts all pods, because the node will be rebooted"
                     }
                 };
@@ -296,7 +298,7 @@ impl Drains {
         name: &str,
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
-        request: Request,
+        request: DrainRequest,
     ) -> Result<Outcome, Error> {
         let pause = self.machine_pools.pause(name, node).await?;
         // The time limit does not contain the time for which the node waits for its MachineConfigPool.
@@ -320,7 +322,7 @@ impl Drains {
             }
         }
         let is_only_node = self.caches.nodes.read(|nodes| nodes.len() == 1);
-        if request == Request::Reboot && is_only_node {
+        if request == DrainRequest::Reboot && is_only_node {
             let note = "the operator evicts no pods, because the cluster has no other node";
             return self.complete(name, state, note).await;
         }
@@ -395,7 +397,7 @@ impl Drains {
     }
 
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
-    async fn conditions(&self) -> Result<Outcome, Error> {
+    async fn reconcile_conditions(&self) -> Result<Outcome, Error> {
         // Only after this time, a new leader knows which nodes cannot drain.
         let left = (LEADER_SETTLE + GATHER).saturating_sub(self.started.elapsed());
         if !left.is_zero() {

@@ -64,7 +64,7 @@ impl Drains {
     }
 
     /// Records the invalid annotations of a pool, and reconciles the nodes that its time limit can affect.
-    pub(super) fn pool(&self, name: &str) {
+    pub(super) fn reconcile_pool(&self, name: &str) {
         self.caches.states.read(|states| {
             for (key, state) in states {
                 if protocol::is_busy(state.current()) || state.drain_given_up().is_some() {

@@ -1,7 +1,7 @@
 //! The controller of networks: gives each `SriovNetwork`, `SriovIBNetwork` and `OVSNetwork` its `NetworkAttachmentDefinition`.
 //!
 //! ```text
-//! networks, NetworkAttachmentDefinitions, namespaces -> caches -> plan (pure) -> calls
+//! networks, NetworkAttachmentDefinitions, namespaces -> caches -> plan (pure) -> writer
 //! ```
 //!
 //! Only networks in the operator's namespace can have a `NetworkAttachmentDefinition` in another namespace. The controller
@@ -9,10 +9,10 @@
 //! It does not write an object that has the wanted content already.
 
 mod caches;
-mod calls;
 pub(crate) mod objects;
 pub(crate) mod plan;
 mod turns;
+mod writer;
 
 use jiff::Timestamp;
 use kube::api::DynamicObject;
@@ -20,13 +20,13 @@ use tracing::info;
 
 use self::{
     caches::NetworkCaches,
-    calls::NetworkCalls,
     objects::StoredNetwork,
     plan::{
         DefinitionWrite, FinalizerChange, LastNamespaceChange, NetworkPlan, NetworkReady,
         NetworkView, plan,
     },
     turns::NamespaceTurns,
+    writer::NetworkWriter,
 };
 use super::{
     Context, Controller, Error, Inputs, Outcome,
@@ -49,7 +49,7 @@ const COMPONENT: &str = "networks";
 pub struct Networks {
     settings: NetworkSettings,
     caches: NetworkCaches,
-    calls: NetworkCalls,
+    writer: NetworkWriter,
     turns: NamespaceTurns,
     events: Events,
     /// The fingerprint of the `NetworkAttachmentDefinition` that each network has.
@@ -69,7 +69,7 @@ impl Controller for Networks {
         Self {
             settings: NetworkSettings::new(&context.settings, namespace),
             caches: NetworkCaches::new(&context.caches, inputs),
-            calls: NetworkCalls::new(context.client.clone()),
+            writer: NetworkWriter::new(context.client.clone()),
             turns: NamespaceTurns::new(namespace),
             events: context.events.clone(),
             drift: Drift::new(COMPONENT, &context.metrics),
@@ -108,7 +108,7 @@ impl Networks {
     /// Deletes what a deleted network has left, after the API server has confirmed that the network does not exist.
     async fn clean_up(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<Outcome, Error> {
         self.drift.forget(network);
-        if !plan.delete.is_empty() && self.calls.is_deleted(network).await? {
+        if !plan.delete.is_empty() && self.writer.is_deleted(network).await? {
             self.delete(network, plan).await?;
         }
         Ok(Outcome::Done)
@@ -121,12 +121,12 @@ impl Networks {
         plan: NetworkPlan,
     ) -> Result<Outcome, Error> {
         if plan.finalizer == FinalizerChange::Add {
-            let answer = self.calls.change_finalizer(network, object, true).await?;
+            let answer = self.writer.change_finalizer(network, object, true).await?;
             self.record_network(network, answer);
         }
         self.delete(network, &plan).await?;
         if plan.finalizer == FinalizerChange::Remove {
-            let answer = self.calls.change_finalizer(network, object, false).await?;
+            let answer = self.writer.change_finalizer(network, object, false).await?;
             self.record_network(network, answer);
             return Ok(Outcome::Done);
         }
@@ -142,7 +142,7 @@ impl Networks {
                 }
                 Err(error) if error.is_outdated() => return Err(error),
                 Err(error) => {
-                    self.drift.failed();
+                    self.drift.record_failure();
                     let ready = NetworkReady::invalid(error.to_string());
                     self.write_ready(network, object, &ready).await?;
                     return Err(error);
@@ -158,7 +158,7 @@ impl Networks {
         };
         if let Some(namespace) = last_namespace {
             let answer = self
-                .calls
+                .writer
                 .set_last_namespace(network, object, namespace)
                 .await?;
             self.record_network(network, answer);
@@ -169,7 +169,7 @@ impl Networks {
 
     async fn delete(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<(), Error> {
         for stale in &plan.delete {
-            self.calls.delete(&network.name, stale).await?;
+            self.writer.delete(&network.name, stale).await?;
             info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
         }
         Ok(())
@@ -197,15 +197,16 @@ impl Networks {
             }
         };
         let (answer, manager, change) = match write {
-            DefinitionWrite::Create => (self.calls.create(wanted).await?, None, "deleted"),
+            DefinitionWrite::Create => (self.writer.create(wanted).await?, None, "deleted"),
             DefinitionWrite::Change(stored) => (
-                self.calls.change(wanted, stored).await?,
+                self.writer.change(wanted, stored).await?,
                 stored.last_other_manager().map(str::to_owned),
                 "changed",
             ),
         };
         self.caches.definitions.record_write(&answer);
-        self.drift.written(network, fingerprint, cause, manager);
+        self.drift
+            .record_write(network, fingerprint, cause, manager);
         if cause == WriteCause::Drifted {
             let note =
                 format!("repaired NetworkAttachmentDefinition {namespace}/{name}: it was {change}");
@@ -244,7 +245,7 @@ impl Networks {
         if is_stored {
             return Ok(());
         }
-        let answer = self.calls.write_ready(network, object, &condition).await?;
+        let answer = self.writer.write_ready(network, object, &condition).await?;
         self.record_network(network, answer);
         let reason = match stored {
             None => Reason::ReadyAdded,

@@ -217,13 +217,13 @@ impl Controller for NodePolicies {
 
     async fn reconcile(&self, key: &PolicyKey) -> Result<Outcome, Error> {
         let outcome = match key {
-            PolicyKey::All => self.all().await,
+            PolicyKey::All => self.reconcile_all().await,
             PolicyKey::Policy(name) => {
-                self.policy(name);
+                self.reconcile_policy(name);
                 Ok(Outcome::Done)
             }
-            PolicyKey::Node(name) => self.node(name).await,
-            PolicyKey::Rollout => self.rollout().await,
+            PolicyKey::Node(name) => self.reconcile_node(name).await,
+            PolicyKey::Rollout => self.reconcile_rollout().await,
         };
         match outcome {
             Ok(outcome) => Ok(outcome),
@@ -281,7 +281,7 @@ impl NodePolicies {
     }
 
     /// Adds a key for each node, node state and policy. Records errors in the node selectors of the config and the pools.
-    async fn all(&self) -> Result<Outcome, NodeWriteError> {
+    async fn reconcile_all(&self) -> Result<Outcome, NodeWriteError> {
         let mut nodes: Vec<Box<str>> = self
             .cluster
             .look(|cluster| cluster.nodes().names().map(Box::from).collect());
@@ -326,7 +326,7 @@ impl NodePolicies {
     }
 
     /// Records the parts of a policy that have no effect on any node.
-    fn policy(&self, name: &str) {
+    fn reconcile_policy(&self, name: &str) {
         let stored = self.policies.get(&self.namespace, name);
         let Some((stored, about)) = stored.zip(self.policy_reference(name)) else {
             return;
@@ -368,7 +368,7 @@ impl NodePolicies {
         placement
     }
 
-    async fn node(&self, name: &str) -> Result<Outcome, NodeWriteError> {
+    async fn reconcile_node(&self, name: &str) -> Result<Outcome, NodeWriteError> {
         let state = self.states.get(&self.namespace, name);
         let known = state.clone().or_else(|| self.deleted_states.get(name));
         let placement = self.placement(name, known.as_ref().map(|state| &state.body));

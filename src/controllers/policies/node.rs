@@ -127,7 +127,7 @@ impl NodePolicies {
             self.delays.update(name, NodeDelay::record_written);
             match cause {
                 None => self.drift.record_unchanged(&node, spec_hash),
-                Some(cause) => self.drift.written(&node, spec_hash, cause, None),
+                Some(cause) => self.drift.record_write(&node, spec_hash, cause, None),
             }
             if let Some(state) = written {
                 if cause == Some(WriteCause::Drifted) {

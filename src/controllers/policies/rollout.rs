@@ -51,7 +51,7 @@ impl NodePolicies {
     }
 
     /// Decides about all nodes.
-    pub(super) async fn rollout(&self) -> Result<Outcome, NodeWriteError> {
+    pub(super) async fn reconcile_rollout(&self) -> Result<Outcome, NodeWriteError> {
         let left = LEADER_SETTLE.saturating_sub(self.gate.started.elapsed());
         if !left.is_zero() {
             return Ok(Outcome::Again(left));

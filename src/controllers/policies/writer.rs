@@ -177,10 +177,10 @@ impl NodeWriter {
         debug!(node, value, "writing the label of the Node");
         let patch = json!({ "metadata": { "labels": { DEVICE_PLUGIN_LABEL: value } } });
         let (params, patch) = (patch_params(), Patch::Merge(&patch));
-        let labelled = self.nodes.patch_metadata(node, &params, &patch);
+        let labeled = self.nodes.patch_metadata(node, &params, &patch);
         found(
             self.slots
-                .call("label", format!("Node {node}"), labelled)
+                .call("label", format!("Node {node}"), labeled)
                 .await,
         )
         .map(drop)

@@ -6,7 +6,7 @@
 //!
 //! There are few of these objects, and one can depend on all others. So each reconcile looks at all of them.
 
-mod calls;
+mod writer;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,7 +18,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use parking_lot::Mutex;
 use tracing::info;
 
-use self::calls::PoolCalls;
+use self::writer::PoolWriter;
 use super::{
     Context, Controller, Error, Inputs, Outcome,
     calls::reference,
@@ -46,7 +46,7 @@ type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
 pub struct Pools {
     pools: Cache<StoredPool>,
     openshift: Option<OpenShift>,
-    calls: PoolCalls,
+    writer: PoolWriter,
     events: Events,
     /// The MachineConfigs, by MachineConfigPool.
     drift: Drift<String, ()>,
@@ -119,7 +119,7 @@ impl Controller for Pools {
         Self {
             pools,
             openshift: is_openshift.then(|| OpenShift::new(caches, inputs)),
-            calls: PoolCalls::new(context.client.clone(), caches.namespace()),
+            writer: PoolWriter::new(context.client.clone(), caches.namespace()),
             events: context.events.clone(),
             drift: Drift::new("pools", &context.metrics),
             checked: Mutex::default(),
@@ -200,7 +200,7 @@ impl Pools {
             let Some(live) = live else {
                 continue;
             };
-            self.calls.delete(name, &live.uid).await?;
+            self.writer.delete(name, &live.uid).await?;
             if let Some(machine_pool) = machine_pool_of(name) {
                 self.drift.forget(&machine_pool.to_owned());
             }
@@ -242,12 +242,12 @@ impl Pools {
                 }));
             }
         };
-        let applied = self.calls.apply(machine_pool).await;
-        let applied = applied.inspect_err(|_| self.drift.failed())?;
+        let applied = self.writer.apply(machine_pool).await;
+        let applied = applied.inspect_err(|_| self.drift.record_failure())?;
         if let Some(openshift) = openshift {
             openshift.machine_configs.record_write(&applied);
         }
-        self.drift.written(machine_pool, (), cause, None);
+        self.drift.record_write(machine_pool, (), cause, None);
         info!(machine_config = name, ?cause, "enabled hardware offload");
         Ok(Ok(cause))
     }
@@ -269,7 +269,7 @@ impl Pools {
             let known = self.checked.lock().get(&name).copied();
             let is_current = match known.filter(|known| known.version == version) {
                 Some(known) => known.is_current,
-                None => self.calls.is_current(&name).await?,
+                None => self.writer.is_current(&name).await?,
             };
             if let Some(machine_pool) = machine_pool_of(&name).filter(|_| is_current) {
                 self.drift.record_unchanged(&machine_pool.to_owned(), ());
@@ -290,14 +290,14 @@ impl Pools {
         let Some(pool) = pools.get(name) else {
             return Ok(());
         };
-        if let Some(pool) = self.calls.finalize(name, pool, add).await? {
+        if let Some(pool) = self.writer.finalize(name, pool, add).await? {
             self.pools.record_write(&pool);
         }
         Ok(())
     }
 
     fn reference(&self, name: &str, pool: &Cached<StoredPool>) -> ObjectReference {
-        let namespace = self.calls.namespace();
+        let namespace = self.writer.namespace();
         reference("SriovNetworkPoolConfig", namespace, name, &pool.uid)
     }
 }

@@ -141,15 +141,15 @@ impl Controller for RolloutStatus {
 
     async fn reconcile(&self, key: &StatusKey) -> Result<Outcome, Error> {
         match key {
-            StatusKey::NodeState(name) => self.node_state(name).await,
-            StatusKey::Policy(name) => self.policy(key, name).await,
-            StatusKey::Pool(name) => self.pool(key, name).await,
+            StatusKey::NodeState(name) => self.reconcile_node_state(name).await,
+            StatusKey::Policy(name) => self.reconcile_policy(key, name).await,
+            StatusKey::Pool(name) => self.reconcile_pool(key, name).await,
         }
     }
 }
 
 impl RolloutStatus {
-    async fn node_state(&self, name: &str) -> Result<Outcome, Error> {
+    async fn reconcile_node_state(&self, name: &str) -> Result<Outcome, Error> {
         // The operator deletes the state of a node that does not exist or does not run the config daemon.
         let Some(node) = self.nodes.get(name) else {
             return Ok(Outcome::Done);

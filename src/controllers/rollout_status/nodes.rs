@@ -76,7 +76,7 @@ impl NodeTable {
             }
             if after.conditions.is_empty() && !before.conditions.is_empty() {
                 let now = std::time::Instant::now();
-                self.lost.lock().repaired(name, None, now);
+                self.lost.lock().record_repair(name, None, now);
             }
         } else {
             self.unread.lock().remove(name);
@@ -88,7 +88,7 @@ impl NodeTable {
     /// Returns how long the conditions of a node state wait, because others keep removing them.
     pub(super) fn pause(&self, name: &str) -> Option<Duration> {
         let lost = self.lost.lock();
-        let conflict = lost.may_repair(&name.into(), std::time::Instant::now());
+        let conflict = lost.check_repair(&name.into(), std::time::Instant::now());
         conflict.err().map(|conflict| conflict.retry_in)
     }
 

@@ -29,7 +29,7 @@ pub(super) type PendingSince = HashMap<StatusKey, Instant>;
 
 /// The nodes that an object selects.
 #[derive(Default)]
-struct Selection {
+struct StatusSelection {
     nodes: SelectedNodes,
     /// The operator may still change one of the node states.
     has_pending: bool,
@@ -43,7 +43,11 @@ impl RolloutStatus {
         self.started.elapsed() < START_LIMIT
     }
 
-    pub(super) async fn policy(&self, key: &StatusKey, name: &str) -> Result<Outcome, Error> {
+    pub(super) async fn reconcile_policy(
+        &self,
+        key: &StatusKey,
+        name: &str,
+    ) -> Result<Outcome, Error> {
         let policies = &self.selecting.policies;
         let policy = policies.get(&self.namespace, name);
         let Some(policy) = policy.filter(|_| name != DEFAULT_POLICY_NAME) else {
@@ -53,9 +57,9 @@ impl RolloutStatus {
         // From here on, the controller of node policies knows this version of the policy.
         policies.wait_for_subscribers();
         let selection = match &policy.parsed {
-            Err(invalid) => Selection {
+            Err(invalid) => StatusSelection {
                 invalid: Some(format!("{invalid}; the policy has no effect")),
-                ..Selection::default()
+                ..StatusSelection::default()
             },
             Ok(parsed) => self
                 .selecting
@@ -72,7 +76,11 @@ impl RolloutStatus {
         Ok(outcome)
     }
 
-    pub(super) async fn pool(&self, key: &StatusKey, name: &str) -> Result<Outcome, Error> {
+    pub(super) async fn reconcile_pool(
+        &self,
+        key: &StatusKey,
+        name: &str,
+    ) -> Result<Outcome, Error> {
         let pools = &self.selecting.pools;
         let Some(pool) = pools.get(&self.namespace, name) else {
             self.pending_since.lock().remove(key);
@@ -87,7 +95,7 @@ impl RolloutStatus {
             let selected = nodes.selected_nodes(cluster.nodes());
             self.selection(selected.map(Node::name))
         });
-        let selection = Selection {
+        let selection = StatusSelection {
             invalid: nodes.selector_error(),
             ..selection
         };
@@ -103,7 +111,7 @@ impl RolloutStatus {
         Ok(outcome)
     }
 
-    fn selected_by_policy(&self, policy: &ParsedPolicy, cluster: &Cluster) -> Selection {
+    fn selected_by_policy(&self, policy: &ParsedPolicy, cluster: &Cluster) -> StatusSelection {
         let nodes = cluster.nodes();
         let selection = nodes.selection(policy.node_selector());
         let selected = selection.map_or_else(Vec::new, |selection| nodes.selected(&selection));
@@ -124,15 +132,15 @@ impl RolloutStatus {
             let waiting = waiting_nics(cluster.nics(name)?, &[policy]);
             Some(format!("node {name}: {}", waiting.first()?))
         });
-        Selection {
+        StatusSelection {
             invalid: no_nic.or(waiting),
             ..self.selection(names)
         }
     }
 
     /// Collects the progress of the nodes that run the config daemon.
-    fn selection<'a>(&self, names: impl Iterator<Item = &'a str>) -> Selection {
-        let mut selection = Selection::default();
+    fn selection<'a>(&self, names: impl Iterator<Item = &'a str>) -> StatusSelection {
+        let mut selection = StatusSelection::default();
         for name in names {
             // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
             let (delay, is_pending) = self.delays.get_with_pending(name);
@@ -163,7 +171,7 @@ impl RolloutStatus {
         name: &str,
         object: &Cached<T>,
         stored: &StoredStatus,
-        selection: &Selection,
+        selection: &StatusSelection,
     ) -> Result<(Outcome, Option<(u64, StoredStatus)>), Error> {
         if let Some(left) = self.settles_in(&stored.conditions) {
             return Ok((Outcome::Again(left), None));

@@ -1,6 +1,6 @@
 //! The drain budget: which nodes may drain now, so that no pool exceeds its `maxUnavailable`.
 //!
-//! [`Budget`] keeps what is known of each node. Every answer is computed anew from all nodes, which takes less than a
+//! [`DrainBudget`] keeps what is known of each node. Every answer is computed anew from all nodes, which takes less than a
 //! millisecond for ten thousand nodes, and a drain takes minutes.
 
 use std::{
@@ -24,9 +24,9 @@ type Name = Arc<str>;
 /// The labels of a node, as one text with a sorted line `key=value` per label. This saves memory, because the operator keeps the
 /// labels of all nodes. Clones share the text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Labels(Arc<str>);
+pub struct LabelList(Arc<str>);
 
-impl Labels {
+impl LabelList {
     /// Returns the value of a label.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.0
@@ -40,7 +40,7 @@ impl Labels {
     }
 }
 
-impl<'de> Deserialize<'de> for Labels {
+impl<'de> Deserialize<'de> for LabelList {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let labels = Option::<BTreeMap<String, String>>::deserialize(deserializer)?;
         let mut text = String::new();
@@ -121,7 +121,7 @@ impl fmt::Display for DrainDenial {
 
 /// The known pools and nodes, and their drains.
 #[derive(Clone, Debug, Default)]
-pub struct Budget {
+pub struct DrainBudget {
     /// Sorted by name.
     pools: Vec<Pool>,
     nodes: BTreeMap<Name, DrainNode>,
@@ -132,7 +132,7 @@ pub struct Budget {
 #[derive(Clone, Debug, Default)]
 struct DrainNode {
     /// `None` if only the node state is known.
-    labels: Option<Labels>,
+    labels: Option<LabelList>,
     /// The groups that the node belongs to.
     groups: Vec<usize>,
     /// The node state says that the node is draining or drained.
@@ -149,7 +149,7 @@ struct DrainGroup<'a> {
     draining: Vec<&'a Name>,
 }
 
-impl Budget {
+impl DrainBudget {
     /// Replaces all pools. Returns the nodes to reconcile.
     pub fn set_pools(&mut self, mut pools: Vec<Pool>) -> Vec<Name> {
         pools.sort_by(|a, b| a.name().cmp(b.name()));
@@ -161,7 +161,7 @@ impl Budget {
     }
 
     /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
-    pub fn set_node(&mut self, name: &str, labels: Option<&Labels>) -> Vec<Name> {
+    pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<Name> {
         let groups = groups_of(&self.pools, labels);
         self.change(name, |node| {
             node.labels = labels.cloned();
@@ -328,7 +328,7 @@ pub(super) fn drain_limit(pool: Option<&Pool>, size: usize) -> Result<usize, Dra
 }
 
 /// Returns the groups of a node with these labels.
-fn groups_of(pools: &[Pool], labels: Option<&Labels>) -> Vec<usize> {
+fn groups_of(pools: &[Pool], labels: Option<&LabelList>) -> Vec<usize> {
     labels.map_or_else(Vec::new, |labels| {
         selecting_groups(pools, |key| labels.get(key))
     })

@@ -11,13 +11,13 @@ fn pools(pools: &[(&str, Value)]) -> Vec<Pool> {
         .collect()
 }
 
-fn role(role: &str) -> Labels {
+fn role(role: &str) -> LabelList {
     serde_json::from_value(json!({"role": role})).unwrap()
 }
 
 #[test]
 fn a_label_is_found_by_its_whole_key() {
-    let labels: Labels = serde_json::from_str(
+    let labels: LabelList = serde_json::from_str(
         r#"{"role": "bm", "ro": "", "example.com/role": "vm", "r\u006flle": "x"}"#,
     )
     .unwrap();
@@ -31,12 +31,12 @@ fn a_label_is_found_by_its_whole_key() {
     ] {
         assert_eq!(labels.get(key), value, "{key}");
     }
-    let in_another_order: Labels =
+    let in_another_order: LabelList =
         serde_json::from_str(r#"{"example.com/role": "vm", "rolle": "x", "role": "bm", "ro": ""}"#)
             .unwrap();
     assert_eq!(labels, in_another_order);
-    let none: Labels = serde_json::from_str("null").unwrap();
-    assert_eq!(none, Labels::default());
+    let none: LabelList = serde_json::from_str("null").unwrap();
+    assert_eq!(none, LabelList::default());
     assert_eq!(none.get("role"), None);
 }
 
@@ -49,8 +49,8 @@ fn of(role: &str, most: Value) -> Value {
 }
 
 /// Creates a budget with `count` nodes of each role: `bm-0`, `vm-0` and so on.
-fn budget(all: &[(&str, Value)], count: usize) -> Budget {
-    let mut budget = Budget::default();
+fn budget(all: &[(&str, Value)], count: usize) -> DrainBudget {
+    let mut budget = DrainBudget::default();
     for index in 0..count {
         for name in ["bm", "vm"] {
             budget.set_node(&format!("{name}-{index}"), Some(&role(name)));
@@ -61,7 +61,7 @@ fn budget(all: &[(&str, Value)], count: usize) -> Budget {
 }
 
 /// Returns how many of the nodes of a role may drain if all of them ask.
-fn granted(budget: &mut Budget, role: &str, count: usize) -> usize {
+fn granted(budget: &mut DrainBudget, role: &str, count: usize) -> usize {
     (0..count)
         .filter(|index| budget.claim(&format!("{role}-{index}")).is_ok())
         .count()

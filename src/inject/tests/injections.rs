@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn injections_apply_before_the_networks_are_read() {
     let world = World::new().injecting("inject", NETWORKS, "foo");
-    let labelled = |value: &str, annotations: Value| {
+    let labeled = |value: &str, annotations: Value| {
         json!({
             "metadata": {"labels": {"inject": value}, "annotations": annotations},
             "spec": {"containers": [{"name": "c"}]},
@@ -18,13 +18,13 @@ fn injections_apply_before_the_networks_are_read() {
             json!({NETWORKS: "bar"}),
             json!({NETWORKS: "not/a/network", "x": "y"}),
         ] {
-            let admitted = world.admitted(&labelled(value, own));
+            let admitted = world.admitted(&labeled(value, own));
             assert_eq!(admitted["metadata"]["annotations"][NETWORKS], "foo");
             assert_eq!(*limits(&admitted), json!({"example.com/foo": "1"}));
         }
     }
     for value in ["", "false", "yes", "true "] {
-        let pod = labelled(value, json!({"x": "y"}));
+        let pod = labeled(value, json!({"x": "y"}));
         assert_eq!(
             world.decide_without_list(&pod),
             Injection::Unchanged { warnings: vec![] }

@@ -213,7 +213,7 @@ impl Applier {
         Ok(self.record_apply(object, metadata, &answer, live.as_ref(), is_repair))
     }
 
-    /// Returns whether a write repairs the object. Fails if the write has to wait or would be in vain.
+    /// Returns whether a write repairs the object. Fails if the write has to wait or cannot succeed.
     fn prepare_write(&self, object: &ObjectRef, rendering: &Value) -> Result<bool, Error> {
         if self.known.is_unknown_kind(object) {
             return Err(Error::UnknownKind(object.clone()));
@@ -223,7 +223,7 @@ impl Applier {
         }
         let is_repair = self.known.has_drifted(object, rendering);
         if is_repair {
-            let allowed = self.repairs.lock().may_repair(object, Instant::now());
+            let allowed = self.repairs.lock().check_repair(object, Instant::now());
             allowed.map_err(
                 |FieldManagerConflict { manager, retry_in }| Error::Conflict {
                     object: object.clone(),
@@ -250,7 +250,7 @@ impl Applier {
             (true, _) => {
                 let manager = live.and_then(|live| last_other_manager(&live.metadata));
                 let mut repairs = self.repairs.lock();
-                repairs.repaired(object, manager.clone(), Instant::now());
+                repairs.record_repair(object, manager.clone(), Instant::now());
                 Applied::Repaired(match live {
                     Some(_) => Repair::Changed(manager),
                     None => Repair::Deleted,

@@ -37,7 +37,7 @@ pub(super) enum ObjectOwner {
     Operator,
     /// The operator in another namespace.
     OtherInstallation(String),
-    /// Somebody else.
+    /// Neither this nor another installation.
     Others,
 }
 

@@ -41,7 +41,7 @@ impl<K> Default for Repairs<K> {
 
 impl<K: Clone + Ord> Repairs<K> {
     /// Returns whether an object can be repaired now.
-    pub fn may_repair(&self, object: &K, now: Instant) -> Result<(), FieldManagerConflict> {
+    pub fn check_repair(&self, object: &K, now: Instant) -> Result<(), FieldManagerConflict> {
         let Some(repaired) = self.0.get(object) else {
             return Ok(());
         };
@@ -66,7 +66,7 @@ impl<K: Clone + Ord> Repairs<K> {
     }
 
     /// Counts a successful repair. `manager` is the field manager that had changed the object, if it is known.
-    pub fn repaired(&mut self, object: &K, manager: Option<String>, now: Instant) {
+    pub fn record_repair(&mut self, object: &K, manager: Option<String>, now: Instant) {
         let repaired = self
             .0
             .entry(object.clone())
@@ -98,8 +98,8 @@ mod tests {
         let mut repairs = Repairs::default();
         let start = Instant::now();
         for _ in 0..REPAIRS_AT_ONCE {
-            assert_eq!(repairs.may_repair(&1, start), Ok(()));
-            repairs.repaired(&1, Some("other".into()), start);
+            assert_eq!(repairs.check_repair(&1, start), Ok(()));
+            repairs.record_repair(&1, Some("other".into()), start);
         }
         let conflict = |retry_in| {
             Err(FieldManagerConflict {
@@ -107,17 +107,17 @@ mod tests {
                 retry_in,
             })
         };
-        assert_eq!(repairs.may_repair(&1, start), conflict(FIRST_PAUSE));
-        assert_eq!(repairs.may_repair(&2, start), Ok(()));
+        assert_eq!(repairs.check_repair(&1, start), conflict(FIRST_PAUSE));
+        assert_eq!(repairs.check_repair(&2, start), Ok(()));
         let later = start + FIRST_PAUSE;
-        assert_eq!(repairs.may_repair(&1, later), Ok(()));
-        repairs.repaired(&1, None, later);
-        assert_eq!(repairs.may_repair(&1, later), conflict(FIRST_PAUSE * 2));
+        assert_eq!(repairs.check_repair(&1, later), Ok(()));
+        repairs.record_repair(&1, None, later);
+        assert_eq!(repairs.check_repair(&1, later), conflict(FIRST_PAUSE * 2));
         let forgotten = later + FORGOTTEN_AFTER * 2;
-        repairs.repaired(&1, None, forgotten);
-        assert_eq!(repairs.may_repair(&1, forgotten), Ok(()));
+        repairs.record_repair(&1, None, forgotten);
+        assert_eq!(repairs.check_repair(&1, forgotten), Ok(()));
         repairs.forget(&1);
-        assert_eq!(repairs.may_repair(&1, later), Ok(()));
+        assert_eq!(repairs.check_repair(&1, later), Ok(()));
     }
 
     #[test]
@@ -125,7 +125,7 @@ mod tests {
         let repairs = Repairs::default();
         let start = Instant::now();
         for _ in 0..REPAIRS_AT_ONCE * 2 {
-            assert_eq!(repairs.may_repair(&1, start), Ok(()));
+            assert_eq!(repairs.check_repair(&1, start), Ok(()));
         }
     }
 }

@@ -48,7 +48,7 @@ impl FakeApi {
         kube::Client::new(service, "default")
     }
 
-    /// Stores an object under `collection` as a write of somebody else would, and the watches show it.
+    /// Stores an object under `collection` as a write of another client would, and the watches show it.
     pub(crate) fn put(&self, collection: &str, object: Value) -> u64 {
         self.0.lock().put(collection, object)
     }

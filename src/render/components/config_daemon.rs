@@ -6,11 +6,11 @@ use crate::{
         ComponentError, RenderInput, Warning,
         catalogue::{APPS, object},
         context::require_image,
-        definition::{ComponentValues, Definition},
+        definition::{ComponentDefinition, ComponentValues},
     },
 };
 
-pub(crate) const DEFINITION: Definition = Definition {
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "config-daemon",
     objects: &[object(APPS, "DaemonSet", "sriov-network-config-daemon")],
     former_objects: &[],

@@ -8,11 +8,11 @@ use crate::{
         ComponentError, RenderInput,
         catalogue::{APPS, CORE, RBAC, object},
         context::require_image,
-        definition::{ComponentValues, Definition},
+        definition::{ComponentDefinition, ComponentValues},
     },
 };
 
-pub(crate) const DEFINITION: Definition = Definition {
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "device-plugin",
     objects: &[
         object(CORE, "ServiceAccount", "sriov-device-plugin"),

@@ -9,12 +9,12 @@ use crate::{
         ComponentError, RenderInput,
         catalogue::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
         conditions::MatchCondition,
-        definition::{ComponentValues, Definition},
+        definition::{ComponentDefinition, ComponentValues},
     },
     settings::{FailurePolicy, InjectorSettings},
 };
 
-pub(crate) const DEFINITION: Definition = Definition {
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "injector",
     objects: &[
         object(CORE, "Service", "network-resources-injector-service"),

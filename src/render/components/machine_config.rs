@@ -3,10 +3,10 @@
 use crate::render::{
     ComponentError, RenderInput,
     catalogue::{MACHINE_CONFIGURATION, object},
-    definition::{ComponentValues, Definition},
+    definition::{ComponentDefinition, ComponentValues},
 };
 
-pub(crate) const DEFINITION: Definition = Definition {
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "machine-config",
     objects: &[object(
         MACHINE_CONFIGURATION,

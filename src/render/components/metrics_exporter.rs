@@ -6,11 +6,11 @@ use crate::{
         ComponentError, RenderInput, Warning,
         catalogue::{APPS, CORE, MONITORING, RBAC, object},
         context::require_image,
-        definition::{ComponentValues, Definition},
+        definition::{ComponentDefinition, ComponentValues},
     },
 };
 
-pub(crate) const DEFINITION: Definition = Definition {
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "metrics-exporter",
     objects: &[
         object(CORE, "ServiceAccount", "metrics-exporter-sa"),

@@ -6,12 +6,12 @@ use crate::{
         ComponentError, RenderInput,
         catalogue::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
         conditions,
-        definition::{ComponentValues, Definition},
+        definition::{ComponentDefinition, ComponentValues},
     },
     settings::FailurePolicy,
 };
 
-pub(crate) const DEFINITION: Definition = Definition {
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "operator-webhook",
     objects: &[
         object(CORE, "Service", "operator-webhook-service"),

@@ -184,14 +184,11 @@ mod tests {
         let said = ["1, but 4 virtual functions exist", "delete pod plugin-x"];
         problem(&explain(&one_of_four()), &said);
 
-        let mut unlabelled = one_of_four();
-        change_node(&mut unlabelled, |node| {
+        let mut unlabeled = one_of_four();
+        change_node(&mut unlabeled, |node| {
             node["metadata"]["labels"][DEVICE_PLUGIN_LABEL] = json!("Disabled");
         });
-        problem(
-            &explain(&unlabelled),
-            &["has not set the label", "Disabled"],
-        );
+        problem(&explain(&unlabeled), &["has not set the label", "Disabled"]);
 
         let mut missing = one_of_four();
         missing.pods = Part::Read(Vec::new());

@@ -80,8 +80,8 @@ mod tests {
         none.daemon_set = Part::Read(None);
         problem(&explain(&none), &["not deployed", "sriov-operator status"]);
 
-        let mut unlabelled = facts();
-        unlabelled.node = Part::Read(Some(object(json!({
+        let mut unlabeled = facts();
+        unlabeled.node = Part::Read(Some(object(json!({
             "metadata": {"name": "worker-1", "labels": {"kubernetes.io/os": "linux"}},
         }))));
         let said = [
@@ -89,7 +89,7 @@ mod tests {
             "node-role.kubernetes.io/worker=",
             "kubectl label --overwrite node worker-1 node-role.kubernetes.io/worker=",
         ];
-        problem(&explain(&unlabelled), &said);
+        problem(&explain(&unlabeled), &said);
 
         let mut missing = facts();
         missing.pods = Part::Read(Vec::new());

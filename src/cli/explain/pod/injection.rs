@@ -6,7 +6,7 @@ use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebho
 
 use super::PodFacts;
 use crate::{
-    certs::published::Configuration,
+    certs::published::WebhookConfiguration,
     cli::explain::{
         devices::{DeviceCounts, requested_devices},
         explanation::{Evidence, Explanation},
@@ -67,7 +67,7 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
             )),
         ));
     }
-    let object = Configuration::Injector.to_string();
+    let object = WebhookConfiguration::Injector.to_string();
     let Some(configuration) = facts.injector.read()? else {
         return Some((
             "The webhook for pods is not registered.".to_owned(),
@@ -89,7 +89,7 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
             ),
             format!(
                 "kubectl get mutatingwebhookconfiguration {} -o yaml",
-                Configuration::Injector.name()
+                WebhookConfiguration::Injector.name()
             ),
         ));
     }

@@ -10,7 +10,7 @@ use kube::{Api, api::ListParams};
 use super::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
-    certs::published::Configuration,
+    certs::published::WebhookConfiguration,
     cli::{
         check::operator_settings::OperatorSettings,
         explain::{
@@ -48,7 +48,7 @@ impl PodFacts {
         let (events, config, injector, policies, networks, nodes) = tokio::join!(
             reader.list(&events, about),
             reader.get(&configs, DEFAULT_CONFIG_NAME),
-            reader.get(&webhooks, Configuration::Injector.name()),
+            reader.get(&webhooks, WebhookConfiguration::Injector.name()),
             reader.list(&policies, ListParams::default()),
             read_networks(reader, &pod, &settings.multus_namespace),
             read_nodes(reader, &pod),

@@ -12,7 +12,7 @@ use crate::{
     certs::{
         bundle::Bundle,
         lifetimes::after,
-        published::Configuration,
+        published::WebhookConfiguration,
         secrets::CA_SECRET,
         testing::{HOUR, ca, now, serving_certificate},
     },
@@ -115,14 +115,14 @@ fn world() -> StatusObjects {
         }))]),
         configurations: BTreeMap::from([
             (
-                Configuration::OperatorMutating,
+                WebhookConfiguration::OperatorMutating,
                 Part::Read(Some(configuration("sriov-operator-webhook-config"))),
             ),
             (
-                Configuration::OperatorValidating,
+                WebhookConfiguration::OperatorValidating,
                 Part::Read(Some(configuration("sriov-operator-webhook-config"))),
             ),
-            (Configuration::Injector, Part::Read(None)),
+            (WebhookConfiguration::Injector, Part::Read(None)),
         ]),
         secrets: BTreeMap::from([
             (

@@ -79,7 +79,7 @@ fn the_webhooks() {
     one_problem(&["is enabled, but not registered"], |world| {
         world
             .configurations
-            .insert(Configuration::OperatorValidating, Part::Read(None));
+            .insert(WebhookConfiguration::OperatorValidating, Part::Read(None));
     });
     let unanswered = problems(|world| world.pods = Part::Read(Vec::new()));
     assert_eq!(unanswered.len(), 1, "{unanswered:?}");
@@ -90,7 +90,7 @@ fn the_webhooks() {
     let without_bundle = problems(|world| {
         if let Some(Part::Read(Some(live))) = world
             .configurations
-            .get_mut(&Configuration::OperatorMutating)
+            .get_mut(&WebhookConfiguration::OperatorMutating)
         {
             live["webhooks"][0]["clientConfig"]["caBundle"] = json!("");
         }
@@ -114,7 +114,7 @@ fn the_certificates() {
             let other = STANDARD.encode(ca().certificate().to_pem());
             if let Some(Part::Read(Some(live))) = world
                 .configurations
-                .get_mut(&Configuration::OperatorValidating)
+                .get_mut(&WebhookConfiguration::OperatorValidating)
             {
                 live["webhooks"][0]["clientConfig"]["caBundle"] = json!(other);
             }

@@ -37,7 +37,7 @@ use crate::{
     certs::{
         bundle::Bundle,
         names::{self, Endpoint},
-        published::Configuration,
+        published::WebhookConfiguration,
     },
     controllers::{Context, Inputs},
     render::Component,
@@ -87,8 +87,16 @@ impl Webhooks {
         }
         let [operator, injector] = &self.endpoints;
         let (endpoint, ca_bundle, configurations) = match component {
-            Component::Injector => (injector, &issued.injector, Configuration::OF_INJECTOR),
-            _ => (operator, &issued.operator, Configuration::OF_OPERATOR),
+            Component::Injector => (
+                injector,
+                &issued.injector,
+                WebhookConfiguration::OF_INJECTOR,
+            ),
+            _ => (
+                operator,
+                &issued.operator,
+                WebhookConfiguration::OF_OPERATOR,
+            ),
         };
         let published = &self.context.published;
         let live: Vec<_> = configurations

@@ -9,7 +9,7 @@ use tracing::{info, warn};
 
 use super::{Webhooks, plan::WebhookPlan, registration::DeployedWebhook};
 use crate::{
-    certs::{bundle::Bundle, published::Configuration},
+    certs::{bundle::Bundle, published::WebhookConfiguration},
     k8s::{
         apply::{LiveWebhookConfiguration, patch_params},
         call::{CallError, call},
@@ -45,7 +45,7 @@ impl Webhooks {
 
     async fn remove_cas_of_others(
         &self,
-        configuration: Configuration,
+        configuration: WebhookConfiguration,
         live: &LiveWebhookConfiguration,
         cas: &Bundle,
     ) -> Result<(), CallError> {

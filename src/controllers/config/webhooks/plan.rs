@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
-    certs::published::Configuration,
+    certs::published::WebhookConfiguration,
     k8s::apply::{Kind, ObjectRef},
     render::Registration,
 };
@@ -11,11 +11,11 @@ use crate::{
 /// The changes to the webhook of a component that are possible now.
 #[derive(Debug, Default)]
 pub(crate) struct WebhookPlan {
-    pub(super) registrations: BTreeMap<Configuration, Registration>,
+    pub(super) registrations: BTreeMap<WebhookConfiguration, Registration>,
     /// The versions of the live configurations from which a registration has copied its bundle.
-    pub(super) copied_versions: BTreeMap<Configuration, String>,
+    pub(super) copied_versions: BTreeMap<WebhookConfiguration, String>,
     /// The configurations that cannot be created yet.
-    pub(super) unregistered: Vec<Configuration>,
+    pub(super) unregistered: Vec<WebhookConfiguration>,
     pub(super) step: BackendStep,
     /// The problem of the webhook, for the condition `Ready`.
     pub(crate) waiting_for: Option<String>,
@@ -41,7 +41,7 @@ pub(super) enum BackendStep {
 
 impl WebhookPlan {
     /// Returns how a configuration can be registered.
-    pub(crate) fn registration(&self, configuration: Configuration) -> Registration {
+    pub(crate) fn registration(&self, configuration: WebhookConfiguration) -> Registration {
         let registration = self.registrations.get(&configuration);
         registration.cloned().unwrap_or_default()
     }
@@ -77,7 +77,7 @@ impl WebhookPlan {
     }
 }
 
-fn find_configuration(object: &ObjectRef) -> Option<Configuration> {
-    let mut all = Configuration::ALL.into_iter();
+fn find_configuration(object: &ObjectRef) -> Option<WebhookConfiguration> {
+    let mut all = WebhookConfiguration::ALL.into_iter();
     all.find(|one| one.name() == object.name && one.kind() == object.kind)
 }

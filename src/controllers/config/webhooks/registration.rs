@@ -12,7 +12,7 @@ use super::super::certificates::CaBundle;
 use crate::{
     certs::{
         bundle::Bundle, ca::CA_NAME, certificate::Certificate, key::CertificateWithKey,
-        names::Endpoint, published::Configuration,
+        names::Endpoint, published::WebhookConfiguration,
     },
     k8s::apply::LiveWebhookConfiguration,
     render::{Component, Registration},
@@ -24,7 +24,7 @@ pub(super) struct DeployedWebhook<'a> {
     pub(super) component: Component,
     pub(super) endpoint: &'a Endpoint,
     pub(super) ca_bundle: &'a CaBundle,
-    pub(super) live: Vec<(Configuration, Option<&'a LiveWebhookConfiguration>)>,
+    pub(super) live: Vec<(WebhookConfiguration, Option<&'a LiveWebhookConfiguration>)>,
     pub(super) certificate: Option<CertificateWithKey>,
     pub(super) now: Timestamp,
 }
@@ -33,13 +33,13 @@ impl<'a> DeployedWebhook<'a> {
     /// The configurations that exist.
     pub(super) fn registered(
         &self,
-    ) -> impl Iterator<Item = (Configuration, &'a LiveWebhookConfiguration)> {
+    ) -> impl Iterator<Item = (WebhookConfiguration, &'a LiveWebhookConfiguration)> {
         let live = self.live.iter();
         live.filter_map(|(configuration, live)| Some((*configuration, (*live)?)))
     }
 
     /// The configurations that do not exist.
-    pub(super) fn missing(&self) -> Vec<Configuration> {
+    pub(super) fn missing(&self) -> Vec<WebhookConfiguration> {
         let missing = self.live.iter().filter(|(_, live)| live.is_none());
         missing.map(|(configuration, _)| *configuration).collect()
     }
@@ -167,7 +167,7 @@ mod tests {
             component: Component::OperatorWebhook,
             endpoint,
             ca_bundle,
-            live: vec![(Configuration::OperatorValidating, live)],
+            live: vec![(WebhookConfiguration::OperatorValidating, live)],
             certificate: Some(serving_certificate(issuer)),
             now: now(),
         }

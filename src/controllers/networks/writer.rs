@@ -24,11 +24,11 @@ use crate::{
 
 /// Sends the requests of the controller.
 #[derive(Clone)]
-pub(crate) struct NetworkCalls {
+pub(crate) struct NetworkWriter {
     client: Client,
 }
 
-impl NetworkCalls {
+impl NetworkWriter {
     pub(crate) fn new(client: Client) -> Self {
         Self { client }
     }

@@ -17,12 +17,12 @@ use crate::{
 };
 
 /// Sends the requests.
-pub(crate) struct PoolCalls {
+pub(crate) struct PoolWriter {
     client: Client,
     namespace: String,
 }
 
-impl PoolCalls {
+impl PoolWriter {
     pub(crate) fn new(client: Client, namespace: &str) -> Self {
         Self {
             client,
