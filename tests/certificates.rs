@@ -232,7 +232,6 @@ async fn an_idle_operator_sends_no_requests_about_certificates() -> Result<()> {
     both_answer(&scene).await?;
     scene.settled_writes().await?;
     let mark = scene.mark()?;
-    // After each change of the config, the operator reads all objects once.
     for round in 0..3 {
         let note = json!({ "metadata": { "annotations": { "round": format!("{round}") } } });
         scene.admin().merge(CONFIG, "default", &note).await?;
@@ -663,7 +662,7 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
     Ok(stand_in)
 }
 
-/// Waits until the webhook denies an invalid policy.
+/// Fails unless the webhook allows a policy now.
 async fn answers(scene: &Scene) -> Result<()> {
     let answer = scene.admin().ask_create(&policy()).await?;
     answer.object().map(drop)
@@ -733,7 +732,6 @@ async fn other_modes_left_nothing(scene: &Scene, mode: Mode, expected: Option<&s
 /// Changes through all these modes, starting with the self-signed mode.
 async fn walk(modes: &[Mode]) -> Result<()> {
     let mut scene = Scene::installed().await?;
-    // The operator trusts the CA of the previous issuer for four times as long.
     scene.operator.argument("--rotation-settle-time=1s");
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;

@@ -203,7 +203,7 @@ async fn the_operator_waits_for_an_api_server_that_denies_or_does_not_respond() 
         // The operator continues to try, with pauses.
         ensure!(asked.len() < 400, "{} requests in 5 s", asked.len());
         if trouble == Trouble::TooManyRequests(2) {
-            // A few tasks watch the config. Each of them sends at most three requests in this time.
+            // The watch of the config sends only a few requests in this time.
             let (count, request) = most_repeated(&asked);
             ensure!(count <= 15, "{count} times {request}");
         }

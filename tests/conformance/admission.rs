@@ -32,6 +32,7 @@ async fn all_recorded_admission_cases_have_the_expected_response() -> Result<()>
     scene
         .has_webhooks(&[scene::OPERATOR_WEBHOOKS, scene::INJECTOR_WEBHOOK].concat())
         .await?;
+    scene.is_validating().await?;
 
     let mut cases = Vec::new();
     for file in FILES {

@@ -262,9 +262,12 @@ impl Run {
                     .as_ref()
                     .map_or(self.started, |process| process.started);
                 let now = Sample::take(replica, started).await?;
+                // A replica keeps the caches of a leader after it has lost the Lease.
+                let mut earlier = process.iter().flat_map(|process| &process.samples);
+                let has_led = now.leads || earlier.any(|sample| sample.leads);
                 let first = before
                     .iter()
-                    .find(|sample| sample.leads == now.leads)
+                    .find(|sample| sample.leads == has_led)
                     .context("the first measurement needs a leader and another replica")?;
                 processes::ensure_no_leak(first, &now)?;
                 processes::ensure_no_closed_connection(replica.webhook(), now.connections)?;

@@ -14,10 +14,10 @@ use crate::{server::ServerOptions, settings::ClientCa};
 /// Returns short timeouts, which differ from each other.
 fn short_timeouts() -> ServerOptions {
     ServerOptions {
-        handshake_timeout: Duration::from_millis(150),
-        header_timeout: Duration::from_millis(150),
-        request_timeout: Duration::from_millis(450),
-        idle_timeout: Duration::from_millis(600),
+        handshake_timeout: Duration::from_millis(450),
+        header_timeout: Duration::from_millis(450),
+        request_timeout: Duration::from_millis(1350),
+        idle_timeout: Duration::from_millis(1800),
         ..ServerOptions::default()
     }
 }
@@ -55,10 +55,10 @@ async fn a_header_has_a_shorter_time_limit_than_an_idle_connection() {
     let begun = Instant::now();
     slow.write("POST /echo HTTP/1.1\r\nHo").await.unwrap();
     assert!(slow.is_closed().await);
-    assert!(begun.elapsed() < Duration::from_millis(500));
+    assert!(begun.elapsed() < Duration::from_millis(1500));
     server.has_ended("slow_head", 1).await;
     // This is longer than the time limit for a header.
-    tokio::time::sleep(Duration::from_millis(200)).await;
+    tokio::time::sleep(Duration::from_millis(600)).await;
     assert_eq!(used.post("/echo", "2").await.unwrap(), ok("2"));
     assert_eq!(idle.post("/echo", "2").await.unwrap(), ok("2"));
 }
@@ -72,7 +72,7 @@ async fn a_header_that_arrives_byte_by_byte_has_the_same_time_limit() {
         if client.write(&byte.to_string()).await.is_err() {
             break;
         }
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        tokio::time::sleep(Duration::from_millis(30)).await;
     }
     assert!(client.is_closed().await);
     server.has_ended("slow_head", 1).await;

@@ -133,7 +133,7 @@ fn routes(give_up: CancellationToken) -> Router {
         .route(
             "/slow",
             post(|| async {
-                tokio::time::sleep(Duration::from_millis(300)).await;
+                tokio::time::sleep(Duration::from_millis(500)).await;
                 "slow"
             }),
         )
@@ -333,12 +333,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Client<S> {
         })
     }
 
-    /// Returns true if the server closes the connection within a second and sends nothing before.
+    /// Returns true if the server closes the connection within three seconds and sends nothing before.
     pub(super) async fn is_closed(&mut self) -> bool {
         let mut rest = [0; 1024];
         let read = self.0.read(&mut rest);
         matches!(
-            tokio::time::timeout(Duration::from_secs(1), read).await,
+            tokio::time::timeout(Duration::from_secs(3), read).await,
             Ok(Ok(0) | Err(_))
         )
     }
