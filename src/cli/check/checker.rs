@@ -62,7 +62,7 @@ impl Checker {
                 operator_namespace: state.namespace.clone(),
                 in_all_namespaces: state.settings.networks_in_all_namespaces,
                 resource_prefix: state.settings.resource_prefix.clone(),
-                resource_name_keys: Vec::new(),
+                resource_name_keys: state.settings.resource_name_keys.clone(),
             },
             state,
         }
@@ -197,7 +197,7 @@ impl Checker {
         &self,
         kind: ResourceKind,
         object: &Value,
-        checked: &CheckedObject,
+        checked: &mut CheckedObject,
     ) -> Option<Value> {
         let network = NetworkRef {
             kind: NetworkKind::parse(kind.as_str())?,
@@ -211,8 +211,17 @@ impl Checker {
         let (labels, annotations) = (map("labels"), map("annotations"));
         let metadata =
             PassedMetadata::new(labels.unwrap_or_default(), annotations.unwrap_or_default());
-        let definition = definition.ok()?.with_metadata(metadata, &self.networks);
-        Some(definition.object())
+        match definition {
+            Ok(definition) => Some(definition.with_metadata(metadata, &self.networks).object()),
+            Err(errors) => {
+                checked.warnings.extend(
+                    errors
+                        .iter()
+                        .map(|error| format!("the network has no effect: {error}")),
+                );
+                None
+            }
+        }
     }
 
     fn check_pod(&self, object: &Value, checked: &mut CheckedObject) {

@@ -36,6 +36,7 @@ pub(crate) struct OperatorSettings {
     pub(crate) resource_prefix: String,
     pub(crate) multus_namespace: String,
     pub(crate) dev_mode: bool,
+    pub(crate) resource_name_keys: Vec<String>,
     pub(crate) networks_in_all_namespaces: bool,
 }
 
@@ -45,6 +46,7 @@ impl Default for OperatorSettings {
             resource_prefix: RESOURCE_PREFIX.to_owned(),
             multus_namespace: MULTUS_NAMESPACE.to_owned(),
             dev_mode: false,
+            resource_name_keys: Vec::new(),
             networks_in_all_namespaces: true,
         }
     }
@@ -56,6 +58,7 @@ impl From<&Settings> for OperatorSettings {
             resource_prefix: settings.components.resource_prefix.clone(),
             multus_namespace: settings.admission.injector.multus_namespace.clone(),
             dev_mode: settings.admission.dev_mode.is_enabled(),
+            resource_name_keys: settings.admission.injector.resource_name_keys.clone(),
             networks_in_all_namespaces: settings.components.networks_in_all_namespaces,
         }
     }

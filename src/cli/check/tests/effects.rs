@@ -80,3 +80,18 @@ fn only_the_annotations_of_the_last_file_are_removed() {
         assert_eq!(annotations["added"], "b");
     }
 }
+
+#[test]
+fn a_network_that_the_operator_ignores_gets_a_warning() {
+    let mut state = ClusterState::new(NAMESPACE);
+    state.settings.networks_in_all_namespaces = false;
+    let network = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetwork",
+        "metadata": {"name": "new", "namespace": "team"}, "spec": {"resourceName": "fast"},
+    });
+    let checked = Checker::new(state).check(&document(&network));
+    assert!(
+        checked.warnings.concat().contains("has no effect"),
+        "{checked:?}"
+    );
+}
