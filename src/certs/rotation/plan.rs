@@ -1,12 +1,11 @@
 //! The decisions of a rotation, in their order.
 
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 use jiff::Timestamp;
 
-use super::serving_secret::{IssuingState, ServingSecret};
+use super::serving_secret::{IssuingState, SecretAction, ServingSecret};
 use super::state::{CaState, Successor};
-use super::{CaChange, RotationInput, RotationPlan};
 use crate::certs::bundle::Bundle;
 use crate::certs::ca::{CA_NAME, CaError};
 use crate::certs::certificate::Certificate;
@@ -19,6 +18,112 @@ use crate::{
 
 /// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it earlier.
 const OUTDATED_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Everything that decides the next step.
+#[derive(Clone, Debug)]
+pub struct RotationInput<'a> {
+    /// The wall clock.
+    pub now: Timestamp,
+    /// The configured durations.
+    pub lifetimes: Lifetimes,
+    /// The content of the CA Secret.
+    pub state: CaState,
+    /// The serving Secrets, one for each Service.
+    pub secrets: &'a [ServingSecret],
+    /// The `caBundle` of every webhook configuration that exists. It is empty if the API server cannot read it.
+    pub live: &'a [Bundle],
+}
+
+/// The next step.
+#[derive(Debug)]
+pub struct RotationPlan {
+    /// The new content of the CA Secret.
+    pub state: CaState,
+    /// The action for each serving Secret, in the order of [`RotationInput::secrets`].
+    pub actions: Vec<SecretAction>,
+    /// The bundle for `ca.crt` and every `caBundle`.
+    pub bundle: Bundle,
+    /// The changes of the CA, for Events.
+    pub changes: Vec<CaChange>,
+    /// The latest time of the next reconcile.
+    pub check_at: Timestamp,
+}
+
+/// The phase of the rotation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RotationPhase {
+    /// One CA issues, and no successor exists.
+    Stable,
+    /// A successor exists, and not every live bundle contains it.
+    Publishing,
+    /// Every live bundle contains the successor, for less than the settle time.
+    Settling,
+}
+
+/// A change of the operator's CA.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CaChange {
+    /// A new CA exists: the first one, or a successor.
+    Created {
+        /// When it expires.
+        expires: Timestamp,
+    },
+    /// A CA has started to issue certificates.
+    Activated {
+        /// When it expires.
+        expires: Timestamp,
+    },
+    /// A CA has expired and has left the bundle.
+    Expired {
+        /// When it expired.
+        expires: Timestamp,
+    },
+    /// A value in the CA Secret was invalid and was replaced.
+    Repaired {
+        /// The value and the error, without any text of a key.
+        what: String,
+    },
+}
+
+impl fmt::Display for CaChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Created { expires } => write!(f, "created a CA that is valid until {expires}"),
+            Self::Activated { expires } => {
+                write!(
+                    f,
+                    "the CA that is valid until {expires} issues certificates now"
+                )
+            }
+            Self::Expired { expires } => {
+                write!(f, "removed the CA that expired at {expires}")
+            }
+            Self::Repaired { what } => write!(f, "repaired the CA Secret: {what}"),
+        }
+    }
+}
+
+impl RotationPhase {
+    /// The name in logs and metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Stable => "stable",
+            Self::Publishing => "publishing",
+            Self::Settling => "settling",
+        }
+    }
+}
+
+impl RotationPlan {
+    /// The phase after the plan is carried out.
+    pub fn phase(&self) -> RotationPhase {
+        match &self.state.next {
+            None => RotationPhase::Stable,
+            Some(next) if next.published.is_none() => RotationPhase::Publishing,
+            Some(_) => RotationPhase::Settling,
+        }
+    }
+}
 
 /// Decides the next step. If the step is done, the same input gives the same state and no further step.
 pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {

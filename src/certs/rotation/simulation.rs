@@ -4,15 +4,22 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use proptest::prelude::*;
 
 use super::*;
+use super::{
+    serving_secret::{SecretAction, ServingSecret},
+    state::CaState,
+};
 use crate::certs::SecretData;
+use crate::certs::bundle::Bundle;
 use crate::certs::lifetimes::after;
 use crate::certs::serving::slot::CertificateSlot;
 use crate::certs::serving_certificate::{CA_CRT, TLS_CRT};
 use crate::certs::testing::{endpoints, now};
+use crate::settings::Lifetimes;
 
 const CA: u64 = 60;
 const CERTIFICATE: u64 = 20;

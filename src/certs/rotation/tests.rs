@@ -2,17 +2,23 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use k8s_openapi::ByteString;
 
 use super::*;
 use crate::certs::SecretData;
+use crate::certs::bundle::Bundle;
 use crate::certs::key::CertificateWithKey;
 use crate::certs::lifetimes::before;
 use crate::certs::names::Endpoint;
 use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
 use crate::certs::testing::{at, endpoints, now, operator_service};
-use serving_secret::IssueReason;
 
+use super::{
+    serving_secret::{IssueReason, SecretAction, ServingSecret},
+    state::CaState,
+};
+use crate::settings::Lifetimes;
 use crate::time::span;
 
 fn seconds(seconds: u64) -> Duration {

@@ -51,11 +51,8 @@ use crate::{
 
 pub use new_issuer::{NewIssuer, delete_left_behind};
 pub use object::{CA_SECRET, is_managed};
+use report::ATTEMPTS;
 pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
-
-/// How often a reconcile starts again because another client has changed a Secret. Each attempt sees that change, so more
-/// attempts mean that somebody keeps writing.
-const ATTEMPTS: usize = 8;
 
 /// Keeps the Secrets with the CA and the serving certificates.
 pub struct SecretReconciler {

@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
-use super::{ATTEMPTS, object::CA_SECRET};
+use super::object::CA_SECRET;
 use crate::{
     certs::{
         bundle::Bundle,
@@ -17,6 +17,10 @@ use crate::{
     k8s::call::CallError,
     settings::{INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
+
+/// How often a reconcile starts again because another client has changed a Secret. Each attempt sees that change, so more
+/// attempts mean that somebody keeps writing.
+pub(super) const ATTEMPTS: usize = 8;
 
 /// The variable that enables the cert-manager mode.
 const CERT_MANAGER: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED";

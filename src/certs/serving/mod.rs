@@ -20,13 +20,12 @@ use rustls::{
 use tokio::{sync::watch, time::sleep};
 
 use self::slot::CertificateSlot;
+pub use self::slot::{Reloads, ServingStatus};
 use super::{
     SecretData,
     bundle::Bundle,
     key::CertificateWithKey,
-    lifetimes::Validity,
     names::{Endpoint, ServiceName},
-    serving_certificate::UnusableCertificate,
 };
 use crate::stores::Caches;
 
@@ -38,28 +37,6 @@ pub struct ServingStore {
     slots: Mutex<Vec<CertificateSlot>>,
     table: ArcSwap<CertificateTable>,
     changed: watch::Sender<u64>,
-}
-
-/// The certificate of one Service, for conditions and metrics.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServingStatus {
-    /// The Service and its Secret.
-    pub endpoint: Endpoint,
-    /// The validity period of the certificate in use.
-    pub validity: Option<Validity>,
-    /// Why the Secret's certificate is not used. An error that ends within some seconds does not count.
-    pub unusable: Option<UnusableCertificate>,
-    /// The number of new certificates since the start.
-    pub reloads: Reloads,
-}
-
-/// The number of certificates from a Secret.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Reloads {
-    /// Certificates that are or were in use.
-    pub taken: u64,
-    /// Certificates that could not be used.
-    pub failed: u64,
 }
 
 /// The certificates by DNS name, in lower case.

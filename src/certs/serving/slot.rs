@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{Reloads, ServingStatus};
 use crate::certs::SecretData;
 use crate::certs::bundle::Bundle;
 use crate::certs::key::CertificateWithKey;
+use crate::certs::lifetimes::Validity;
 use crate::certs::names::Endpoint;
 use crate::certs::serving_certificate::UnusableCertificate;
 use crate::time::span;
@@ -17,6 +17,28 @@ use crate::time::span;
 /// How long a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the
 /// `caBundle` that verifies it.
 pub const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
+
+/// The certificate of one Service, for conditions and metrics.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ServingStatus {
+    /// The Service and its Secret.
+    pub endpoint: Endpoint,
+    /// The validity period of the certificate in use.
+    pub validity: Option<Validity>,
+    /// Why the Secret's certificate is not used. An error that ends within some seconds does not count.
+    pub unusable: Option<UnusableCertificate>,
+    /// The number of new certificates since the start.
+    pub reloads: Reloads,
+}
+
+/// The number of certificates from a Secret.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Reloads {
+    /// Certificates that are or were in use.
+    pub taken: u64,
+    /// Certificates that could not be used.
+    pub failed: u64,
+}
 
 /// A Service with the certificate in use and the content of its Secret.
 #[derive(Debug)]

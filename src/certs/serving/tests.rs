@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::certs::lifetimes::after;
-use crate::certs::serving_certificate::{TLS_CRT, TLS_KEY};
+use crate::certs::serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate};
 use crate::certs::testing::{
     HOUR, LATER, at, ca, endpoints, injector_service, now, operator_service, serving_certificate,
 };
