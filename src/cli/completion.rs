@@ -3,10 +3,10 @@
 use std::io::stdout;
 
 use anyhow::Result;
-use clap::{Arg, Command, CommandFactory, builder::StyledStr};
+use clap::{Arg, Command, builder::StyledStr};
 use clap_complete::Shell;
 
-use super::{Cli, output};
+use super::output;
 
 /// Print a script that completes commands and flags in your shell.
 ///
@@ -22,15 +22,10 @@ pub(crate) struct CompletionCommand {
 }
 
 impl CompletionCommand {
-    /// Runs the command.
-    pub(crate) fn run(&self) -> Result<()> {
+    /// Prints the script for `program`.
+    pub(crate) fn run(&self, mut program: Command) -> Result<()> {
         let mut script = Vec::new();
-        clap_complete::generate(
-            self.shell,
-            &mut Cli::command(),
-            "sriov-operator",
-            &mut script,
-        );
+        clap_complete::generate(self.shell, &mut program, "sriov-operator", &mut script);
         let script = String::from_utf8(script)?;
         output::print(&mut stdout().lock(), &script).map(drop)
     }
@@ -102,10 +97,10 @@ fn line(completion: &str, help: Option<&StyledStr>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use clap::ValueEnum as _;
+    use clap::{CommandFactory, ValueEnum as _};
 
     use super::*;
-    use crate::cli::KubectlPlugin;
+    use crate::cli::{Cli, KubectlPlugin};
 
     #[test]
     fn every_shell_knows_every_command() {

@@ -3,10 +3,10 @@
 use std::{fs, io::stdout, path::PathBuf};
 
 use anyhow::{Context, Result};
-use clap::CommandFactory;
+use clap::Command;
 use clap_mangen::Man;
 
-use super::{Cli, output};
+use super::output;
 
 /// Print the manual page, or write one for each command.
 #[derive(Debug, clap::Args)]
@@ -18,9 +18,9 @@ pub(crate) struct ManCommand {
 }
 
 impl ManCommand {
-    /// Runs the command.
-    pub(crate) fn run(&self) -> Result<()> {
-        for (name, page) in pages()? {
+    /// Prints or writes the pages of `program`.
+    pub(crate) fn run(&self, program: Command) -> Result<()> {
+        for (name, page) in pages(program)? {
             let Some(directory) = &self.directory else {
                 return output::print(&mut stdout().lock(), &page).map(drop);
             };
@@ -33,8 +33,7 @@ impl ManCommand {
 }
 
 /// Returns the pages by name. The page of the program is the first one.
-fn pages() -> Result<Vec<(String, String)>> {
-    let mut program = Cli::command();
+fn pages(mut program: Command) -> Result<Vec<(String, String)>> {
     program.build();
     let commands = program.get_subcommands();
     let commands = commands.filter(|command| command.get_name() != "help");
@@ -53,11 +52,14 @@ fn pages() -> Result<Vec<(String, String)>> {
 
 #[cfg(test)]
 mod tests {
+    use clap::CommandFactory;
+
     use super::*;
+    use crate::cli::Cli;
 
     #[test]
     fn every_command_has_a_page_with_its_flags() {
-        let pages = pages().unwrap();
+        let pages = pages(Cli::command()).unwrap();
         assert_eq!(pages[0].0, "sriov-operator");
         let run = pages
             .iter()

@@ -31,9 +31,10 @@ mod webhook;
 use std::{env, ffi::OsString, path::Path, process::ExitCode};
 
 use anyhow::Result;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 
-use crate::{settings, text::error_chain};
+use self::output::print_error;
+use crate::settings;
 
 /// SR-IOV network operator for Kubernetes and OpenShift.
 #[derive(Debug, Parser)]
@@ -92,11 +93,6 @@ pub fn main() -> ExitCode {
     })
 }
 
-fn print_error(error: &anyhow::Error) {
-    let error = error_chain(error.as_ref());
-    output::complain(format_args!("sriov-operator: {error}"));
-}
-
 impl Command {
     fn run(self) -> Result<ExitCode> {
         match self {
@@ -120,8 +116,8 @@ impl AdminCommand {
             Self::Render(render) => render.run()?,
             Self::Images(images) => images.run()?,
             Self::Crds(crds) => crds.run()?,
-            Self::Completion(completion) => completion.run()?,
-            Self::Man(man) => man.run()?,
+            Self::Completion(completion) => completion.run(Cli::command())?,
+            Self::Man(man) => man.run(Cli::command())?,
         }
         Ok(ExitCode::SUCCESS)
     }

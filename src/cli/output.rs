@@ -16,7 +16,7 @@ use minijinja::{
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::text::escape_control;
+use crate::text::{error_chain, escape_control};
 
 /// The codes of the colors.
 pub(crate) const GOOD: u8 = 32;
@@ -119,6 +119,11 @@ pub(crate) fn print_progress(text: impl std::fmt::Display) {
 /// Prints one line to standard error.
 pub(crate) fn complain(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr(), "{}", escape_control(&text.to_string()));
+}
+
+pub(crate) fn print_error(error: &anyhow::Error) {
+    let error = error_chain(error.as_ref());
+    complain(format_args!("sriov-operator: {error}"));
 }
 
 /// Colors the text of each line if `colors` is true. Control characters in the text must be escaped already.

@@ -32,8 +32,8 @@ use self::{
 };
 use super::{
     file::FileLimit,
-    output::{self, ColorArgs, ReportFormat},
-    print_error, process,
+    output::{self, ColorArgs, ReportFormat, print_error},
+    process,
 };
 
 /// Exit code if an object is denied.

@@ -32,8 +32,8 @@ use super::{
     },
     client::ClusterArgs,
     file::FileLimit,
-    output::{self, ColorArgs},
-    print_error, process,
+    output::{self, ColorArgs, print_error},
+    process,
 };
 use crate::settings::GivenSettings;
 

@@ -26,8 +26,8 @@ use self::{
 };
 use super::{
     client::ClusterArgs,
-    output::{self, ColorArgs, ReportFormat},
-    print_error, process,
+    output::{self, ColorArgs, ReportFormat, print_error},
+    process,
 };
 
 /// Exit code if something is wrong.

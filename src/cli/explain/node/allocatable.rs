@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{DEVICE_PLUGIN, NodeFacts, name_of};
+use super::facts::{DEVICE_PLUGIN, NodeFacts, name_of};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState},
     cli::explain::{

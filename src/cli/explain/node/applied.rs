@@ -1,6 +1,6 @@
 //! The config daemon reports success. Do the NICs have the wanted settings?
 
-use super::{NodeFacts, name_of};
+use super::facts::{NodeFacts, name_of};
 use crate::{cli::explain::explanation::Explanation, stores::CONFIG_DAEMON};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -1,6 +1,6 @@
 //! Does the config daemon run on the node?
 
-use super::{NodeFacts, name_of};
+use super::facts::{NodeFacts, name_of};
 use crate::{
     cli::explain::explanation::{Evidence, Explanation},
     k8s::pod::why_not_running,

@@ -1,6 +1,6 @@
 //! Why does the node wait for its drain, drain again and again, or stay cordoned?
 
-use super::NodeFacts;
+use super::facts::NodeFacts;
 use crate::{
     cli::explain::{
         events::last_event,

@@ -1,6 +1,6 @@
 //! Can the NICs create virtual functions?
 
-use super::NodeFacts;
+use super::facts::NodeFacts;
 use crate::cli::explain::explanation::{Evidence, Explanation};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

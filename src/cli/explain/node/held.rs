@@ -1,6 +1,6 @@
 //! Does an administrator hold the changes of the node?
 
-use super::NodeFacts;
+use super::facts::NodeFacts;
 use crate::cli::explain::explanation::{Evidence, Explanation};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

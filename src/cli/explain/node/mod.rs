@@ -4,6 +4,7 @@ mod allocatable;
 mod applied;
 mod daemon;
 mod drain;
+mod facts;
 mod hardware;
 mod held;
 mod policies;
@@ -12,29 +13,8 @@ mod read;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
-use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::{
-    apps::v1::DaemonSet,
-    core::v1::{ConfigMap, Event, Node, Pod},
-};
-
-use super::explanation::{Evidence, Explanation};
-use crate::{
-    api::{SriovNetworkNodePolicy, SriovNetworkNodeState},
-    cli::{
-        config_daemon::{
-            log::DaemonLog,
-            progress::{DaemonProgress, last_change},
-        },
-        held_nodes::HeldGroup,
-        part::Part,
-    },
-    k8s::pod::find_pod,
-    rollout_plan::{ReportedNode, first_difference},
-    stores::CONFIG_DAEMON,
-};
+pub(crate) use self::facts::NodeFacts;
+use super::explanation::Explanation;
 
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
 const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
@@ -48,98 +28,8 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     policies::explain,
 ];
 
-/// The value of the label `app` of the device plugins.
-const DEVICE_PLUGIN: &str = "sriov-device-plugin";
-/// The config daemon and the kubelet notice a change within this time.
-const SETTLING: SignedDuration = SignedDuration::from_mins(1);
-
-/// The objects on which the answers about a node are based.
-#[derive(Clone, Debug)]
-pub(crate) struct NodeFacts {
-    now: Timestamp,
-    name: String,
-    /// The namespace of the operator.
-    namespace: String,
-    node: Part<Option<Node>>,
-    state: Part<Option<SriovNetworkNodeState>>,
-    policies: Part<Vec<SriovNetworkNodePolicy>>,
-    daemon_set: Part<Option<DaemonSet>>,
-    plugin_config: Part<Option<ConfigMap>>,
-    /// The pods of the operator on this node, and those that the scheduler has not placed.
-    pods: Part<Vec<Pod>>,
-    /// The Events about the node state.
-    events: Part<Vec<Event>>,
-    /// The log of the config daemon, if it has not finished.
-    log: Option<DaemonLog>,
-    /// Why a change of the node or its drain waits.
-    held: Option<HeldGroup>,
-}
-
 /// Answers all questions.
 pub(crate) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let answers = QUESTIONS.iter().flat_map(|explain| explain(facts));
     answers.collect()
-}
-
-impl NodeFacts {
-    fn node(&self) -> Option<&Node> {
-        self.node.read()?.as_ref()
-    }
-
-    fn labels(&self) -> Option<&BTreeMap<String, String>> {
-        self.node()?.metadata.labels.as_ref()
-    }
-
-    fn state(&self) -> Option<&SriovNetworkNodeState> {
-        self.state.read()?.as_ref()
-    }
-
-    /// Returns the node state if its config daemon has finished, and if nothing has changed for a while.
-    fn settled_state(&self) -> Option<&SriovNetworkNodeState> {
-        self.state().filter(|state| {
-            let changed = last_change(&state.metadata);
-            DaemonProgress::new(state) == DaemonProgress::Finished
-                && changed.is_none_or(|changed| self.now.duration_since(changed) >= SETTLING)
-        })
-    }
-
-    /// Returns the pod of a DaemonSet for this node.
-    fn pod(&self, app: &str) -> Option<&Pod> {
-        find_pod(self.pods.read()?, app, &self.name)
-    }
-
-    /// Returns the first setting of the node that differs from the spec of its node state.
-    fn difference(&self) -> Option<Evidence> {
-        let state = self.state()?;
-        let reported = ReportedNode::from(state.status.as_ref()?);
-        let difference = first_difference(&reported, &state.spec)?;
-        Some(Evidence::new(
-            &self.state_name(),
-            "status -> spec",
-            difference,
-        ))
-    }
-
-    /// Returns the command that shows the log of the config daemon.
-    fn show_daemon_log(&self) -> String {
-        match self.pod(CONFIG_DAEMON) {
-            Some(pod) => self.kubectl(&format!("logs {} --tail=100", name_of(pod))),
-            None => self.kubectl("get pods -o wide"),
-        }
-    }
-
-    /// Returns the name of the node state for messages.
-    fn state_name(&self) -> String {
-        format!("SriovNetworkNodeState {}", self.name)
-    }
-
-    /// Returns a command of kubectl in the namespace of the operator.
-    fn kubectl(&self, arguments: &str) -> String {
-        format!("kubectl -n {} {arguments}", self.namespace)
-    }
-}
-
-/// Returns the name of a pod, which every stored pod has.
-fn name_of(pod: &Pod) -> &str {
-    pod.metadata.name.as_deref().unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::NodeFacts;
+use super::facts::NodeFacts;
 use crate::{
     api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
     cli::explain::explanation::{Evidence, Explanation},

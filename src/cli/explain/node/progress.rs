@@ -1,6 +1,6 @@
 //! Why does the config daemon not finish?
 
-use super::NodeFacts;
+use super::facts::NodeFacts;
 use crate::{
     api::SriovNetworkNodeState,
     cli::{

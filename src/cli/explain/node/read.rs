@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 use jiff::Timestamp;
 use kube::api::ListParams;
 
-use super::{DEVICE_PLUGIN, NodeFacts, name_of};
+use super::facts::{DEVICE_PLUGIN, NodeFacts, name_of};
 use crate::{
     cli::{
         config_daemon::{log::DaemonLog, progress::DaemonProgress},

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 
-use super::PodFacts;
+use super::facts::PodFacts;
 use crate::{
     certs::published::WebhookConfiguration,
     cli::explain::{

@@ -1,6 +1,6 @@
 //! The pod runs. Did Multus add the interfaces of its networks?
 
-use super::{PodFacts, annotation};
+use super::facts::{PodFacts, annotation};
 use crate::{
     cli::explain::explanation::{Evidence, Explanation},
     field_error::annotation_path,

@@ -1,6 +1,6 @@
 //! Does the pod select networks that need virtual functions?
 
-use super::{PodFacts, annotation, selected_networks};
+use super::facts::{PodFacts, annotation, selected_networks};
 use crate::{
     cli::{
         explain::{

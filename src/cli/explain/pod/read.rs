@@ -7,7 +7,7 @@ use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
 use kube::{Api, api::ListParams};
 
-use super::{OfferingNode, PodFacts, PodNetwork, selected_networks};
+use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::published::WebhookConfiguration,

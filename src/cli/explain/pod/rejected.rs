@@ -1,6 +1,6 @@
 //! Did the node reject the pod, because its device was not there? This happens after a restart of the node.
 
-use super::PodFacts;
+use super::facts::PodFacts;
 use crate::cli::explain::explanation::{Evidence, Explanation};
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

@@ -1,6 +1,6 @@
 //! The pod has a node. Why does it not start there?
 
-use super::PodFacts;
+use super::facts::PodFacts;
 use crate::cli::explain::{
     events::last_event,
     explanation::{Evidence, Explanation},

@@ -3,7 +3,9 @@
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::facts::PodNetwork;
 use super::*;
+use crate::{cli::part::Part, inject::NETWORKS};
 
 pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()

@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::PodCondition;
 
-use super::{OfferingNode, PodFacts};
+use super::facts::{OfferingNode, PodFacts};
 use crate::cli::explain::{
     devices::requested_devices,
     explanation::{Evidence, Explanation},
