@@ -6,7 +6,7 @@ use futures::future::join_all;
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::Queue;
+use super::queue::Queue;
 use crate::k8s::{
     cache::{Cache, Change, Subscription},
     watch::AnyCache,

@@ -1,6 +1,9 @@
 //! Runs a controller while this replica is the leader, and reconciles the keys in its queue.
 
-use std::{sync::Arc, time::Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use futures::{
     StreamExt,
@@ -11,8 +14,15 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
-use super::{Controller, Inputs, Outcome, Queue};
+use super::{
+    controller::Controller,
+    inputs::Inputs,
+    queue::{Outcome, Queue},
+};
 use crate::{k8s::lease::Leadership, metrics::Metrics};
+
+/// A new leader starts no drain and releases no held node for this time. After it, the caches show all writes of the previous leader.
+pub(super) const LEADER_SETTLE: Duration = Duration::from_secs(3);
 
 /// Runs a controller while this replica is the leader, until `shutdown`.
 pub async fn run<C: Controller>(

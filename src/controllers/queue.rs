@@ -16,10 +16,19 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::Outcome;
-
 /// The first pause after a failure. It doubles with each failure in a row.
 const FIRST_RETRY: Duration = Duration::from_millis(200);
+
+/// The result of a reconcile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// Nothing to do until a cache changes.
+    Done,
+    /// Reconcile again after this time, even if no cache changes.
+    Again(Duration),
+    /// Something failed that may work later. Reconcile again after a pause that grows with each failure in a row.
+    Retry,
+}
 
 /// A queue of keys. Clones are the same queue.
 pub struct Queue<K>(Arc<SharedQueue<K>>);

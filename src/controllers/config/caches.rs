@@ -4,7 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use kube::core::ObjectMeta;
 
-use super::{ConfigKey, add_all, finalizer};
+use super::{
+    finalizer,
+    key::{ConfigKey, add_all},
+};
 use crate::{
     api::{Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cluster::Nodes,

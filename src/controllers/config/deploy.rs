@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use tracing::{Instrument, info_span};
 
 use super::{
-    ConfigController, ConfigKey, add_all, finalizer, owner_reference, report::KeyReport, teardown,
-    webhooks::is_webhook,
+    ConfigController, ConfigKey, finalizer, key::add_all, owner_reference, report::KeyReport,
+    teardown, webhooks::is_webhook,
 };
 use crate::{
     api::{

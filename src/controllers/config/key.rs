@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::render::Component;
+use crate::{controllers::queue::Queue, render::Component};
 
 /// The subject of a reconcile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,5 +38,11 @@ impl fmt::Display for ConfigKey {
             Self::Component(component) => component.fmt(f),
             Self::Status => f.write_str("status"),
         }
+    }
+}
+
+pub(super) fn add_all(queue: &Queue<ConfigKey>) {
+    for key in ConfigKey::reporting().chain([ConfigKey::Status]) {
+        queue.add(key);
     }
 }

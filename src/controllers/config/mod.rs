@@ -42,12 +42,17 @@ use self::{
     certificates::Certificates,
     component::Deployer,
     events::ConfigEvents,
+    key::add_all,
     pods::Pods,
     progress::ConfigProgress,
     status::ConfigStatusWriter,
     webhooks::Webhooks,
 };
-use super::{Context, Controller, Error, Inputs, Lists, Outcome, Queue};
+use super::{
+    controller::{Context, Controller, Error},
+    inputs::{Inputs, Lists},
+    queue::{Outcome, Queue},
+};
 use crate::{
     api::SriovOperatorConfig,
     k8s::apply::{Applier, ObjectRef},
@@ -221,12 +226,6 @@ impl Drop for ConfigController {
     /// Only the leader has metrics of the CA.
     fn drop(&mut self) {
         self.certificates.forget();
-    }
-}
-
-fn add_all(queue: &Queue<ConfigKey>) {
-    for key in ConfigKey::reporting().chain([ConfigKey::Status]) {
-        queue.add(key);
     }
 }
 

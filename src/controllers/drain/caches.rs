@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 
-use super::{DrainKey, GATHER};
+use super::key::{DrainKey, GATHER};
 use crate::{
     api::SriovOperatorConfig,
     controllers::{Context, Inputs, Queue},

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::ObjectReference;
 use tracing::info;
 
-use super::{DrainKey, GATHER};
+use super::key::{DrainKey, GATHER};
 use crate::{
     controllers::{Context, NodeDelays, Queue, calls::reference},
     k8s::events::{Events, Reason},

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
-    DrainKey,
+    key::DrainKey,
     pod::{DrainedPod, PodDeletion},
 };
 use crate::{

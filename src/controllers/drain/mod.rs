@@ -18,6 +18,7 @@ mod caches;
 mod conditions;
 mod events;
 mod evictions;
+mod key;
 mod machine_pools;
 pub(crate) mod pod;
 mod stalled;
@@ -31,16 +32,24 @@ use kube::Client;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+pub use self::key::DrainKey;
 use self::{
     caches::DrainCaches,
     conditions::changed_conditions,
     events::DrainEvents,
     evictions::{EvictionProgress, Evictions, PodCalls},
+    key::GATHER,
     machine_pools::{MachinePools, PoolPause},
     stalled::StalledNodeFinder,
     writer::DrainWriter,
 };
-use super::{Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outcome, Queue};
+use super::{
+    controller::{Context, Controller, Error},
+    inputs::Inputs,
+    leader::LEADER_SETTLE,
+    node_delays::NodeDelays,
+    queue::{Outcome, Queue},
+};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     cluster::drain_timeout::TimeoutAction,
@@ -51,25 +60,8 @@ use crate::{
     time::span,
 };
 
-/// How long the controller collects changes before it writes the conditions of the config.
-const GATHER: Duration = Duration::from_secs(1);
 /// How often the controller checks if a request is still for an earlier spec.
 const OUTDATED_CHECK: Duration = Duration::from_secs(2);
-
-/// The subject of a reconcile.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum DrainKey {
-    /// A node, by name.
-    Node(Box<str>),
-    /// The annotations of a pool, by its name.
-    Pool(Box<str>),
-    /// The MachineConfigPools that the operator paused.
-    PausedPools,
-    /// The conditions of the config, which are about all nodes.
-    Conditions,
-    /// The nodes whose drain an administrator holds.
-    Held,
-}
 
 /// The controller of drains.
 pub struct Drains {

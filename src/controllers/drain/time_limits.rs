@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{DrainKey, Drains};
+use super::{Drains, key::DrainKey};
 use crate::{
     cluster::drain_timeout::TimeoutAction,
     controllers::{Error, Outcome, calls::reference},

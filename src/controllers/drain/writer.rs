@@ -17,8 +17,9 @@ use super::caches::DrainCaches;
 use crate::{
     api::{API_VERSION, Condition, DEFAULT_CONFIG_NAME, SriovNetworkNodeState},
     controllers::{
-        Context, Error, LEADER_SETTLE,
+        Context, Error,
         calls::{CONFIG, NODE_STATE},
+        leader::LEADER_SETTLE,
     },
     drain::{
         CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED,

@@ -29,9 +29,11 @@ use self::{
     writer::NetworkWriter,
 };
 use super::{
-    Context, Controller, Error, Inputs, Outcome,
     calls::reference,
+    controller::{Context, Controller, Error},
     drift::{Drift, WriteCause},
+    inputs::Inputs,
+    queue::Outcome,
 };
 use crate::{
     api::{Condition, condition::READY},

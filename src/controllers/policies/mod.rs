@@ -41,11 +41,15 @@ use self::{
     gate::RolloutGate,
     plugin_config::PluginConfig,
     plugin_map::PluginMap,
-    rollout::{GATHER, Holder},
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
-    Context, Controller, Error, Inputs, NodeDelays, Outcome, Queue, calls::reference, drift::Drift,
+    calls::reference,
+    controller::{Context, Controller, Error},
+    drift::Drift,
+    inputs::Inputs,
+    node_delays::NodeDelays,
+    queue::{Outcome, Queue},
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
@@ -65,6 +69,11 @@ use crate::{
         StoredPool, node_selector,
     },
 };
+
+/// How long the controller collects changes before it decides.
+const GATHER: Duration = Duration::from_secs(1);
+/// The objects whose annotations hold nodes: a pool, or `None` for the config.
+type Holder = Option<Arc<str>>;
 
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::{
-    NodePolicies, Outcome, PolicyKey, gate::Release, plugin_map::PluginEdit, rollout::GATHER,
+    GATHER, NodePolicies, Outcome, PolicyKey, gate::Release, plugin_map::PluginEdit,
     writer::NodeWriteError,
 };
 use crate::{

@@ -1,18 +1,18 @@
 //! Decides which of the waiting nodes may change. One reconcile decides about all nodes, so that thousands of held nodes cost no requests.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use jiff::{Timestamp, Unit};
 use kube::{Resource, ResourceExt};
 
 use super::{
-    NodePolicies, Outcome, PolicyKey, deleted_states::unknown_state, gate::Release,
+    GATHER, Holder, NodePolicies, Outcome, PolicyKey, deleted_states::unknown_state, gate::Release,
     writer::NodeWriteError,
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cluster::Cluster,
-    controllers::{LEADER_SETTLE, calls::reference},
+    controllers::{calls::reference, leader::LEADER_SETTLE},
     drain::protocol::{is_asking, is_busy},
     k8s::events::Reason,
     node_state::{hash_spec, placement::DaemonPlacement},
@@ -27,13 +27,8 @@ use crate::{
     time::span,
 };
 
-/// How long the controller collects changes before it decides.
-pub(super) const GATHER: Duration = Duration::from_secs(1);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
-
-/// The objects whose annotations hold nodes: a pool, or `None` for the config.
-pub(super) type Holder = Option<Arc<str>>;
 
 impl NodePolicies {
     /// Returns whether annotations can hold a node.

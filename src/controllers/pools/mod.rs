@@ -20,9 +20,11 @@ use tracing::info;
 
 use self::writer::PoolWriter;
 use super::{
-    Context, Controller, Error, Inputs, Outcome,
     calls::reference,
+    controller::{Context, Controller, Error},
     drift::{Drift, WriteCause},
+    inputs::Inputs,
+    queue::Outcome,
 };
 use crate::{
     api::POOL_FINALIZER,

@@ -17,17 +17,21 @@ mod nodes;
 mod selected;
 mod writer;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::Instant;
 
-use self::{nodes::NodeTable, selected::PendingSince, writer::RolloutStatusWriter};
+use self::{nodes::NodeTable, writer::RolloutStatusWriter};
 use super::{
-    Context, Controller, Error, Inputs, LEADER_SETTLE, NodeDelays, Outcome, Queue,
     calls::NODE_STATE,
+    controller::{Context, Controller, Error},
+    inputs::Inputs,
+    leader::LEADER_SETTLE,
+    node_delays::NodeDelays,
+    queue::{Outcome, Queue},
 };
 use crate::{
     api::SriovOperatorConfig,
@@ -48,6 +52,9 @@ pub enum StatusKey {
     Policy(Box<str>),
     Pool(Box<str>),
 }
+
+/// Since when the status of an object waits for pending nodes.
+type PendingSince = HashMap<StatusKey, Instant>;
 
 /// The controller of the status.
 pub struct RolloutStatus {

@@ -1,6 +1,6 @@
 //! The status of a policy or a pool, from the nodes that it selects.
 
-use std::{collections::HashMap, time::Duration};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::json;
@@ -23,9 +23,6 @@ const PENDING_LIMIT: Duration = Duration::from_secs(2);
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// How often the controller asks for pending nodes.
 const PENDING_CHECK: Duration = Duration::from_millis(250);
-
-/// Since when the status of an object waits for pending nodes.
-pub(super) type PendingSince = HashMap<StatusKey, Instant>;
 
 /// The nodes that an object selects.
 #[derive(Default)]

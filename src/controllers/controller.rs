@@ -1,0 +1,87 @@
+//! The trait that each controller implements, and the parts of the process that a controller gets.
+
+use std::{fmt::Debug, hash::Hash, sync::Arc, time::Duration};
+
+use futures::future;
+use kube::Client;
+use tokio::sync::watch;
+
+use super::{inputs::Inputs, node_delays::NodeDelays, queue::Outcome};
+pub use crate::k8s::call::CallError as Error;
+use crate::{
+    certs::{published::PublishedWebhooks, serving::ServingStore},
+    health::HealthChecks,
+    inject::LoadedSwitches,
+    k8s::events::Events,
+    metrics::Metrics,
+    render::Renderer,
+    settings::Settings,
+    stores::{Caches, ClusterStores},
+};
+
+/// The parts of the process that the controllers share.
+#[derive(Clone)]
+pub struct Context {
+    /// The client.
+    pub client: Client,
+    /// A client that does not repeat a request if the API server answers with a temporary error.
+    pub client_without_retry: Client,
+    /// The settings of the process.
+    pub settings: Arc<Settings>,
+    /// The watched objects.
+    pub caches: Caches,
+    /// Nodes, node states and policies with their indexes.
+    pub cluster: Arc<ClusterStores>,
+    /// Records Events.
+    pub events: Events,
+    /// The metrics of the process.
+    pub metrics: Arc<Metrics>,
+    /// Why the changes of nodes are delayed.
+    pub delays: NodeDelays,
+    /// The templates of the components.
+    pub renderer: Arc<Renderer>,
+    /// The certificates that this replica serves.
+    pub serving: Arc<ServingStore>,
+    /// The live webhook configurations.
+    pub published: PublishedWebhooks,
+    /// The readiness checks of this process.
+    pub readiness: Arc<HealthChecks>,
+    /// The `ConfigMap` `nri-control-switches`.
+    pub switches: watch::Receiver<Arc<LoadedSwitches>>,
+}
+
+/// One controller, for one leadership.
+pub trait Controller: Sized + Send + Sync + 'static {
+    /// The subject of a reconcile, such as one object or one node.
+    type Key: Clone + Debug + Eq + Hash + Ord + Send + Sync + 'static;
+
+    /// The parts of the process that the controller uses: [`Context`], except in tests.
+    type Context: Send + Sync + 'static;
+
+    /// The name in logs and in the label `controller` of metrics.
+    const NAME: &'static str;
+
+    /// The task of the controller, such as "drain nodes". The condition `Degraded` names this if the operator lacks a right.
+    const DUTY: &'static str;
+
+    /// How many keys are reconciled side by side.
+    const WORKERS: usize;
+
+    /// The longest pause between two attempts for a key that fails.
+    const LONGEST_RETRY: Duration = Duration::from_secs(30);
+
+    /// If the first reconcile waits until all caches are filled. If not, the controller has to look at [`Inputs::lists`].
+    const WAITS_FOR_LISTS: bool = true;
+
+    /// Creates the controller at the beginning of a leadership. `inputs` connects it to the caches.
+    fn start(context: &Self::Context, inputs: &mut Inputs<Self::Key>) -> Self;
+
+    /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as long as this replica is the
+    /// leader.
+    fn follow(&self) -> impl Future<Output = ()> + Send {
+        future::ready(())
+    }
+
+    /// Brings the cluster to the wanted state as far as `key` is concerned. Never runs twice at a time for one key.
+    fn reconcile(&self, key: &Self::Key) -> impl Future<Output = Result<Outcome, Error>> + Send;
+}

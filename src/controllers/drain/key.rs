@@ -1,0 +1,20 @@
+//! The keys of the controller of drains.
+
+use std::time::Duration;
+
+/// How long the controller collects changes before it writes the conditions of the config.
+pub(super) const GATHER: Duration = Duration::from_secs(1);
+/// The subject of a reconcile.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum DrainKey {
+    /// A node, by name.
+    Node(Box<str>),
+    /// The annotations of a pool, by its name.
+    Pool(Box<str>),
+    /// The MachineConfigPools that the operator paused.
+    PausedPools,
+    /// The conditions of the config, which are about all nodes.
+    Conditions,
+    /// The nodes whose drain an administrator holds.
+    Held,
+}
