@@ -14,7 +14,7 @@ use serde::{Deserialize, de::IgnoredAny};
 use crate::{
     api::{API_VERSION, UPSTREAM_FIELD_MANAGER},
     inject::Nad,
-    k8s::{apply::FIELD_MANAGER, cache::from_json},
+    k8s::{apply::FIELD_MANAGER, cache::from_json, collection::Collection},
     network_definition::{
         NetworkDefinition, NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION,
         config_fingerprint, fingerprint,
@@ -24,6 +24,11 @@ use crate::{
 
 /// The longest text that is kept. All texts that the operator writes are shorter.
 const MAX_TEXT_BYTES: usize = 1024;
+
+/// The NADs of all namespaces. Tenants can create them, with more than a megabyte each.
+pub(super) fn collection() -> Collection {
+    Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions").in_small_pages()
+}
 
 /// A `NetworkAttachmentDefinition`.
 #[derive(Clone, Debug, PartialEq)]

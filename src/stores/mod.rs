@@ -5,6 +5,7 @@
 //!
 //! To watch another kind: define the part of it that is used, and add a function to [`Caches`].
 
+mod caches;
 mod cluster;
 mod definitions;
 mod matched_nodes;
@@ -20,18 +21,15 @@ mod pools;
 mod recent;
 mod reported_status;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
-use k8s_openapi::api::{
-    apps::v1::DaemonSet,
-    core::v1::{ConfigMap, Secret},
-};
-use serde::{Deserialize, de::DeserializeOwned};
+use k8s_openapi::api::apps::v1::DaemonSet;
 
 pub use crate::k8s::{
     cache::{Cache, CacheStatus, Cached, Change},
     object::Key,
 };
+pub use caches::{Caches, SWITCHES};
 pub use cluster::{ClusterStores, Unavailable};
 pub(crate) use definitions::DefinitionOwner;
 pub use definitions::StoredDefinition;
@@ -40,41 +38,14 @@ pub use nads::NadListError;
 pub use namespaces::NamespaceSummary;
 pub use node_states::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use nodes::{NodeSummary, OPERATOR};
-pub use openshift::{Infrastructure, MachineConfigSummary, MachinePool};
-pub use platform::{ApiServerConfig, Platform};
+pub use openshift::{ApiServerConfig, Infrastructure, MachineConfigSummary, MachinePool};
+pub use platform::Platform;
 pub use pods::PodStores;
 pub use policies::{StoredPolicy, SupportedNics};
 pub use pools::StoredPool;
 
-use crate::{
-    api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
-        SriovOperatorConfig,
-    },
-    cluster::{nics::NicPool, supported_nics},
-    inject::{CONFIG_KEY, LoadedSwitches, Switches},
-    k8s::{
-        apply::{Kind, LiveObject},
-        cache::from_json,
-        call::CallError,
-        collection::Collection,
-        reflectors::Reflectors,
-    },
-    machine_config::MACHINES,
-    network_definition::RESOURCE_ANNOTATION,
-};
-
 /// The name of the `DaemonSet` of the config daemon.
 pub const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
-
-/// The `ConfigMap` that changes how the injector works, in the operator's namespace.
-pub const SWITCHES: &str = "nri-control-switches";
-
-/// The part of a `ConfigMap` that is used.
-#[derive(Deserialize)]
-struct ConfigMapData {
-    data: Option<BTreeMap<String, String>>,
-}
 
 /// Returns the node selector of a `DaemonSet`.
 pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>> {
@@ -88,221 +59,4 @@ pub fn has_no_node(daemon_set: &DaemonSet) -> bool {
     status.is_some_and(|status| {
         status.observed_generation.is_some() && status.desired_number_scheduled == 0
     })
-}
-
-/// The caches of a process. Clones are the same caches.
-///
-/// The first call of a function starts the watch, which lasts as long as the process. So a replica watches what only the
-/// leader needs from its first leadership on.
-#[derive(Clone)]
-pub struct Caches {
-    reflectors: Reflectors,
-    namespace: Arc<str>,
-    nics: Arc<NicPool>,
-    /// The annotations of a `NetworkAttachmentDefinition` that name resources.
-    resource_keys: Arc<[String]>,
-}
-
-impl Caches {
-    /// The caches for the operator in `namespace`.
-    pub fn new(reflectors: Reflectors, namespace: &str) -> Self {
-        Self {
-            reflectors,
-            namespace: namespace.into(),
-            nics: Arc::default(),
-            resource_keys: [RESOURCE_ANNOTATION.to_owned()].into(),
-        }
-    }
-
-    /// The same caches, for an injector that reads the resources from other annotations.
-    #[must_use]
-    pub fn with_resource_keys(mut self, resource_keys: &[String]) -> Self {
-        self.resource_keys = resource_keys.into();
-        self
-    }
-
-    /// The reflectors behind the caches, for the collections of [`crate::k8s`].
-    pub fn reflectors(&self) -> &Reflectors {
-        &self.reflectors
-    }
-
-    /// The operator's namespace.
-    pub fn namespace(&self) -> &str {
-        &self.namespace
-    }
-
-    /// The `SriovOperatorConfig` named `default`.
-    pub fn config(&self) -> Cache<SriovOperatorConfig> {
-        let configs = Collection::of::<SriovOperatorConfig>(Some(&self.namespace)).required();
-        self.get(configs.named(DEFAULT_CONFIG_NAME))
-    }
-
-    /// Returns the `SriovOperatorConfig` named `default`, if it exists.
-    pub fn default_config(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
-        self.config().get(&self.namespace, DEFAULT_CONFIG_NAME)
-    }
-
-    /// The Namespaces.
-    pub fn namespaces(&self) -> Cache<NamespaceSummary> {
-        self.get(Collection::new("/api/v1/namespaces").required())
-    }
-
-    /// The Nodes.
-    pub fn nodes(&self) -> Cache<NodeSummary> {
-        self.get(Collection::new("/api/v1/nodes").required())
-    }
-
-    /// The `SriovNetworkNodeState`s of the operator's namespace.
-    pub fn node_states(&self) -> Cache<NodeStateSummary> {
-        let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace)).required();
-        let nics = Arc::clone(&self.nics);
-        let decode = move |text: &str| NodeStateSummary::decode(text, &nics);
-        self.reflectors.cache_with(states, decode)
-    }
-
-    /// The `SriovNetworkNodePolicy` objects of the operator's namespace.
-    pub fn policies(&self) -> Cache<StoredPolicy> {
-        self.get(Collection::of::<SriovNetworkNodePolicy>(Some(&self.namespace)).required())
-    }
-
-    /// The `SriovNetworkPoolConfig`s of the operator's namespace.
-    pub fn pools(&self) -> Cache<StoredPool> {
-        self.get(Collection::of::<SriovNetworkPoolConfig>(Some(&self.namespace)).required())
-    }
-
-    /// The `ConfigMap` with the supported NICs.
-    pub fn supported_nics(&self) -> Cache<SupportedNics> {
-        self.config_map(supported_nics::CONFIG_MAP)
-    }
-
-    /// The `NetworkAttachmentDefinition`s of all namespaces.
-    pub fn definitions(&self) -> Cache<StoredDefinition> {
-        let resource_keys = Arc::clone(&self.resource_keys);
-        let decode = move |text: &str| StoredDefinition::decode(text, &resource_keys);
-        self.reflectors.cache_with(nads::collection(), decode)
-    }
-
-    /// The `ConfigMap` `nri-control-switches`. `start_up` applies to what it does not set.
-    pub fn switches(&self, start_up: Switches) -> Cache<LoadedSwitches> {
-        let config_map = Collection::of::<ConfigMap>(Some(&self.namespace))
-            .required()
-            .named(SWITCHES);
-        self.reflectors.cache_with(config_map, move |text| {
-            let ConfigMapData { data } = from_json(text)?;
-            let text = data.as_ref().and_then(|data| data.get(CONFIG_KEY));
-            Ok(LoadedSwitches::parse(text.map(String::as_str), &start_up))
-        })
-    }
-
-    /// One `ConfigMap` of the operator's namespace.
-    pub fn config_map<T>(&self, name: &str) -> Cache<T>
-    where
-        T: DeserializeOwned + Send + Sync + 'static,
-    {
-        self.get(
-            Collection::of::<ConfigMap>(Some(&self.namespace))
-                .required()
-                .named(name),
-        )
-    }
-
-    /// One Secret of the operator's namespace.
-    pub fn secret(&self, name: &str) -> Cache<Secret> {
-        self.get(
-            Collection::of::<Secret>(Some(&self.namespace))
-                .required()
-                .named(name),
-        )
-    }
-
-    /// The DaemonSets of the operator's namespace.
-    pub fn daemon_sets(&self) -> Cache<LiveObject> {
-        LiveObject::watch_all(&self.reflectors, &Kind::DAEMON_SET, &self.namespace)
-    }
-
-    /// The Services of the operator's namespace.
-    pub fn services(&self) -> Cache<LiveObject> {
-        LiveObject::watch_all(&self.reflectors, &Kind::SERVICE, &self.namespace)
-    }
-
-    /// OpenShift: the Infrastructure `cluster`.
-    pub fn infrastructure(&self) -> Cache<Infrastructure> {
-        self.get(Collection::new("/apis/config.openshift.io/v1/infrastructures").named("cluster"))
-    }
-
-    /// OpenShift: the `APIServer` named `cluster`, which has the TLS profile.
-    pub fn api_server(&self) -> Cache<ApiServerConfig> {
-        self.get(Collection::new("/apis/config.openshift.io/v1/apiservers").named("cluster"))
-    }
-
-    /// OpenShift: the MachineConfigPools.
-    pub fn machine_pools(&self) -> Cache<MachinePool> {
-        self.get(Collection::new(format!(
-            "/apis/{MACHINES}/v1/machineconfigpools"
-        )))
-    }
-
-    /// OpenShift: the metadata of the MachineConfigs. Rendered MachineConfigs have megabytes.
-    pub fn machine_configs(&self) -> Cache<MachineConfigSummary> {
-        let configs = Collection::new(format!("/apis/{MACHINES}/v1/machineconfigs"));
-        self.get(configs.metadata_only())
-    }
-
-    /// Any other collection.
-    pub fn get<T>(&self, collection: Collection) -> Cache<T>
-    where
-        T: DeserializeOwned + Send + Sync + 'static,
-    {
-        self.reflectors.cache(collection)
-    }
-
-    /// The status of each cache, for metrics.
-    pub fn status(&self) -> Vec<CacheStatus> {
-        self.reflectors.status()
-    }
-
-    /// Names what the operator cannot do because it lacks rights, each with the answers of the API server.
-    pub fn missing_rights(&self) -> Vec<String> {
-        let mut missing: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for cache in self.status() {
-            if let Some(error) = cache.error.filter(CallError::is_forbidden) {
-                let duties = match cache.duties.as_slice() {
-                    [] => "notice changes of objects".to_owned(),
-                    duties => duties.join(", "),
-                };
-                let errors = missing.entry(duties).or_default();
-                errors.push(error.message().to_owned());
-            }
-        }
-        let texts = missing
-            .into_iter()
-            .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")));
-        texts.collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::k8s::{
-        apply::{Applier, ObjectRef},
-        fake_api::FakeApi,
-    };
-
-    #[tokio::test]
-    async fn the_applier_shares_the_caches_of_the_other_readers() {
-        let client = FakeApi::default().client();
-        let (reflectors, _run) = Reflectors::new(client.clone());
-        let caches = Caches::new(reflectors.clone(), "sriov");
-        let webhooks = &Kind::MUTATING_WEBHOOK_CONFIGURATION;
-        caches.daemon_sets();
-        caches.services();
-        LiveObject::watch_named(&reflectors, webhooks, "", "a");
-        let objects = [&Kind::DAEMON_SET, &Kind::SERVICE, webhooks].map(|kind| ObjectRef {
-            kind,
-            name: "a".into(),
-        });
-        let _applier = Applier::watching(client, "sriov", &reflectors, &objects, || {});
-        assert_eq!(caches.status().len(), 3);
-    }
 }

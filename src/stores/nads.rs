@@ -9,21 +9,19 @@ use kube::Client;
 use parking_lot::RwLock;
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{Caches, StoredDefinition};
+use super::{
+    caches::Caches,
+    definitions::{StoredDefinition, collection},
+};
 use crate::{
     inject::Nads,
-    k8s::{collection::Collection, object::RawObject, shared_call::SharedCall},
+    k8s::{object::RawObject, shared_call::SharedCall},
 };
 
 /// The time limit of a list. A review that arrives during a list waits for two lists, which must end before its deadline.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of reviews that can wait for a list. The limit of concurrent reviews is higher, so that others can continue.
 const MAX_WAITING: usize = 100;
-
-/// The NADs of all namespaces. Tenants can create them, with more than a megabyte each.
-pub(super) fn collection() -> Collection {
-    Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions").in_small_pages()
-}
 
 /// The NADs could not be listed. A retry may succeed.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -4,9 +4,30 @@ use crate::{
     api::pool_config::LabelSelector,
     drain::pause::PoolView,
     k8s::{apply::is_managed, cache::Cache},
+    settings::{
+        tls::{TlsOptions, TlsWarning},
+        tls_profile::cluster_profile,
+    },
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
+use serde_json::Value;
+
+/// The `APIServer` named `cluster`.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(from = "Value")]
+pub struct ApiServerConfig {
+    /// The TLS options that the cluster requires, and the parts of its profile that the operator ignores.
+    pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
+}
+
+impl From<Value> for ApiServerConfig {
+    fn from(object: Value) -> Self {
+        Self {
+            tls_profile: cluster_profile(&object),
+        }
+    }
+}
 
 /// The Infrastructure `cluster`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]

@@ -1,30 +1,10 @@
 //! Facts about OpenShift on which the components depend: where the control plane runs, and the TLS profile.
 
-use serde::Deserialize;
-use serde_json::Value;
-
-use super::Caches;
+use super::caches::Caches;
 use crate::settings::{
     ClusterType,
     tls::{TlsOptions, TlsWarning},
-    tls_profile::cluster_profile,
 };
-
-/// The `APIServer` named `cluster`.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "Value")]
-pub struct ApiServerConfig {
-    /// The TLS options that the cluster requires, and the parts of its profile that the operator ignores.
-    pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
-}
-
-impl From<Value> for ApiServerConfig {
-    fn from(object: Value) -> Self {
-        Self {
-            tls_profile: cluster_profile(&object),
-        }
-    }
-}
 
 /// The facts about the platform. The default is plain Kubernetes.
 #[derive(Clone, Debug, Default, PartialEq)]

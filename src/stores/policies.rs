@@ -1,10 +1,10 @@
 //! Policies and supported NICs as admission and the controllers use them: parsed, with what is wrong with them.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde::Deserialize;
 
-use super::{ConfigMapData, matched_nodes::StoredStatus};
+use super::matched_nodes::StoredStatus;
 use crate::{
     api::SriovNetworkNodePolicy,
     cluster::{ParsedPolicy, supported_nics::NicIds},
@@ -27,6 +27,12 @@ impl From<SriovNetworkNodePolicy> for StoredPolicy {
             status: StoredStatus::new(&policy.metadata, policy.status.as_ref()),
         }
     }
+}
+
+/// The part of a `ConfigMap` that is used.
+#[derive(Deserialize)]
+pub(super) struct ConfigMapData {
+    pub(super) data: Option<BTreeMap<String, String>>,
 }
 
 /// The `ConfigMap` with the supported NICs.

@@ -9,7 +9,11 @@ use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, debug_span};
 
 use super::{
-    Cache, Caches, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool, SupportedNics,
+    caches::Caches,
+    node_states::NodeStateSummary,
+    nodes::NodeSummary,
+    policies::{StoredPolicy, SupportedNics},
+    pools::StoredPool,
     recent::RecentPolicies,
 };
 use crate::{
@@ -17,7 +21,10 @@ use crate::{
     cluster::{
         Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, supported_nics::NicIds,
     },
-    k8s::{cache::Subscription, shared_call::SharedCall},
+    k8s::{
+        cache::{Cache, Subscription},
+        shared_call::SharedCall,
+    },
     validate::{self, ResourceKind, Rules, Subject, Validation},
 };
 

@@ -8,12 +8,13 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use super::{
-    Cache, Caches, StoredDefinition,
+    caches::Caches,
+    definitions::StoredDefinition,
     nads::{NadListError, NadLister},
 };
 use crate::{
     inject::{LoadedSwitches, Nads, Switches},
-    k8s::cache::Subscription,
+    k8s::cache::{Cache, Subscription},
 };
 
 /// The networks and settings that the injector uses.
