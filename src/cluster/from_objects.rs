@@ -6,8 +6,9 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 
 use super::{
-    Cluster, IgnoredObject, ReportedState,
+    Cluster, ReportedState,
     daemon_settings::DaemonSettings,
+    ignored_object::IgnoredObject,
     pool::Pool,
     supported_nics::{CONFIG_MAP, NicIds},
 };

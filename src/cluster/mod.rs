@@ -7,6 +7,7 @@ pub mod daemon_nodes;
 pub mod daemon_settings;
 pub mod drain_timeout;
 pub(crate) mod from_objects;
+mod ignored_object;
 pub mod label_selector;
 pub mod maintenance_window;
 pub mod max_unavailable;
@@ -27,6 +28,7 @@ use std::{
 
 use serde::Deserialize;
 
+pub use self::ignored_object::IgnoredObject;
 pub use self::node_policy::ParsedPolicy;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
@@ -55,15 +57,6 @@ impl ReportedState {
     pub fn is_in_progress(&self) -> bool {
         &*self.sync_status == IN_PROGRESS
     }
-}
-
-/// A stored object that has no effect, because it is invalid.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{kind} {name} is ignored: {reason}")]
-pub struct IgnoredObject {
-    pub kind: &'static str,
-    pub name: String,
-    pub reason: String,
 }
 
 /// The parts of the cluster that admission and the controllers need.

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{cluster::IgnoredObject, text::quote};
+use super::ignored_object::IgnoredObject;
+use crate::text::quote;
 
 /// The name of the ConfigMap, in the operator's namespace.
 pub const CONFIG_MAP: &str = "supported-nic-ids";

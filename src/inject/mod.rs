@@ -41,7 +41,7 @@ pub use self::{
 };
 use self::{
     networks::{Attachments, SelectedNetworks},
-    patch::{Patch, PodPart},
+    patch::{NoPatch, Patch, PodPart},
     podnetinfo::VolumeContent,
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
@@ -73,26 +73,6 @@ pub enum Injection {
     UnknownNetwork,
     /// The patch could not be written, which is a bug.
     Bug(String),
-}
-
-/// Why there is no patch.
-#[derive(Debug)]
-enum NoPatch {
-    Denied(Vec<FieldError>),
-    UnknownNetwork,
-    Bug(String),
-}
-
-impl From<FieldError> for NoPatch {
-    fn from(error: FieldError) -> Self {
-        Self::Denied(vec![error])
-    }
-}
-
-impl From<serde_json::Error> for NoPatch {
-    fn from(error: serde_json::Error) -> Self {
-        Self::Bug(format!("failed to write the patch: {error}"))
-    }
 }
 
 /// Decides about a new pod. Multus searches a default network without a namespace in `multus_namespace`.

@@ -3,8 +3,8 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{
-    NoPatch,
     nad::{KnownNads, NadKey, NadLookup},
+    patch::NoPatch,
     selection::{self, DEFAULT_NETWORK, NETWORKS, SelectedNetwork},
     selector::NodeLabels,
 };

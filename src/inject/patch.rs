@@ -8,9 +8,30 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{pod::PodReview, spec::ContainerIndex};
+use crate::field_error::FieldError;
 
 /// The size of a buffer that is large enough for most patches.
 const USUAL_BYTES: usize = 2048;
+
+/// Why there is no patch.
+#[derive(Debug)]
+pub(super) enum NoPatch {
+    Denied(Vec<FieldError>),
+    UnknownNetwork,
+    Bug(String),
+}
+
+impl From<FieldError> for NoPatch {
+    fn from(error: FieldError) -> Self {
+        Self::Denied(vec![error])
+    }
+}
+
+impl From<serde_json::Error> for NoPatch {
+    fn from(error: serde_json::Error) -> Self {
+        Self::Bug(format!("failed to write the patch: {error}"))
+    }
+}
 
 /// A part of a pod that a patch can change.
 #[derive(Debug, Clone, Copy)]

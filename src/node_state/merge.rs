@@ -1,6 +1,5 @@
 //! Merges the policies that select one NIC into the settings of its physical function and its groups of virtual functions.
 
-use super::PolicyProblem;
 use crate::{
     cluster::{
         ParsedPolicy,
@@ -30,6 +29,15 @@ pub(crate) struct MergedNic<'a> {
 pub(crate) struct Group<'a> {
     pub(crate) policy: &'a ParsedPolicy,
     pub(crate) range: VfRange,
+}
+
+/// A part of a policy that has no effect on a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PolicyProblem {
+    /// The name of the policy.
+    pub policy: Box<str>,
+    /// The reason in one line, which begins with the field.
+    pub text: String,
 }
 
 /// Merges the policies, of which the weakest comes first. Returns the NICs in the order in which the policies select them.

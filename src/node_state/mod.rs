@@ -28,6 +28,7 @@
 
 mod bridges;
 mod comparison;
+mod desired_state;
 mod merge;
 pub mod placement;
 pub mod plugin;
@@ -41,57 +42,16 @@ use crate::{
         node_policy::DEFAULT_POLICY_NAME,
         node_state::{Bridges, Interface, System, VfGroup},
     },
-    cluster::{
-        ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors, supported_nics::NicIds,
-    },
+    cluster::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
     names::check_resource_name,
     text::quote,
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
+pub use desired_state::{NodeView, Plan};
+pub use merge::PolicyProblem;
 use merge::{Group, MergedNic};
 pub use plugin::Resource;
 pub use waiting::{WaitingNic, waiting_nics};
-
-/// The input of [`plan`] for one node.
-#[derive(Clone, Copy, Debug)]
-pub struct NodeView<'a> {
-    /// The NICs, by PCI address. The list is empty if the config daemon has not reported yet, or is starting.
-    pub nics: &'a [Nic],
-    /// The policies that select the node, in any order.
-    pub policies: &'a [&'a ParsedPolicy],
-    /// The supported NICs, with the device ids of their virtual functions.
-    pub nic_ids: &'a NicIds,
-    /// The feature gate `manageSoftwareBridges` is on.
-    pub bridges: bool,
-    /// The desired RDMA mode.
-    pub rdma_mode: Option<&'a str>,
-    /// The stored spec of the node state. The plan needs it only if there are no NICs.
-    pub stored: Option<&'a SriovNetworkNodeStateSpec>,
-}
-
-/// The desired state of a node.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Plan {
-    /// The spec of the node state.
-    pub spec: SriovNetworkNodeStateSpec,
-    /// The device plugin runs on the node.
-    pub enabled: bool,
-    /// The resources of the device plugin. `None` means that they do not change, because the NICs are not known.
-    pub resources: Option<Vec<Resource>>,
-    /// The parts of the policies that have no effect on this node.
-    pub problems: Vec<PolicyProblem>,
-    /// The externally managed NICs that lack virtual functions.
-    pub waiting: Vec<WaitingNic>,
-}
-
-/// A part of a policy that has no effect on a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PolicyProblem {
-    /// The name of the policy.
-    pub policy: Box<str>,
-    /// The reason in one line, which begins with the field.
-    pub text: String,
-}
 
 /// Computes the desired state of a node.
 pub fn plan(view: &NodeView<'_>) -> Plan {

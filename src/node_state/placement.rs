@@ -3,7 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    NodeView, Plan, plan,
+    desired_state::{NodeView, Plan},
+    plan,
     rdma::{self, RdmaMode},
 };
 use crate::{

@@ -1,7 +1,7 @@
 //! The desired state of a node that has not reported its NICs: the parts of the stored spec that belong to policies that still select
 //! the node.
 
-use super::{NodeView, Plan};
+use super::desired_state::{NodeView, Plan};
 use crate::{
     api::{
         SriovNetworkNodeStateSpec,

@@ -3,8 +3,9 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{
-    CanaryProgress, HeldNodeView, Hold, HoldDecision, HoldReason, MarkChange, RolloutDecisions,
-    RolloutState,
+    canary_mark::MarkChange,
+    decision::{CanaryProgress, HeldNodeView, HoldDecision, RolloutDecisions, RolloutState},
+    hold::{Hold, HoldReason},
 };
 use crate::{
     cluster::rollout_settings::{CANARY_NODES, CanarySettings, RolloutSettings},

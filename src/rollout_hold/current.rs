@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::{Hold, HoldReason};
+use super::hold::{Hold, HoldReason};
 use crate::cluster::{
     maintenance_window::WindowState,
     pool::Pool,

@@ -1,8 +1,8 @@
 //! Compares a node with its spec, after the config daemon has reported success.
 
 use super::{
-    ReportedNode, ReportedPf,
     nics::{differences, is_external},
+    reported::{ReportedNode, ReportedPf},
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::Interface},

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::{
-    NodeChange,
-    NodeEffect::{Fail, Restart},
-    ReportedPf, RolloutView, settings_of,
+    change::{
+        NodeChange,
+        NodeEffect::{Fail, Restart},
+    },
+    reported::ReportedPf,
+    view::{RolloutView, settings_of},
 };
 use crate::{api::node_state::Interface, text::non_empty};
 

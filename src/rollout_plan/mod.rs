@@ -22,119 +22,19 @@
 //! | `node` | software bridges | drain |
 
 mod applied;
+mod change;
 mod firmware;
 mod nics;
 mod node;
 mod reported;
+mod view;
 mod warning;
 
-use serde::Serialize;
-
-use crate::{
-    api::{
-        SriovNetworkNodeStateSpec,
-        node_state::{Interface, VfGroup},
-    },
-    cluster::daemon_settings::DaemonSettings,
-};
 pub use applied::first_difference;
+pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
+pub use view::RolloutView;
 pub use warning::AffectedNodes;
-
-/// The driver and device type of virtual functions for user space.
-const VFIO: &str = "vfio-pci";
-
-/// The effect of a change on a node. The most disruptive effect is the greatest.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub enum NodeEffect {
-    #[default]
-    Nothing,
-    /// It configures the node without a drain.
-    Configure,
-    /// It configures the node after the eviction of the pods that use virtual functions.
-    Drain,
-    /// It restarts the node after the eviction of all pods.
-    Restart,
-    /// It reports an error and does not change the node.
-    Fail,
-}
-
-/// One change of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeChange {
-    /// The name of the NIC. `None` if the change affects the whole node.
-    pub nic: Option<Box<str>>,
-    pub effect: NodeEffect,
-    /// False if the effect depends on something that the API does not show. Then the text names it.
-    #[serde(rename = "certain")]
-    pub is_certain: bool,
-    /// The change, such as `numVfs: 4 -> 8`.
-    pub text: String,
-}
-
-impl NodeChange {
-    /// Creates a change of the whole node.
-    pub fn of_node(effect: NodeEffect, text: impl Into<String>) -> Self {
-        Self {
-            nic: None,
-            effect,
-            is_certain: true,
-            text: text.into(),
-        }
-    }
-
-    fn of_nic(pf: &ReportedPf, effect: NodeEffect, text: impl Into<String>) -> Self {
-        Self {
-            nic: Some(pf.name.clone()),
-            ..Self::of_node(effect, text)
-        }
-    }
-
-    /// Returns the change of a node whose config daemon has not reported the NICs yet.
-    pub fn unknown() -> Self {
-        Self::of_node(NodeEffect::Restart, "the NICs are not reported yet").uncertain()
-    }
-
-    /// Returns the change with an effect that is possible but not certain.
-    fn uncertain(self) -> Self {
-        Self {
-            is_certain: false,
-            ..self
-        }
-    }
-}
-
-/// Returns the most disruptive effect that is certain.
-pub fn certain_effect(changes: &[NodeChange]) -> NodeEffect {
-    let certain = changes.iter().filter(|change| change.is_certain);
-    certain
-        .map(|change| change.effect)
-        .max()
-        .unwrap_or_default()
-}
-
-/// Returns the most disruptive effect that is possible but not certain, if it is worse than the certain one.
-pub fn possible_effect(changes: &[NodeChange]) -> Option<NodeEffect> {
-    let worst = changes.iter().map(|change| change.effect).max();
-    worst.filter(|worst| *worst > certain_effect(changes))
-}
-
-/// The input of [`rollout`] for one node.
-#[derive(Clone, Copy, Debug)]
-pub struct RolloutView<'a> {
-    pub reported: &'a ReportedNode,
-    /// The stored spec of the node state.
-    pub before: &'a SriovNetworkNodeStateSpec,
-    /// The spec to come.
-    pub after: &'a SriovNetworkNodeStateSpec,
-    /// True if a setting in the spec changes, so that the config daemon compares the node with it.
-    pub is_spec_changed: bool,
-    /// The settings before the change of the config.
-    pub settings_before: DaemonSettings,
-    pub settings: DaemonSettings,
-}
 
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.
 pub fn rollout(view: &RolloutView<'_>) -> Vec<NodeChange> {
@@ -162,16 +62,6 @@ pub fn rollout(view: &RolloutView<'_>) -> Vec<NodeChange> {
         }
     }
     changes
-}
-
-/// Returns the settings of a NIC in a spec.
-fn settings_of<'a>(spec: &'a SriovNetworkNodeStateSpec, pf: &ReportedPf) -> Option<&'a Interface> {
-    let mut interfaces = spec.interfaces.iter().flatten();
-    interfaces.find(|interface| *interface.pci_address == *pf.pci_address)
-}
-
-fn groups(interface: &Interface) -> impl Iterator<Item = &VfGroup> {
-    interface.vf_groups.iter().flatten()
 }
 
 #[cfg(test)]

@@ -1,9 +1,12 @@
 //! The rules for single NICs.
 
 use super::{
-    NodeChange,
-    NodeEffect::{Configure, Drain},
-    ReportedPf, ReportedVfs, RolloutView, groups, settings_of,
+    change::{
+        NodeChange,
+        NodeEffect::{Configure, Drain},
+    },
+    reported::{ReportedPf, ReportedVfs, groups},
+    view::{RolloutView, settings_of},
 };
 use crate::{
     api::{

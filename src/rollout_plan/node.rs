@@ -1,14 +1,20 @@
 //! The rules for whole nodes.
 
 use super::{
-    NodeChange,
-    NodeEffect::{Drain, Restart},
-    RolloutView, VFIO, groups,
+    change::{
+        NodeChange,
+        NodeEffect::{Drain, Restart},
+    },
+    reported::groups,
+    view::RolloutView,
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::OvsBridgeState},
     text::non_empty,
 };
+
+/// The driver and device type of virtual functions for user space.
+const VFIO: &str = "vfio-pci";
 
 /// Returns the change of the RDMA mode, which is an argument of the kernel.
 pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {

@@ -1,12 +1,11 @@
 //! The state that the config daemon reports, cut down to the parts that decide about drains and restarts. A node state has a
 //! kilobyte for each virtual function, and a plan needs the states of all nodes.
 
-use super::groups;
 use crate::{
     api::{
         SriovNetworkNodeStateStatus,
         node_policy::E_SWITCH_LEGACY,
-        node_state::{Interface, InterfaceStatus, VirtualFunction},
+        node_state::{Interface, InterfaceStatus, VfGroup, VirtualFunction},
     },
     cluster::{
         nic_selector::{MELLANOX, Nic},
@@ -157,4 +156,8 @@ impl ReportedVfs {
             && (&self.driver, self.mtu, &self.vdpa_type)
                 == (&next.driver, next.mtu, &next.vdpa_type)
     }
+}
+
+pub(super) fn groups(interface: &Interface) -> impl Iterator<Item = &VfGroup> {
+    interface.vf_groups.iter().flatten()
 }

@@ -3,7 +3,10 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{api::SriovNetworkNodeStateStatus, node_state::hash_spec};
+use crate::{
+    api::SriovNetworkNodeStateStatus, cluster::daemon_settings::DaemonSettings,
+    node_state::hash_spec,
+};
 
 /// A NIC with four virtual functions in the status of a node state, with the fields of `change`.
 fn nic(change: Value) -> Value {

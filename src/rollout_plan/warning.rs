@@ -1,6 +1,6 @@
 //! The warning about the nodes that a change drains or restarts.
 
-use super::{NodeChange, NodeEffect, certain_effect, possible_effect};
+use super::change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 use crate::text::{node_count, shorten};
 
 /// The longest reason in a warning. The API server drops warnings with more than 256 characters.

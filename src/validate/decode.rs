@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_path_to_error::{Path, Segment};
 
-use super::{Subject, Validation};
+use super::{subject::Subject, validation::Validation};
 use crate::{field_error::FieldError, text::json_error};
 
 impl Subject<'_> {

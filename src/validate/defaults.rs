@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{ResourceKind, Subject};
+use super::subject::{ResourceKind, Subject};
 use crate::api::node_policy::DEFAULT_POLICY_NAME;
 
 /// The lowest priority.
@@ -27,6 +27,15 @@ pub fn default_node_policy(subject: &Subject<'_>) -> Option<Vec<u8>> {
         return None;
     }
     serde_json::to_vec(&patch).ok()
+}
+
+impl Subject<'_> {
+    /// Returns true if the stored object has the same spec, after both have their defaults.
+    pub(super) fn is_unchanged(&self) -> bool {
+        let complete = |spec: &Value| complete(self.kind, spec.clone());
+        self.old_spec
+            .is_some_and(|old| old == self.spec || complete(old) == complete(self.spec))
+    }
 }
 
 /// Returns a spec with the defaults of the CRD and of the webhook.

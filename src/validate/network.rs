@@ -3,7 +3,10 @@
 
 use serde::de::DeserializeOwned;
 
-use super::{Rules, Subject, Validation};
+use super::{
+    subject::{Rules, Subject},
+    validation::Validation,
+};
 use crate::{
     names::check_dns_label,
     network_definition::{NetworkKind, NetworkRef, NetworkSpec, check_spec},

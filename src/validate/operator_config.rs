@@ -3,7 +3,10 @@
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Rules, Subject, Validation};
+use super::{
+    subject::{Rules, Subject},
+    validation::Validation,
+};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec, features::Feature},
     cluster::{

@@ -3,7 +3,10 @@
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde::Deserialize;
 
-use super::{ResourceKind, Rules, Subject, Validation};
+use super::{
+    subject::{ResourceKind, Rules, Subject},
+    validation::Validation,
+};
 use crate::{
     api::{SriovNetworkPoolConfigSpec, pool_config::CONTROL_PLANE_POOL},
     cluster::{

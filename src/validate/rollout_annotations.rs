@@ -1,6 +1,9 @@
 //! Rules of the annotations that hold a rollout.
 
-use super::{ResourceKind, Subject, Validation};
+use super::{
+    subject::{ResourceKind, Subject},
+    validation::Validation,
+};
 use crate::cluster::rollout_settings::RolloutSettings;
 
 /// Validates the annotations of a pool or the config. The API server does not call the webhook if only annotations change, so the

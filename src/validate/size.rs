@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::{ResourceKind, Subject};
+use super::subject::{ResourceKind, Subject};
 use crate::{
     field_error::FieldError,
     names::{MAX_ANNOTATIONS, MAX_LABEL, MAX_SUBDOMAIN},

@@ -8,6 +8,7 @@ mod selection;
 
 use serde::Serialize;
 
+pub use self::selection::Selectors;
 use self::selection::{NameMatch, NodeDevices, ParsedSelectors, normalized, range_list};
 use super::merge::{Group, MergedNic};
 use crate::{
@@ -30,39 +31,6 @@ pub struct Resource {
     pub selectors: Selectors,
     #[serde(rename = "SelectorObj", skip_serializing_if = "Spelling::is_terse")]
     spelling: Spelling,
-}
-
-/// Selects the devices of a resource. A device must match every field that is set, and one entry of each list.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Selectors {
-    /// PCI vendor ids.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub vendors: Vec<String>,
-    /// PCI device ids of virtual functions.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub devices: Vec<String>,
-    /// PCI addresses of devices.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub pci_addresses: Vec<String>,
-    /// Names of physical functions, with ranges: `ens1f0#0-1,4-5`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub pf_names: Vec<String>,
-    /// PCI addresses of physical functions, with ranges.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub root_devices: Vec<String>,
-    /// `ether` or `infiniband`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub link_types: Vec<String>,
-    /// Selects only RDMA devices. `None` means false.
-    #[serde(rename = "IsRdma", skip_serializing_if = "Option::is_none")]
-    pub is_rdma: Option<bool>,
-    /// If pods get `/dev/vhost-net`. `None` means false.
-    #[serde(rename = "NeedVhostNet", skip_serializing_if = "Option::is_none")]
-    pub need_vhost_net: Option<bool>,
-    /// The kind of vDPA device.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    pub vdpa_type: String,
 }
 
 /// The format of a configuration.

@@ -1,8 +1,45 @@
 //! Computes which virtual functions of a node the device plugin selects. A device must match all fields of the selectors. In a list
 //! of names or addresses, the first matching entry decides.
 
-use super::{MergedNic, Selectors};
-use crate::cluster::{nic_selector::Nic, supported_nics::NicIds, vf_range::VfRange};
+use serde::Serialize;
+
+use crate::{
+    cluster::{nic_selector::Nic, supported_nics::NicIds, vf_range::VfRange},
+    node_state::merge::MergedNic,
+};
+
+/// Selects the devices of a resource. A device must match every field that is set, and one entry of each list.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Selectors {
+    /// PCI vendor ids.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub vendors: Vec<String>,
+    /// PCI device ids of virtual functions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub devices: Vec<String>,
+    /// PCI addresses of devices.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pci_addresses: Vec<String>,
+    /// Names of physical functions, with ranges: `ens1f0#0-1,4-5`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pf_names: Vec<String>,
+    /// PCI addresses of physical functions, with ranges.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub root_devices: Vec<String>,
+    /// `ether` or `infiniband`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub link_types: Vec<String>,
+    /// Selects only RDMA devices. `None` means false.
+    #[serde(rename = "IsRdma", skip_serializing_if = "Option::is_none")]
+    pub is_rdma: Option<bool>,
+    /// If pods get `/dev/vhost-net`. `None` means false.
+    #[serde(rename = "NeedVhostNet", skip_serializing_if = "Option::is_none")]
+    pub need_vhost_net: Option<bool>,
+    /// The kind of vDPA device.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub vdpa_type: String,
+}
 
 /// The devices that the device plugin of a node will find.
 pub(crate) struct NodeDevices<'a> {

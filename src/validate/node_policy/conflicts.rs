@@ -5,7 +5,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use super::{NicPlace, entry_text};
+use super::{consistency::entry_text, nic_place::NicPlace};
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
     cluster::{

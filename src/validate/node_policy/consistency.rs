@@ -1,6 +1,5 @@
 //! Checks that the fields of a policy fit together. From the cluster, only the list of supported NICs is used.
 
-use super::entry_text;
 use crate::{
     api::{
         SriovNetworkNodePolicySpec,
@@ -10,6 +9,7 @@ use crate::{
         ParsedPolicy,
         node_policy::{bridge_errors, has_bridge, is_ethernet},
         supported_nics::{CONFIG_MAP, NicIds, is_pci_id},
+        vf_range::Entry,
     },
     field_error::{FieldError, label_errors},
     names::{MAX_LABEL, check_resource_name},
@@ -266,4 +266,13 @@ fn check_modes(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
             validation.add_error(error);
         }
     }
+}
+
+/// Returns the text of an entry of the NIC selector.
+pub(super) fn entry_text(spec: &SriovNetworkNodePolicySpec, entry: Entry) -> &str {
+    let (list, index) = match entry {
+        Entry::PfName(index) => (&spec.nic_selector.pf_names, index),
+        Entry::RootDevice(index) => (&spec.nic_selector.root_devices, index),
+    };
+    list.iter().flatten().nth(index).map_or("", String::as_str)
 }

@@ -3,10 +3,10 @@
 //! One loop over the selected nodes also finds the `conflicts` with other policies.
 
 use super::{
-    NicPlace, NodeSetup,
     conflicts::{Conflicts, OtherPolicies},
+    nic_place::NicPlace,
     no_match,
-    rollout::PolicyRollout,
+    rollout::{NodeSetup, PolicyRollout},
 };
 use crate::{
     api::SriovNetworkNodePolicySpec,

@@ -9,19 +9,21 @@ mod claims;
 mod conflicts;
 mod consistency;
 mod matching;
+mod nic_place;
 mod no_match;
 mod rollout;
-
-use std::fmt;
 
 use serde::Deserialize;
 
 pub use self::claims::{NicClaim, claims};
 use self::rollout::PolicyRollout;
-use super::{Rules, Subject, Validation};
+use super::{
+    subject::{Rules, Subject},
+    validation::Validation,
+};
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
-    cluster::{ClusterView, ParsedPolicy, nic_selector::Nic, vf_range::Entry},
+    cluster::{ClusterView, ParsedPolicy},
 };
 
 /// The required fields with their descriptions.
@@ -65,42 +67,6 @@ pub(crate) fn validate(
     if has_effect && !policy.name().is_empty() {
         validation.admit(policy);
     }
-}
-
-/// The NICs of a node and the other policies that select it. A policy has the same effect on nodes with the same setup.
-struct NodeSetup<'a> {
-    nics: &'a [Nic],
-    others: Vec<&'a ParsedPolicy>,
-}
-
-impl NodeSetup<'_> {
-    fn is_same(&self, nics: &[Nic], others: &[&ParsedPolicy]) -> bool {
-        let mut pairs = self.others.iter().zip(others);
-        self.others.len() == others.len()
-            && pairs.all(|(a, b)| std::ptr::eq(*a, *b))
-            && (std::ptr::eq(self.nics, nics) || self.nics == nics)
-    }
-}
-
-/// A NIC of a node. Displays as `node bm-0, interface ens1f0`.
-struct NicPlace<'a> {
-    node: &'a str,
-    nic: &'a Nic,
-}
-
-impl fmt::Display for NicPlace<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "node {}, interface {}", self.node, self.nic.label())
-    }
-}
-
-/// Returns the text of an entry of the NIC selector.
-fn entry_text(spec: &SriovNetworkNodePolicySpec, entry: Entry) -> &str {
-    let (list, index) = match entry {
-        Entry::PfName(index) => (&spec.nic_selector.pf_names, index),
-        Entry::RootDevice(index) => (&spec.nic_selector.root_devices, index),
-    };
-    list.iter().flatten().nth(index).map_or("", String::as_str)
 }
 
 #[cfg(test)]

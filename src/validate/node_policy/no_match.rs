@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::NicPlace;
+use super::nic_place::NicPlace;
 use crate::{
     api::SriovNetworkNodePolicySpec,
     cluster::{

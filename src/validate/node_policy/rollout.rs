@@ -3,7 +3,6 @@
 //! Nodes with the same NICs and the same policies have the same result, so that only one of them is compared. Most clusters have a
 //! few such groups, however many nodes they have.
 
-use super::NodeSetup;
 use crate::{
     api::{SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec},
     cluster::{
@@ -31,6 +30,21 @@ pub(crate) struct PolicyRollout<'a> {
     groups: Vec<NodeGroup<'a>>,
     /// There are more groups.
     has_more: bool,
+}
+
+/// The NICs of a node and the other policies that select it. A policy has the same effect on nodes with the same setup.
+pub(super) struct NodeSetup<'a> {
+    pub(super) nics: &'a [Nic],
+    pub(super) others: Vec<&'a ParsedPolicy>,
+}
+
+impl NodeSetup<'_> {
+    pub(super) fn is_same(&self, nics: &[Nic], others: &[&ParsedPolicy]) -> bool {
+        let mut pairs = self.others.iter().zip(others);
+        self.others.len() == others.len()
+            && pairs.all(|(a, b)| std::ptr::eq(*a, *b))
+            && (std::ptr::eq(self.nics, nics) || self.nics == nics)
+    }
 }
 
 /// Nodes with the same NICs and policies.

@@ -1,0 +1,10 @@
+//! The error for a stored object that the operator ignores.
+
+/// A stored object that has no effect, because it is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{kind} {name} is ignored: {reason}")]
+pub struct IgnoredObject {
+    pub kind: &'static str,
+    pub name: String,
+    pub reason: String,
+}

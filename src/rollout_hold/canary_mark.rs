@@ -1,0 +1,47 @@
+//! The annotations that mark the node state of a canary.
+
+use jiff::{Timestamp, Unit};
+
+/// Annotation of a node state: when the node changed as one of the first nodes of its pool.
+pub const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
+/// Annotation of a node state: since when one of the first nodes is ready.
+pub const CANARY_READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
+/// The marks of a node that changed as one of the first nodes of its pool.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CanaryMark {
+    /// When the node changed.
+    pub since: Timestamp,
+    /// Since when the node is ready.
+    pub ready_since: Option<Timestamp>,
+}
+
+impl CanaryMark {
+    /// Returns the mark of a node that changes now.
+    pub fn new(now: Timestamp) -> Self {
+        Self {
+            since: now.round(Unit::Second).unwrap_or_default(),
+            ready_since: None,
+        }
+    }
+
+    /// Reads the mark from the annotations of a node state.
+    pub fn read<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+        let since = annotation(CANARY_SINCE)?;
+        let ready_since = annotation(CANARY_READY_SINCE);
+        Some(Self {
+            since: since.parse().unwrap_or_default(),
+            ready_since: ready_since.and_then(|text| text.parse().ok()),
+        })
+    }
+}
+
+/// A change of the mark of a canary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MarkChange {
+    /// The node is ready from now on.
+    Ready,
+    /// The node is not ready any more.
+    NotReady,
+    /// The rollout has ended.
+    Remove,
+}

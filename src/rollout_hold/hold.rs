@@ -1,0 +1,42 @@
+//! The hold of a node, and its reasons.
+
+use std::sync::Arc;
+
+/// Why the change of a node waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HoldReason {
+    /// An annotation of the pool or of the config pauses the rollout.
+    Paused,
+    /// The first nodes of the pool must be ready for some time.
+    WaitingForCanary,
+    /// One of the first nodes of the pool has failed, so that the others keep their settings.
+    CanaryFailed,
+    /// The maintenance window is closed.
+    OutsideMaintenanceWindow,
+}
+
+impl HoldReason {
+    pub const ALL: [Self; 4] = [
+        Self::Paused,
+        Self::WaitingForCanary,
+        Self::CanaryFailed,
+        Self::OutsideMaintenanceWindow,
+    ];
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Paused => "Paused",
+            Self::WaitingForCanary => "WaitingForCanary",
+            Self::CanaryFailed => "CanaryFailed",
+            Self::OutsideMaintenanceWindow => "OutsideMaintenanceWindow",
+        }
+    }
+}
+
+/// The hold of one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hold {
+    pub reason: HoldReason,
+    /// The reason for users, with the object and the annotation.
+    pub text: Arc<str>,
+}

@@ -1,0 +1,108 @@
+//! The object of a validation, its kind, and the settings that the rules depend on.
+
+use serde_json::Value;
+
+use super::validation::Validation;
+
+/// The kinds of custom resources that the webhooks check. Only the operator and the config daemon write node states.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ResourceKind {
+    OperatorConfig,
+    NodePolicy,
+    PoolConfig,
+    Network,
+    IbNetwork,
+    OvsNetwork,
+}
+
+impl ResourceKind {
+    pub const ALL: [Self; 6] = [
+        Self::OperatorConfig,
+        Self::NodePolicy,
+        Self::PoolConfig,
+        Self::Network,
+        Self::IbNetwork,
+        Self::OvsNetwork,
+    ];
+
+    /// Returns the kind with the name that objects have in the field `kind`.
+    pub fn parse(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.as_str() == name)
+    }
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::OperatorConfig => "SriovOperatorConfig",
+            Self::NodePolicy => "SriovNetworkNodePolicy",
+            Self::PoolConfig => "SriovNetworkPoolConfig",
+            Self::Network => "SriovNetwork",
+            Self::IbNetwork => "SriovIBNetwork",
+            Self::OvsNetwork => "OVSNetwork",
+        }
+    }
+}
+
+/// The settings of the operator that the rules depend on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rules {
+    /// The operator's namespace.
+    pub namespace: String,
+    /// If true, policies can select unsupported NICs.
+    pub dev_mode: bool,
+}
+
+/// An object that a user creates or updates.
+#[derive(Clone, Copy, Debug)]
+pub struct Subject<'a> {
+    pub kind: ResourceKind,
+    /// Empty if the API server generates the name.
+    pub name: &'a str,
+    pub namespace: &'a str,
+    pub is_being_deleted: bool,
+    /// Null if the object has no spec.
+    pub spec: &'a Value,
+    /// The spec of the stored object. `None` if the object is new.
+    pub old_spec: Option<&'a Value>,
+    /// The annotations as a JSON object. Null if there are none.
+    pub annotations: &'a Value,
+    /// The annotations of the stored object. `None` if the object is new, or if nobody compares them.
+    pub old_annotations: Option<&'a Value>,
+}
+
+impl<'a> Subject<'a> {
+    /// Creates a subject from a whole object and its stored version.
+    pub fn new(kind: ResourceKind, object: &'a Value, stored: Option<&'a Value>) -> Self {
+        let metadata = &object["metadata"];
+        Self {
+            kind,
+            name: metadata["name"].as_str().unwrap_or_default(),
+            namespace: metadata["namespace"].as_str().unwrap_or_default(),
+            is_being_deleted: !metadata["deletionTimestamp"].is_null(),
+            spec: &object["spec"],
+            old_spec: stored.map(|stored| &stored["spec"]),
+            annotations: &metadata["annotations"],
+            old_annotations: stored.map(|stored| &stored["metadata"]["annotations"]),
+        }
+    }
+
+    /// Returns true if only the annotations of the stored object differ.
+    pub(super) fn has_new_annotations(&self) -> bool {
+        self.old_annotations
+            .is_some_and(|old| old != self.annotations)
+    }
+
+    /// Adds a warning if the object is in another namespace than the operator. `objects` is the plural for the warning.
+    pub(super) fn warn_outside_operator_namespace(
+        &self,
+        objects: &str,
+        rules: &Rules,
+        validation: &mut Validation,
+    ) {
+        if self.namespace != rules.namespace {
+            validation.add_warning(format!(
+                "metadata.namespace: {objects} outside namespace {:?} have no effect",
+                rules.namespace
+            ));
+        }
+    }
+}
