@@ -23,7 +23,7 @@ fn a_module_uses_only_the_modules_above_it() -> Result<()> {
         };
         let own = position(name)
             .with_context(|| format!("{name} is missing in the table of src/lib.rs"))?;
-        for import in imports(&module, &source) {
+        for import in own_paths(&module, &source, &source) {
             let used = import.first().and_then(|first| position(first));
             if used.is_some_and(|used| used > own) {
                 wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
@@ -40,26 +40,7 @@ fn a_module_uses_only_the_modules_above_it() -> Result<()> {
 
 #[test]
 fn no_two_files_import_each_other() -> Result<()> {
-    let sources = sources()?;
-    let mut uses: BTreeMap<&ModulePath, BTreeSet<&ModulePath>> = BTreeMap::new();
-    for (module, source) in &sources {
-        for import in imports(module, source) {
-            if let Some(file) = find_file(&sources, &import) {
-                uses.entry(module).or_default().insert(file);
-            }
-        }
-    }
-    let mut wrong = Vec::new();
-    for (module, files) in &uses {
-        for file in files {
-            // A module and its parent belong together.
-            let related = module.starts_with(file) || file.starts_with(module);
-            let mutual = uses.get(file).is_some_and(|used| used.contains(module));
-            if !related && mutual && module < file {
-                wrong.push(format!("{} and {}", module.join("::"), file.join("::")));
-            }
-        }
-    }
+    let wrong = find_pairs(&sources()?);
     ensure!(
         wrong.is_empty(),
         "these files import each other:\n{}",
@@ -95,25 +76,32 @@ fn each_type_name_exists_once() -> Result<()> {
     Ok(())
 }
 
-/// Returns the file that defines an item. A module can export an item of one of its parts.
+/// Returns the pairs of files that import each other.
+fn find_pairs(sources: &BTreeMap<ModulePath, String>) -> Vec<String> {
+    let mut uses = BTreeSet::new();
+    for (module, source) in sources {
+        for import in imports(module, source) {
+            uses.extend(find_file(sources, &import).map(|file| (module, file)));
+        }
+    }
+    uses.iter()
+        .filter(|&&(a, b)| a < b && uses.contains(&(b, a)))
+        .map(|(a, b)| format!("{} and {}", a.join("::"), b.join("::")))
+        .collect()
+}
+
+/// Returns the file that defines an item. Follows each `use` that passes the item on.
 fn find_file<'a>(
     sources: &'a BTreeMap<ModulePath, String>,
     item: &[String],
 ) -> Option<&'a ModulePath> {
     let mut paths = (0..=item.len()).rev().map(|length| &item[..length]);
     let (file, source) = paths.find_map(|path| sources.get_key_value(path))?;
-    let mut used = Vec::new();
-    for (at, keyword) in source.match_indices("use ") {
-        expand(&source[at + keyword.len()..], &mut Vec::new(), &mut used);
-    }
-    let named = used
-        .iter()
-        .filter(|path| path.last() == item.get(file.len()));
-    let mut parts = named.filter_map(|path| {
-        let path = absolute(file, path);
-        sources.get_key_value(path.split_last()?.1)
-    });
-    Some(parts.next().map_or(file, |(part, _)| part))
+    let (uses, _) = split_statements(source, "use ");
+    let origin = own_paths(file, source, &uses)
+        .into_iter()
+        .find(|path| path.last() == item.get(file.len()) && !item.starts_with(path));
+    origin.map_or(Some(file), |origin| find_file(sources, &origin))
 }
 
 /// Returns the modules in the order of the table in `src/lib.rs`.
@@ -168,22 +156,56 @@ fn without_tests(source: &str) -> String {
         .join("\n")
 }
 
-/// Returns the absolute path of everything that a module names by `crate::`, `super::` or `self::`.
+/// Returns the absolute path of each item that a module uses. A `pub use` counts only if the module also uses the item.
 fn imports(module: &ModulePath, source: &str) -> Vec<ModulePath> {
-    let mut found = Vec::new();
-    for start in ["crate::", "super::", "self::"] {
-        for (at, _) in source.match_indices(start) {
-            let before = source[..at].chars().next_back();
-            if before.is_some_and(|c| c.is_alphanumeric() || c == '_' || c == ':') {
-                continue;
-            }
-            expand(&source[at..], &mut Vec::new(), &mut found);
-        }
-    }
+    let source = source
+        .replace("pub(crate)", "pub")
+        .replace("pub(super)", "pub");
+    let (exports, code) = split_statements(&source, "pub use ");
+    let (_, code) = split_statements(&code, "mod ");
+    let names = all_paths(&code);
+    let mut found = own_paths(module, &source, &exports);
+    found.retain(|export| names.iter().any(|name| name.first() == export.last()));
+    found.extend(own_paths(module, &source, &code));
     found
-        .into_iter()
+}
+
+/// Returns the statements that begin with `keyword`, and the remaining code.
+fn split_statements(source: &str, keyword: &str) -> (String, String) {
+    let (mut statements, mut code) = (String::new(), String::new());
+    for text in source.split_inclusive(';') {
+        let mut starts = text.match_indices(keyword).map(|(at, _)| at);
+        let start = starts.find(|&at| !text[..at].ends_with(is_in_name));
+        let (before, statement) = text.split_at(start.unwrap_or(text.len()));
+        code.push_str(before);
+        statements.push_str(statement);
+    }
+    (statements, code)
+}
+
+/// Returns the paths in `text` that begin with `crate`, `super`, `self` or a module that `source` declares, as absolute paths.
+fn own_paths(module: &ModulePath, source: &str, text: &str) -> Vec<ModulePath> {
+    let is_own = |first: &str| {
+        ["crate", "super", "self"].contains(&first) || source.contains(&format!("mod {first};"))
+    };
+    let paths = all_paths(text).into_iter();
+    paths
+        .filter(|path| path.len() > 1 && is_own(&path[0]))
         .map(|path| absolute(module, &path))
         .collect()
+}
+
+/// Returns all paths in `text`. A single name is also a path.
+fn all_paths(mut text: &str) -> Vec<ModulePath> {
+    let mut found = Vec::new();
+    while let Some(at) = text.find(is_in_name) {
+        text = expand(&text[at..], &mut Vec::new(), &mut found);
+    }
+    found
+}
+
+fn is_in_name(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
 }
 
 /// Expands `a::{b, c::d}` at the start of `text` into its paths. Returns the rest of the text.
@@ -206,13 +228,11 @@ fn expand<'a>(text: &'a str, prefix: &mut ModulePath, found: &mut Vec<ModulePath
             }
         }
     }
-    let end = rest
-        .find(|c: char| !c.is_alphanumeric() && c != '_')
-        .unwrap_or(rest.len());
+    let end = rest.find(|c| !is_in_name(c)).unwrap_or(rest.len());
     prefix.push(rest[..end].to_owned());
     rest = &rest[end..];
     match rest.strip_prefix("::") {
-        Some(next) if next.starts_with(|c: char| c.is_alphabetic() || c == '_' || c == '{') => {
+        Some(next) if next.starts_with(|c| is_in_name(c) || c == '{' || c == '*') => {
             rest = expand(next, prefix, found);
         }
         _ => found.push(prefix.clone()),
@@ -244,8 +264,62 @@ fn absolute(module: &ModulePath, path: &[String]) -> ModulePath {
 #[test]
 fn imports_are_expanded() {
     let module = vec!["a".to_owned(), "b".to_owned()];
-    let source = "use crate::{c::{d, E as F}, g}; use super::h::I; let x = self::j::k();";
+    let source = "mod g; mod l; use crate::{c::{d, E as F}, g::M}; use super::h::I; use std::fmt;
+        let x = self::j::k(l::n());";
     let imports = imports(&module, source);
     let imports: Vec<String> = imports.iter().map(|path| path.join("::")).collect();
-    assert_eq!(imports, ["c::d", "c::E", "g", "a::h::I", "a::b::j::k"]);
+    let expected = [
+        "c::d",
+        "c::E",
+        "g::M",
+        "a::h::I",
+        "a::b::j::k",
+        "a::b::l::n",
+    ];
+    assert_eq!(imports, expected);
+}
+
+#[test]
+fn a_module_and_its_part_can_be_a_pair() {
+    let pairs = |parent: &str| {
+        let files = [
+            ("a", parent),
+            ("a::b", "use super::Shared; pub fn run() {}"),
+            ("a::c", "mod d; pub use d::Shared;"),
+            ("a::c::d", "pub struct Shared;"),
+        ];
+        let path = |name: &str| name.split("::").map(str::to_owned).collect();
+        let sources = files.map(|(name, source)| (path(name), source.to_owned()));
+        find_pairs(&sources.into())
+    };
+    for parent in [
+        "mod b; struct Shared; fn f() { b::run() }",
+        "mod b; use b::run; struct Shared;",
+        "mod b; pub use b::run; struct Shared; fn f() { run() }",
+    ] {
+        assert_eq!(pairs(parent), ["a and a::b"], "{parent}");
+    }
+    for parent in [
+        "mod b; pub(crate) use b::run; struct Shared;",
+        "mod b; mod c; pub use c::Shared; fn f() { b::run() }",
+    ] {
+        assert!(pairs(parent).is_empty(), "{parent}");
+    }
+}
+
+#[test]
+fn nested_exports_lead_to_the_definition() {
+    let path = |name: &str| -> ModulePath { name.split("::").map(str::to_owned).collect() };
+    let files = [
+        ("a", "mod b; pub use b::Item;"),
+        ("a::b", "mod c; pub use self::c::Item;"),
+        ("a::b::c", "pub struct Item;"),
+    ];
+    let sources = files
+        .map(|(name, source)| (path(name), source.to_owned()))
+        .into();
+    assert_eq!(
+        find_file(&sources, &path("a::Item")),
+        Some(&path("a::b::c"))
+    );
 }
