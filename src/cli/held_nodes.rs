@@ -13,6 +13,7 @@ use super::{
         cluster_state::{ClusterState, DaemonState},
         live,
         node_states::NodeStatePlanner,
+        operator_settings,
     },
     client::ConnectedCluster,
     config_daemon::progress::DaemonProgress,
@@ -29,6 +30,7 @@ use crate::{
         CanaryProgress, CurrentHolds, HeldNodeView, HoldDecision, PendingChange, RolloutState,
         decide, needs_drain, rollout_settings,
     },
+    settings::GivenSettings,
     stores::StoredPool,
     validate::ResourceKind,
 };
@@ -67,7 +69,9 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
         return Ok(Vec::new());
     }
     let kinds = [ResourceKind::NodePolicy.as_str()].into();
-    let mut state = ClusterState::new(namespace);
+    // No setting decides if a node waits.
+    let settings = operator_settings::assume(namespace, &GivenSettings::default())?;
+    let mut state = ClusterState::new(settings);
     live::read_each(cluster, &kinds, |object| state.insert(&object)).await?;
     Ok(find(&state, Timestamp::now()))
 }

@@ -56,14 +56,9 @@ impl Checker {
         Self {
             rules: Rules {
                 namespace: state.namespace.clone(),
-                dev_mode: state.settings.dev_mode,
+                dev_mode: state.settings.admission.dev_mode.is_enabled(),
             },
-            networks: NetworkSettings {
-                operator_namespace: state.namespace.clone(),
-                in_all_namespaces: state.settings.networks_in_all_namespaces,
-                resource_prefix: state.settings.resource_prefix.clone(),
-                resource_name_keys: state.settings.resource_name_keys.clone(),
-            },
+            networks: NetworkSettings::new(&state.settings, &state.namespace),
             state,
         }
     }
@@ -232,7 +227,7 @@ impl Checker {
             KnownNads::watched(nads)
         };
         let text = object.to_string();
-        let multus_namespace = &self.state.settings.multus_namespace;
+        let multus_namespace = &self.state.settings.admission.injector.multus_namespace;
         let injection = PodReview::new(&checked.namespace, &text)
             .map(|pod| inject::decide(&pod, nads, switches, multus_namespace));
         match injection {

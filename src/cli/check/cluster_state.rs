@@ -6,13 +6,16 @@ use kube::core::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{input::Document, operator_settings::OperatorSettings};
+use super::input::Document;
 use crate::{
     api::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
         SriovNetworkNodeStateStatus, SriovOperatorConfig,
     },
-    cli::config_daemon::progress::{DaemonProgress, is_degraded},
+    cli::{
+        config_daemon::progress::{DaemonProgress, is_degraded},
+        process::start_up_switches,
+    },
     cluster::{Cluster, ReportedState, pool::Pool},
     controllers::policies::plugin_map::PluginMap,
     drain::{
@@ -20,10 +23,10 @@ use crate::{
         protocol::{is_asking, is_busy},
     },
     inject::{CONFIG_KEY, LoadedSwitches, Nad, Nads, Switches},
-    network_definition::RESOURCE_ANNOTATION,
     render::DEVICE_PLUGIN_CONFIG,
     rollout_hold::CanaryMark,
     rollout_plan::ReportedNode,
+    settings::Settings,
     stores::{CONFIG_DAEMON, NodeSummary, SWITCHES},
     validate::ResourceKind,
 };
@@ -40,7 +43,7 @@ pub(crate) struct ClusterState {
     pub(crate) is_complete: bool,
     /// False if the nodes only stand for all nodes that the policies select.
     pub(crate) has_nodes: bool,
-    pub(crate) settings: OperatorSettings,
+    pub(crate) settings: Settings,
     /// The node selector of the deployed config daemon.
     pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
     /// The ConfigMap of the device plugin.
@@ -73,13 +76,12 @@ pub(crate) struct DaemonState {
 type ResourceId = (&'static str, String, String);
 
 impl ClusterState {
-    /// Returns the state of an empty cluster.
-    pub(crate) fn new(namespace: &str) -> Self {
+    /// Returns the state of an empty cluster whose operator has these settings.
+    pub(crate) fn new(settings: Settings) -> Self {
         Self {
-            namespace: namespace.to_owned(),
+            namespace: settings.process.namespace.clone(),
             is_complete: true,
             has_nodes: true,
-            settings: OperatorSettings::default(),
             daemon_selector: None,
             plugins: None,
             cluster: Cluster::default(),
@@ -87,8 +89,9 @@ impl ClusterState {
             // The content of the ConfigMap that the operator creates.
             switches: Switches {
                 hugepages: true,
-                ..Switches::default()
+                ..start_up_switches(&settings.admission.injector)
             },
+            settings,
             stored: HashMap::new(),
             node_state_specs: HashMap::new(),
             reported: HashMap::new(),
@@ -100,8 +103,8 @@ impl ClusterState {
 
     /// Returns the state of an unknown cluster. If the documents contain no nodes, the state has a node for the labels that each
     /// policy selects, so that the policies are compared with each other.
-    pub(crate) fn unknown(namespace: &str, documents: &[Document]) -> Self {
-        let mut state = Self::new(namespace);
+    pub(crate) fn unknown(settings: Settings, documents: &[Document]) -> Self {
+        let mut state = Self::new(settings);
         state.is_complete = false;
         let objects = documents.iter().map(|document| &document.object);
         if objects.clone().any(|object| object["kind"] == "Node") {
@@ -126,10 +129,11 @@ impl ClusterState {
         let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
         let name = text("/metadata/name").unwrap_or_default();
         let namespace = text("/metadata/namespace").unwrap_or("default");
+        let injector = &self.settings.admission.injector;
         match text("/kind").unwrap_or_default() {
             "NetworkAttachmentDefinition" => {
                 let annotations = &object["metadata"]["annotations"];
-                let nad = Nad::new(&[RESOURCE_ANNOTATION.to_owned()], |key| {
+                let nad = Nad::new(&injector.resource_name_keys, |key| {
                     annotations[key].as_str()
                 });
                 self.nads.insert(namespace, name, nad);
@@ -138,8 +142,8 @@ impl ClusterState {
                 self.down_nodes.insert(name.to_owned());
             }
             "ConfigMap" if namespace == self.namespace && name == SWITCHES => {
-                let loaded =
-                    LoadedSwitches::parse(object["data"][CONFIG_KEY].as_str(), &self.switches);
+                let text = object["data"][CONFIG_KEY].as_str();
+                let loaded = LoadedSwitches::parse(text, &start_up_switches(injector));
                 self.switches = loaded.switches;
                 self.ignored.extend(loaded.ignored);
             }

@@ -7,13 +7,14 @@ use kube::Client;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{cluster_state::ClusterState, operator_settings::OperatorSettings, schema::plural};
+use super::{cluster_state::ClusterState, operator_settings, schema::plural};
 use crate::{
     api::API_VERSION,
     cli::{client::ConnectedCluster, output::complain},
     cluster::supported_nics,
     k8s::{apply::Kind, call::call, collection::Collection},
     render::DEVICE_PLUGIN_CONFIG,
+    settings::GivenSettings,
     stores::{CONFIG_DAEMON, SWITCHES},
     text::json_error,
     validate::ResourceKind,
@@ -22,11 +23,11 @@ use crate::{
 /// Reads what objects of these kinds are checked against.
 pub(crate) async fn read(
     cluster: &ConnectedCluster,
+    given: &GivenSettings,
     kinds: &BTreeSet<&str>,
 ) -> Result<ClusterState> {
-    let mut state = ClusterState::new(&cluster.namespace);
+    let mut state = ClusterState::new(operator_settings::read(cluster, given).await?);
     read_each(cluster, kinds, |object| state.insert(&object)).await?;
-    state.settings = OperatorSettings::read(cluster).await?;
     Ok(state)
 }
 

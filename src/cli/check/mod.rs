@@ -25,6 +25,7 @@ use std::{io::stdout, path::PathBuf, process::ExitCode};
 use anyhow::{Context, Result, bail};
 
 use self::{
+    checker::Checker,
     cluster_state::ClusterState,
     input::Document,
     report::CheckReport,
@@ -89,8 +90,7 @@ impl CheckCommand {
     /// Prints the report. Returns whether all objects are valid.
     fn check(&self) -> Result<bool> {
         let documents = input::read(&[&*self.files, &self.filename].concat(), FileLimit::Objects)?;
-        let state = self.cluster_state(&documents)?;
-        let mut checker = self.source.checker(state);
+        let mut checker = Checker::new(self.cluster_state(&documents)?);
         let report = CheckReport::new(&mut checker, &documents);
         if report.objects.is_empty() {
             bail!("the files contain no SR-IOV custom resource and no pod");
@@ -106,12 +106,12 @@ impl CheckCommand {
         }
         let cluster = &self.source.cluster;
         if self.offline || !cluster.is_configured() {
-            let namespace = self.source.namespace();
-            return Ok(ClusterState::unknown(namespace, documents));
+            let settings = self.source.offline_settings()?;
+            return Ok(ClusterState::unknown(settings, documents));
         }
         let read = async {
             let cluster = cluster.connect().await?;
-            live::read(&cluster, &kinds(documents)).await
+            live::read(&cluster, &self.source.given_settings(), &kinds(documents)).await
         };
         process::runtime()?.block_on(read).context(
             "failed to read the cluster. Use --offline to check without a cluster, or --cluster-state to check against a dump",

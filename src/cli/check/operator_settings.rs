@@ -13,7 +13,6 @@ use super::input::Document;
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{client::ConnectedCluster, images::default_images, output::complain},
-    inject::MULTUS_NAMESPACE,
     k8s::call::{CallError, call},
     settings::{
         GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings, flags_among,
@@ -30,57 +29,26 @@ const OPENSHIFT: &str = "config.openshift.io";
 /// The default of the chart.
 const RESOURCE_PREFIX: &str = "openshift.io";
 
-/// The settings of the operator on which the answers of `check`, `plan` and `explain` depend.
-#[derive(Clone, Debug)]
-pub(crate) struct OperatorSettings {
-    pub(crate) resource_prefix: String,
-    pub(crate) multus_namespace: String,
-    pub(crate) dev_mode: bool,
-    pub(crate) resource_name_keys: Vec<String>,
-    pub(crate) networks_in_all_namespaces: bool,
+/// Returns the settings of an unknown operator: the defaults, and the flags of the user.
+pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings> {
+    complete(defaults("kubernetes"), given, namespace)
 }
 
-impl Default for OperatorSettings {
-    fn default() -> Self {
-        Self {
-            resource_prefix: RESOURCE_PREFIX.to_owned(),
-            multus_namespace: MULTUS_NAMESPACE.to_owned(),
-            dev_mode: false,
-            resource_name_keys: Vec::new(),
-            networks_in_all_namespaces: true,
-        }
+/// Reads the settings from the Deployment. Uses the defaults of the platform if this fails.
+pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> Result<Settings> {
+    let error = match resolve(cluster, given, &[]).await {
+        Ok(settings) => return Ok(settings),
+        Err(error) => error,
+    };
+    let defaults = defaults(platform(cluster).await?);
+    let settings = complete(defaults, given, &cluster.namespace)?;
+    // Most users have no rights in the namespace of the operator.
+    if !error.downcast_ref().is_some_and(CallError::is_forbidden) {
+        complain(format_args!(
+            "warning: using the default settings: {error:#}"
+        ));
     }
-}
-
-impl From<&Settings> for OperatorSettings {
-    fn from(settings: &Settings) -> Self {
-        Self {
-            resource_prefix: settings.components.resource_prefix.clone(),
-            multus_namespace: settings.admission.injector.multus_namespace.clone(),
-            dev_mode: settings.admission.dev_mode.is_enabled(),
-            resource_name_keys: settings.admission.injector.resource_name_keys.clone(),
-            networks_in_all_namespaces: settings.components.networks_in_all_namespaces,
-        }
-    }
-}
-
-impl OperatorSettings {
-    /// Reads the settings from the Deployment. Returns the defaults of the platform if this fails.
-    pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Self> {
-        let settings = match resolve(cluster, &GivenSettings::default(), &[]).await {
-            Ok(settings) => settings,
-            Err(error) => {
-                // Most users have no rights in the namespace of the operator.
-                if !error.downcast_ref().is_some_and(CallError::is_forbidden) {
-                    complain(format_args!(
-                        "warning: using the default settings: {error:#}"
-                    ));
-                }
-                Settings::from_flags(defaults(cluster).await?)?
-            }
-        };
-        Ok(Self::from(&settings))
-    }
+    Ok(settings)
 }
 
 /// Returns the settings with which the operator would start. A Deployment in the files counts instead of that in the cluster.
@@ -100,7 +68,7 @@ pub(crate) async fn resolve(
         let deployments = call("list", "Deployments", api.list(&ListParams::default())).await?;
         deployment = find_operator(deployments.items);
     }
-    let mut flags = defaults(cluster).await?;
+    let mut flags = defaults(platform(cluster).await?);
     if let Some(operator) = deployment.as_ref().and_then(operator_container) {
         let variables = operator.env.iter().flatten();
         for variable in variables {
@@ -115,10 +83,7 @@ pub(crate) async fn resolve(
         }
         flags.extend(flags_among(operator.args.as_deref().unwrap_or_default()));
     }
-    flags.extend(given.0.iter().cloned());
-    // The namespace is that of the config, whatever the pods have.
-    flags.push(format!("--namespace={}", cluster.namespace).into());
-    let mut settings = Settings::from_flags(flags)?;
+    let mut settings = complete(flags, given, &cluster.namespace)?;
     // The paths of a Deployment are in its pods. Its author must not choose which local files a command prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
     if !given.0.iter().any(is_given) && settings.components.templates_dir.take().is_some() {
@@ -132,21 +97,31 @@ pub(crate) async fn resolve(
     Ok(settings)
 }
 
+/// Adds the flags of the user and the namespace of the config, which override all other flags.
+fn complete(mut flags: Vec<OsString>, given: &GivenSettings, namespace: &str) -> Result<Settings> {
+    flags.extend(given.0.iter().cloned());
+    flags.push(format!("--namespace={namespace}").into());
+    Ok(Settings::from_flags(flags)?)
+}
+
 /// Returns the settings that the operator requires and the chart sets.
-async fn defaults(cluster: &ConnectedCluster) -> Result<Vec<OsString>> {
+fn defaults(platform: &str) -> Vec<OsString> {
+    vec![
+        format!("--cluster-type={platform}").into(),
+        format!("--resource-prefix={RESOURCE_PREFIX}").into(),
+    ]
+}
+
+/// Returns the value of `--cluster-type` for a cluster.
+async fn platform(cluster: &ConnectedCluster) -> Result<&'static str> {
     let groups = cluster.client.list_api_groups();
     let groups = call("list", "the API groups", groups).await?.groups;
     let is_openshift = groups.iter().any(|group| group.name == OPENSHIFT);
-    let platform = if is_openshift {
+    Ok(if is_openshift {
         "openshift"
     } else {
         "kubernetes"
-    };
-    Ok(vec![
-        format!("--cluster-type={platform}").into(),
-        format!("--resource-prefix={RESOURCE_PREFIX}").into(),
-        format!("--namespace={}", cluster.namespace).into(),
-    ])
+    })
 }
 
 /// Returns the Deployment of this operator, or else that of the upstream operator.

@@ -5,13 +5,16 @@ use std::{collections::BTreeSet, path::PathBuf};
 use anyhow::Result;
 
 use super::{
-    checker::Checker,
     cluster_state::ClusterState,
     input::{self, Document},
+    operator_settings,
 };
-use crate::cli::{
-    client::{ClusterArgs, DEFAULT_NAMESPACE},
-    file::FileLimit,
+use crate::{
+    cli::{
+        client::{ClusterArgs, DEFAULT_NAMESPACE},
+        file::FileLimit,
+    },
+    settings::{GivenSettings, Settings},
 };
 
 /// The cluster that objects are compared with.
@@ -33,9 +36,21 @@ pub(crate) struct SourceArgs {
 }
 
 impl SourceArgs {
-    pub(crate) fn namespace(&self) -> &str {
+    /// Returns the settings that the user has given.
+    pub(crate) fn given_settings(&self) -> GivenSettings {
+        let prefix = self.resource_prefix.iter();
+        let prefix = prefix.map(|prefix| format!("--resource-prefix={prefix}").into());
+        let dev_mode = self.dev_mode.then(|| "--dev-mode=true".into());
+        GivenSettings(prefix.chain(dev_mode).collect())
+    }
+
+    /// Returns the settings of the operator if the command reads no cluster.
+    pub(crate) fn offline_settings(&self) -> Result<Settings> {
         let namespace = self.cluster.namespace.as_deref();
-        namespace.unwrap_or(DEFAULT_NAMESPACE)
+        operator_settings::assume(
+            namespace.unwrap_or(DEFAULT_NAMESPACE),
+            &self.given_settings(),
+        )
     }
 
     /// Returns the state of the cluster in the dump. `None` if no dump is given.
@@ -43,24 +58,11 @@ impl SourceArgs {
         if self.cluster_state.is_empty() {
             return Ok(None);
         }
-        let mut state = ClusterState::new(self.namespace());
+        let mut state = ClusterState::new(self.offline_settings()?);
         for document in input::read(&self.cluster_state, FileLimit::Dump)? {
             state.insert(&document.object);
         }
         Ok(Some(state))
-    }
-
-    /// Returns the prefix of the flag, or else that of the cluster.
-    pub(crate) fn resource_prefix(&self, state: &ClusterState) -> String {
-        let given = self.resource_prefix.as_ref();
-        given.unwrap_or(&state.settings.resource_prefix).clone()
-    }
-
-    /// Returns a checker for objects in a cluster.
-    pub(crate) fn checker(&self, mut state: ClusterState) -> Checker {
-        state.settings.resource_prefix = self.resource_prefix(&state);
-        state.settings.dev_mode |= self.dev_mode;
-        Checker::new(state)
     }
 }
 

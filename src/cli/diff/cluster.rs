@@ -52,7 +52,7 @@ impl DiffCluster {
         let mut cluster = Self {
             client: client.clone(),
             namespace: namespace.clone(),
-            state: ClusterState::new(namespace),
+            state: ClusterState::new(settings.clone()),
             platform: Platform::default(),
             live: BTreeMap::new(),
         };
@@ -68,8 +68,7 @@ impl DiffCluster {
         if settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(client).await?;
         }
-        cluster.apply(documents, settings)?;
-        Ok(cluster)
+        cluster.with_documents(documents)
     }
 
     fn insert(&mut self, mut object: Value) {
@@ -90,16 +89,14 @@ impl DiffCluster {
     }
 
     /// Adds the objects of the files. Fails if admission would deny one of them.
-    fn apply(&mut self, mut documents: Vec<Document>, settings: &Settings) -> Result<()> {
+    fn with_documents(mut self, mut documents: Vec<Document>) -> Result<Self> {
         for document in &mut documents {
             self.complete_metadata(&mut document.object);
         }
-        let mut state = std::mem::replace(&mut self.state, ClusterState::new(&self.namespace));
-        state.settings = settings.into();
-        let mut checker = Checker::new(state);
+        let mut checker = Checker::new(self.state);
         checker.accept_all(&documents)?;
         self.state = checker.state;
-        Ok(())
+        Ok(self)
     }
 
     /// Adds the stored metadata to a custom resource of a file, because `kubectl apply` keeps it.

@@ -17,6 +17,7 @@ use anyhow::{Context, Result};
 use self::report::RolloutReport;
 use super::{
     check::{
+        checker::Checker,
         cluster_state::ClusterState,
         input::{self, Document},
         live,
@@ -59,7 +60,7 @@ impl PlanCommand {
     pub(crate) fn run(&self) -> Result<()> {
         let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
         let report = match self.source.dumped()? {
-            Some(state) => self.report(state, &documents)?,
+            Some(state) => plan_rollout(state, &documents)?,
             None => process::runtime()?.block_on(self.live_report(&documents))?,
         };
         let text = || Ok(report.text(self.color.is_enabled())?);
@@ -71,10 +72,10 @@ impl PlanCommand {
         let mut kinds = kinds(documents);
         // Reads everything that node states depend on.
         kinds.insert(ResourceKind::NodePolicy.as_str());
-        let state = live::read(&cluster, &kinds).await;
+        let state = live::read(&cluster, &self.source.given_settings(), &kinds).await;
         let state = state.context("failed to read the cluster")?;
-        let prefix = &self.source.resource_prefix(&state);
-        let mut report = self.report(state, documents)?;
+        let prefix = &state.settings.components.resource_prefix.clone();
+        let mut report = plan_rollout(state, documents)?;
         let evictions = report.evictions();
         let pods = protected_pods::find(&cluster.client, &evictions, prefix).await;
         match pods {
@@ -85,12 +86,12 @@ impl PlanCommand {
         }
         Ok(report)
     }
+}
 
-    /// Returns the plan for these objects. Fails if admission would deny one of them.
-    fn report(&self, state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
-        let settings_before = state.cluster.daemon_settings();
-        let mut checker = self.source.checker(state);
-        checker.accept_all(documents)?;
-        Ok(RolloutReport::new(&checker.state, settings_before))
-    }
+/// Returns the plan for these objects. Fails if admission would deny one of them.
+fn plan_rollout(state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
+    let settings_before = state.cluster.daemon_settings();
+    let mut checker = Checker::new(state);
+    checker.accept_all(documents)?;
+    Ok(RolloutReport::new(&checker.state, settings_before))
 }

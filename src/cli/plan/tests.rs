@@ -6,7 +6,10 @@ use clap::Parser;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{drain::DrainRequest, k8s::fake_api::FakeApi};
+use crate::{
+    cli::check::operator_settings, drain::DrainRequest, k8s::fake_api::FakeApi,
+    settings::GivenSettings,
+};
 
 /// Returns the plan as JSON, after these objects are applied.
 fn plan(objects: &[Value]) -> Result<Value> {
@@ -25,7 +28,7 @@ fn plan(objects: &[Value]) -> Result<Value> {
             object: object.clone(),
         })
         .collect();
-    let report = command.report(command.source.dumped()?.context("no dump")?, &documents)?;
+    let report = plan_rollout(command.source.dumped()?.context("no dump")?, &documents)?;
     assert!(report.text(false)?.contains("nodes: "));
     Ok(serde_json::to_value(&report)?)
 }
@@ -170,7 +173,8 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
 
 #[test]
 fn the_plan_names_a_drain_that_has_begun() {
-    let mut state = ClusterState::new("sriov");
+    let settings = operator_settings::assume("sriov", &GivenSettings::default());
+    let mut state = ClusterState::new(settings.unwrap());
     state.insert(&json!({"kind": "Node", "metadata": {"name": "a"}}));
     let annotations = json!({"sriovnetwork.openshift.io/current-state": "Draining"});
     let metadata = json!({"name": "a", "namespace": "sriov", "annotations": annotations});

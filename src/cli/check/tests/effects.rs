@@ -40,7 +40,7 @@ fn a_node_that_a_policy_no_longer_selects_is_shown() {
 
 #[test]
 fn the_config_daemon_stays_on_the_nodes_of_its_daemon_set() {
-    let mut state = ClusterState::new(NAMESPACE);
+    let mut state = ClusterState::new(settings(&[]));
     let worker = [("node-role.kubernetes.io/worker", "")];
     state.cluster.insert_node("worker", worker, "");
     let linux = json!({"kubernetes.io/os": "linux"});
@@ -60,7 +60,7 @@ fn the_config_daemon_stays_on_the_nodes_of_its_daemon_set() {
 
 #[test]
 fn a_pool_needs_no_spec() {
-    let mut state = ClusterState::new(NAMESPACE);
+    let mut state = ClusterState::new(settings(&[]));
     state.insert(&pool(&Value::Null));
     assert_eq!(state.pools().len(), 1);
 }
@@ -68,7 +68,7 @@ fn a_pool_needs_no_spec() {
 #[test]
 fn only_the_annotations_of_the_last_file_are_removed() {
     for given in [Value::Null, json!(["invalid"]), json!({"applied": null})] {
-        let mut state = ClusterState::new(NAMESPACE);
+        let mut state = ClusterState::new(settings(&[]));
         state.insert(&pool(&json!({
             "applied": "a", "added": "b",
             "kubectl.kubernetes.io/last-applied-configuration": pool(&json!({"applied": "a"})).to_string(),
@@ -83,8 +83,7 @@ fn only_the_annotations_of_the_last_file_are_removed() {
 
 #[test]
 fn a_network_that_the_operator_ignores_gets_a_warning() {
-    let mut state = ClusterState::new(NAMESPACE);
-    state.settings.networks_in_all_namespaces = false;
+    let state = ClusterState::new(settings(&["--networks-in-all-namespaces=false"]));
     let network = json!({
         "apiVersion": API_VERSION, "kind": "SriovNetwork",
         "metadata": {"name": "new", "namespace": "team"}, "spec": {"resourceName": "fast"},
@@ -94,4 +93,29 @@ fn a_network_that_the_operator_ignores_gets_a_warning() {
         checked.warnings.concat().contains("has no effect"),
         "{checked:?}"
     );
+}
+
+#[test]
+fn a_pod_gets_the_devices_that_the_settings_of_the_injector_give_it() {
+    let flags = [
+        "--network-resource-name-keys=example.com/device",
+        "--honor-resources",
+    ];
+    let mut state = ClusterState::new(settings(&flags));
+    let annotations = json!({"example.com/device": "example.com/fast"});
+    state.insert(&json!({
+        "kind": "NetworkAttachmentDefinition",
+        "metadata": {"name": "fast", "namespace": "default", "annotations": annotations},
+    }));
+    let one = json!({"example.com/fast": "1"});
+    let mut pod = json!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": "app", "annotations": {"k8s.v1.cni.cncf.io/networks": "fast"}},
+        "spec": {"containers": [{"name": "app", "resources": {"requests": one, "limits": one}}]},
+    });
+    let checked = Checker::new(state).check(&document(&pod));
+    let patch: json_patch::Patch = serde_json::from_value(json!(checked.patch.unwrap())).unwrap();
+    json_patch::patch(&mut pod, &patch).unwrap();
+    let limits = &pod["spec"]["containers"][0]["resources"]["limits"];
+    assert_eq!(limits["example.com/fast"], "2");
 }

@@ -6,12 +6,10 @@ use clap::Parser;
 use proptest::{collection::vec, option, prelude::*, sample::select};
 use serde_json::{Value, json};
 
-use super::{
-    checker::{CheckedObject, Checker},
-    *,
-};
+use super::{checker::CheckedObject, *};
 use crate::{
     cluster::Cluster,
+    settings::{GivenSettings, Settings},
     validate::{self, ResourceKind, Rules, Subject},
 };
 
@@ -34,9 +32,15 @@ fn recorded(file: &str) -> Value {
     serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
 }
 
+/// Returns the settings of an operator with these flags.
+fn settings(flags: &[&str]) -> Settings {
+    let given = GivenSettings(flags.iter().map(Into::into).collect());
+    operator_settings::assume(NAMESPACE, &given).unwrap()
+}
+
 /// Returns a checker for new and changed objects in the recorded cluster.
 fn checker() -> Checker {
-    let mut state = ClusterState::new(NAMESPACE);
+    let mut state = ClusterState::new(settings(&[]));
     for object in recorded("world.json")["objects"].as_array().unwrap() {
         state.insert(object);
     }
@@ -91,12 +95,11 @@ fn command(line: &[&str]) -> CheckCommand {
 
 /// Returns the report about these documents in the cluster of the tests.
 fn report(documents: &[Value]) -> CheckReport {
-    let mut state = ClusterState::new(NAMESPACE);
+    let mut state = ClusterState::new(settings(&["--resource-prefix=example.com"]));
     for document in input::read(&[data("seed.yaml")], FileLimit::Dump).unwrap() {
         state.insert(&document.object);
     }
     let documents: Vec<Document> = documents.iter().map(document).collect();
-    state.settings.resource_prefix = "example.com".into();
     CheckReport::new(&mut Checker::new(state), &documents)
 }
 

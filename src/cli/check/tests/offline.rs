@@ -4,7 +4,7 @@ use super::*;
 
 fn offline(documents: &[Value]) -> CheckReport {
     let documents: Vec<Document> = documents.iter().map(document).collect();
-    let state = ClusterState::unknown(NAMESPACE, &documents);
+    let state = ClusterState::unknown(settings(&[]), &documents);
     CheckReport::new(&mut Checker::new(state), &documents)
 }
 

@@ -14,7 +14,7 @@ use crate::{
         part::Part,
     },
     field_error::join_errors,
-    inject::{DEFAULT_NETWORK, NETWORKS, selection},
+    inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
 };
 
 /// The objects on which the answers about a pod are based.
@@ -43,8 +43,8 @@ pub(crate) struct PodFacts {
 pub(crate) struct PodNetwork {
     pub(super) namespace: String,
     pub(super) name: String,
-    /// The resource that the network needs, or an empty text. `None` if the NetworkAttachmentDefinition does not exist.
-    pub(super) resource: Part<Option<String>>,
+    /// `None` if the NetworkAttachmentDefinition does not exist.
+    pub(super) nad: Part<Option<Nad>>,
 }
 
 /// A node that offers devices.

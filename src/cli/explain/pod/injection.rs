@@ -11,6 +11,7 @@ use crate::{
         devices::{DeviceCounts, requested_devices},
         explanation::{Evidence, Explanation},
     },
+    inject::Nad,
     render::Component,
 };
 
@@ -42,9 +43,9 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 fn needed_devices(facts: &PodFacts) -> DeviceCounts {
     let mut needed = DeviceCounts::new();
     for network in &facts.networks {
-        let resource = network.resource.read().and_then(Option::as_ref);
-        if let Some(resource) = resource.filter(|resource| !resource.is_empty()) {
-            *needed.entry(resource.clone()).or_default() += 1;
+        let nad = network.nad.read().and_then(Option::as_ref);
+        for resource in nad.into_iter().flat_map(Nad::resources) {
+            *needed.entry(resource.to_owned()).or_default() += 1;
         }
     }
     needed

@@ -40,13 +40,13 @@ fn explain_definitions(facts: &PodFacts) -> Vec<Explanation> {
     let explanations = facts.networks.iter().filter_map(|network| {
         let (namespace, name) = (&network.namespace, &network.name);
         let object = format!("NetworkAttachmentDefinition {namespace}/{name}");
-        match &network.resource {
+        match &network.nad {
             Part::Read(None) => Some(Explanation::problem(
                 &format!("The network {namespace}/{name} does not exist. If the network is in another namespace, name it in the annotation."),
                 vec![Evidence::new(&object, "metadata.name", "missing")],
                 "kubectl get network-attachment-definitions --all-namespaces".to_owned(),
             )),
-            Part::Read(Some(resource)) if resource.is_empty() => Some(Explanation::information(
+            Part::Read(Some(nad)) if nad.resources().next().is_none() => Some(Explanation::information(
                 &format!(
                     "The network {namespace}/{name} names no resource, so the pod gets no virtual function for it. A network for the CNI \
                      plugin sriov needs this annotation."
@@ -67,15 +67,18 @@ fn explain_definitions(facts: &PodFacts) -> Vec<Explanation> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::explain::pod::tests::{change_pod, facts, problem};
+    use crate::{
+        cli::explain::pod::tests::{change_pod, facts, problem},
+        inject::Nad,
+    };
 
     #[test]
     fn networks_that_provide_no_virtual_function_are_explained() {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
-        facts.networks[0].resource = Part::Read(None);
+        facts.networks[0].nad = Part::Read(None);
         problem(&explain(&facts), &["default/fast does not exist"]);
-        facts.networks[0].resource = Part::Read(Some(String::new()));
+        facts.networks[0].nad = Part::Read(Some(Nad::default()));
         let answers = explain(&facts);
         assert!(!answers[0].is_problem, "{answers:?}");
         assert!(answers[0].text.contains("default/fast names no resource"));

@@ -12,15 +12,16 @@ use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::published::WebhookConfiguration,
     cli::{
-        check::operator_settings::OperatorSettings,
+        check::operator_settings,
         explain::{
             devices::{DeviceCounts, requested_devices},
             reader::FactReader,
         },
         part::Part,
     },
+    inject::Nad,
     k8s::apply::Kind,
-    network_definition::RESOURCE_ANNOTATION,
+    settings::{GivenSettings, InjectorSettings},
 };
 
 /// The most different networks that are read.
@@ -40,7 +41,8 @@ impl PodFacts {
             Part::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
             Part::Unreadable { unreadable } => bail!("{unreadable}"),
         };
-        let settings = OperatorSettings::read(reader.cluster).await?;
+        let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
+        let settings = settings.admission.injector;
         let (configs, webhooks, policies) = (reader.own(), reader.all(), reader.own());
         let events: Api<Event> = Api::namespaced(reader.cluster.client.clone(), namespace);
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
@@ -50,7 +52,7 @@ impl PodFacts {
             reader.get(&configs, DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, WebhookConfiguration::Injector.name()),
             reader.list(&policies, ListParams::default()),
-            read_networks(reader, &pod, &settings.multus_namespace),
+            read_networks(reader, &pod, &settings),
             read_nodes(reader, &pod),
         );
         Ok(Self {
@@ -73,43 +75,44 @@ impl PodFacts {
 async fn read_networks(
     reader: &FactReader<'_>,
     pod: &Pod,
-    multus_namespace: &str,
+    injector: &InjectorSettings,
 ) -> Vec<PodNetwork> {
-    let selected = selected_networks(pod, multus_namespace).unwrap_or_default();
+    let selected = selected_networks(pod, &injector.multus_namespace).unwrap_or_default();
     let mut different = selected.clone();
     different.sort_unstable();
     different.dedup();
     different.truncate(MAX_NETWORKS);
-    let resources = different.into_iter().map(|key| async move {
-        let resource = read_resource(reader, &key.0, &key.1).await;
-        (key, resource)
+    let nads = different.into_iter().map(|key| async move {
+        let nad = read_nad(reader, &key.0, &key.1, injector).await;
+        (key, nad)
     });
-    let resources: BTreeMap<_, _> = join_all(resources).await.into_iter().collect();
+    let nads: BTreeMap<_, _> = join_all(nads).await.into_iter().collect();
     let networks = selected.into_iter().filter_map(|key| {
-        let resource = resources.get(&key)?.clone();
+        let nad = nads.get(&key)?.clone();
         let (namespace, name) = key;
         Some(PodNetwork {
             namespace,
             name,
-            resource,
+            nad,
         })
     });
     networks.collect()
 }
 
-async fn read_resource(
+async fn read_nad(
     reader: &FactReader<'_>,
     namespace: &str,
     name: &str,
-) -> Part<Option<String>> {
+    injector: &InjectorSettings,
+) -> Part<Option<Nad>> {
     let kind = Kind::NETWORK_ATTACHMENT_DEFINITION;
-    let definitions = kind.api(&reader.cluster.client, namespace);
+    let nads = kind.api(&reader.cluster.client, namespace);
     let right = format!("get {} in namespace {namespace}", kind.plural);
-    let definition = reader.read(&right, definitions.get_metadata_opt(name));
-    definition.await.map(|definition| {
-        let annotations = definition?.metadata.annotations.unwrap_or_default();
-        let resource = annotations.get(RESOURCE_ANNOTATION);
-        Some(resource.cloned().unwrap_or_default())
+    let nad = reader.read(&right, nads.get_metadata_opt(name)).await;
+    nad.map(|nad| {
+        let annotations = nad?.metadata.annotations.unwrap_or_default();
+        let annotation = |key: &str| annotations.get(key).map(String::as_str);
+        Some(Nad::new(&injector.resource_name_keys, annotation))
     })
 }
 

@@ -42,7 +42,9 @@ pub(super) fn facts() -> PodFacts {
         networks: vec![PodNetwork {
             namespace: "default".to_owned(),
             name: "fast".to_owned(),
-            resource: Part::Read(Some("openshift.io/fast".to_owned())),
+            nad: Part::Read(Some(Nad::new(&["key".to_owned()], |_| {
+                Some("openshift.io/fast")
+            }))),
         }],
         policies: Part::Read(Vec::new()),
         nodes: Part::Read(Vec::new()),
