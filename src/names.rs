@@ -83,6 +83,13 @@ pub fn check_resource_name(name: &str) -> Result<(), NameError> {
     }
 }
 
+/// Checks the resource that a network names. Unlike the resource of a policy, it can be empty and contain dots.
+pub fn check_network_resource_name(name: &str) -> Result<(), NameError> {
+    check_label_value(name).map_err(|_| {
+        "a resource name has at most 63 letters, digits, '-', '_' and '.', and begins and ends with a letter or digit"
+    })
+}
+
 fn is_dns_part(text: &str) -> bool {
     let alphanumeric = |byte: &u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
     let bytes = text.as_bytes();

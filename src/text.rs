@@ -52,6 +52,15 @@ pub fn quote(text: &str) -> String {
     quoted
 }
 
+/// Quotes the value of a setting. Shows only the length of a long value, because it may be a private key in the wrong setting.
+pub fn quote_unless_long(text: &str) -> String {
+    const MAX_SHOWN: usize = 60;
+    match text.chars().count() {
+        0..=MAX_SHOWN => quote(text),
+        length => format!("(a value with {length} characters)"),
+    }
+}
+
 /// Returns any value as JSON on one line, shortened. A text is [quoted](quote).
 pub fn quote_value(value: &impl serde::Serialize) -> String {
     match serde_json::to_value(value).unwrap_or_default() {

@@ -18,6 +18,7 @@ use crate::{
         call::{call, call_within},
         client::create_client,
     },
+    text::quote,
 };
 
 /// How long it may take to open a connection, or to answer the first request.
@@ -88,7 +89,8 @@ async fn config(kubeconfig: &[PathBuf], context: Option<&str>) -> Result<Config>
     {
         let known: Vec<&str> = merged.contexts.iter().map(|known| &*known.name).collect();
         bail!(
-            "--context {context:?} is not in the kubeconfig, which has the contexts {}",
+            "--context {} is not in the kubeconfig, which has the contexts {}",
+            quote(context),
             known.join(", ")
         );
     }

@@ -13,7 +13,7 @@ use crate::{
     api::{API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     field_error::FieldError,
     json_scan::{MAX_VALUES, has_more_values},
-    names::{check_dns_label, check_label_value},
+    names::{check_dns_label, check_network_resource_name},
     settings::Settings,
 };
 
@@ -216,9 +216,7 @@ pub fn check_spec(
             errors.push(FieldError::invalid(field, target, detail));
         }
     }
-    // The rules are those of the value of a label.
-    if check_label_value(fields.resource_name).is_err() {
-        let detail = "a resource name has at most 63 letters, digits, '-', '_' and '.', and begins and ends with a letter or digit";
+    if let Err(detail) = check_network_resource_name(fields.resource_name) {
         errors.push(FieldError::invalid(
             "spec.resourceName",
             fields.resource_name,

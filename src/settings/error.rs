@@ -7,7 +7,8 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 
-use super::values::{format_duration, quoted};
+use super::values::format_duration;
+use crate::text::quote_unless_long;
 
 /// An invalid setting. The message names the setting, its value and the allowed values.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -46,7 +47,11 @@ impl SettingsError {
                     }
                     _ => error.source()?.to_string(),
                 };
-                format!("{}: {} {allowed}", name(argument)?, quoted(value))
+                format!(
+                    "{}: {} {allowed}",
+                    name(argument)?,
+                    quote_unless_long(value)
+                )
             }
             _ => return None,
         };

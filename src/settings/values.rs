@@ -12,19 +12,10 @@ use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::names::{NameError, check_dns_label, check_dns_subdomain};
-
-/// Longest value that an error message repeats.
-const LONGEST_SHOWN: usize = 60;
-
-/// Quotes a value for an error message. Does not show long values, because a long value may be a private key that was pasted
-/// into the wrong setting.
-pub(super) fn quoted(value: &str) -> String {
-    match value.chars().count() {
-        0..=LONGEST_SHOWN => format!("{value:?}"),
-        length => format!("(a value with {length} characters)"),
-    }
-}
+use crate::{
+    names::{NameError, check_dns_label, check_dns_subdomain},
+    text::quote_unless_long,
+};
 
 /// The address of a listener, such as `:6443`, `127.0.0.1:6443` or `[::1]:6443`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -208,7 +199,7 @@ pub(super) fn list<T, E: fmt::Display>(
             }
         }
         let parse = |part: &str| {
-            item(part).map_err(|error| format!("is invalid: {} {error}", quoted(part)))
+            item(part).map_err(|error| format!("is invalid: {} {error}", quote_unless_long(part)))
         };
         known.into_iter().map(parse).collect()
     }

@@ -10,6 +10,7 @@ use super::{
 use crate::{
     names::check_dns_label,
     network_definition::{NetworkKind, NetworkRef, NetworkSpec, check_spec},
+    text::quote,
 };
 
 /// The description of the required field.
@@ -33,8 +34,8 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     };
     if !subject.name.is_empty() && check_dns_label(subject.name).is_err() {
         validation.add_warning(format!(
-            "metadata.name: pods can select {:?} only in the JSON form of the networks annotation, because Multus accepts no dots and at most 63 characters in the short form",
-            subject.name
+            "metadata.name: pods can select {} only in the JSON form of the networks annotation, because Multus accepts no dots and at most 63 characters in the short form",
+            quote(subject.name)
         ));
     }
     if spec.common().resource_name.is_empty() {

@@ -13,7 +13,7 @@ use rustls::{
 };
 
 use super::{bundle::Bundle, certificate::Certificate, names::ServiceName};
-use crate::time::span;
+use crate::{text::quote, time::span};
 
 /// The key with the certificate in a Secret of type `kubernetes.io/tls`.
 pub const TLS_CRT: &str = "tls.crt";
@@ -78,7 +78,7 @@ pub enum UnusableCertificate {
     #[error("there is no CA bundle to verify the certificate with")]
     NoBundle,
     /// The bundle does not verify the certificate.
-    #[error("the CA bundle does not verify the certificate, whose issuer is {issuer:?}: {reason}")]
+    #[error("the CA bundle does not verify the certificate, whose issuer is {}: {reason}", quote(.issuer))]
     NotTrusted {
         /// Common name of the certificate's issuer.
         issuer: String,

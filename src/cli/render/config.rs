@@ -11,6 +11,7 @@ use crate::{
         check::input,
         file::{self, FileLimit},
     },
+    text::quote,
 };
 
 /// The config of a file.
@@ -42,7 +43,8 @@ impl ConfigFile {
         let text = |field: &str| config["metadata"][field].as_str().map(str::to_owned);
         if let Some(name) = text("name").filter(|name| name != DEFAULT_CONFIG_NAME) {
             bail!(
-                "metadata.name of the SriovOperatorConfig is {name:?}, but must be {DEFAULT_CONFIG_NAME:?}"
+                "metadata.name of the SriovOperatorConfig is {}, but must be {DEFAULT_CONFIG_NAME:?}",
+                quote(&name)
             );
         }
         let spec = match &config["spec"] {

@@ -26,6 +26,7 @@ use crate::{
     inject,
     render::{self, Component, DesiredComponent, Owners, Registration, RenderInput, Renderer},
     settings::{CertificateMode, ClusterType, Images, Settings},
+    text::quote,
 };
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.
@@ -155,8 +156,9 @@ impl RenderCommand {
             && *namespace != settings.process.namespace
         {
             notes.warnings.push(format!(
-                "metadata.namespace is {namespace:?}, but the operator uses only the SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in \
+                "metadata.namespace is {}, but the operator uses only the SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in \
                  namespace {:?}",
+                quote(namespace),
                 settings.process.namespace
             ));
         }
@@ -174,10 +176,10 @@ impl RenderCommand {
             }
             match desired {
                 Ok(DesiredComponent::Off) => {}
-                Ok(DesiredComponent::On(made)) => {
-                    objects.extend(made.created_once);
-                    objects.extend(made.objects);
-                    let warnings = made.warnings.iter();
+                Ok(DesiredComponent::On(rendered)) => {
+                    objects.extend(rendered.created_once);
+                    objects.extend(rendered.objects);
+                    let warnings = rendered.warnings.iter();
                     notes.warnings.extend(warnings.map(ToString::to_string));
                 }
                 Err(error) => notes.errors.push(format!("{component}: {error}")),

@@ -17,7 +17,7 @@ pub struct ObjectRef {
 
 /// No component can have objects of this kind. This is an error in a template.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot apply {kind} {name:?}: the operator does not manage this kind")]
+#[error("failed to apply {kind} {name:?}: the operator does not manage this kind")]
 pub struct UnmanagedKind {
     /// `apiVersion` and `kind`.
     kind: String,

@@ -5,7 +5,10 @@ use serde_json::{Value, json};
 
 use super::facts::PodNetwork;
 use super::*;
-use crate::{cli::part::Part, inject::NETWORKS};
+use crate::{
+    cli::part::Part,
+    inject::{NETWORKS, Nad},
+};
 
 pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
