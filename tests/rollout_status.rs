@@ -268,3 +268,30 @@ async fn a_policy_is_not_ready_while_the_node_selector_of_the_config_is_invalid(
     has(admin, (POLICY, "fast"), ("Ready", "True"), "").await?;
     Ok(())
 }
+
+#[tokio::test]
+async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload() -> Result<()> {
+    let nodes = ["w-1", "w-2", "w-3", "w-4", "w-5"];
+    let scene = scene(&nodes, &[]).await?;
+    let admin = scene.admin();
+    for node in nodes {
+        report(admin, node, "Failed", 0).await?;
+    }
+    let pool = custom(POOL, "all", &json!({ "maxUnavailable": 1 }));
+    admin.create(&pool).await?;
+    let first = "w-1, w-2, w-3";
+    has(admin, (POOL, "all"), ("Degraded", "True"), first).await?;
+
+    let offload = json!({ "maxUnavailable": null, "ovsHardwareOffloadConfig": { "name": "mcp" } });
+    admin
+        .merge(POOL, "all", &json!({ "spec": offload }))
+        .await?;
+    eventually(PATIENCE, "the status to be removed", async || {
+        let status = &admin.must_get(POOL, "all").await?["status"];
+        let is_empty = status["conditions"][0].is_null() && status["matchedNodeCount"].is_null();
+        ensure!(is_empty, "{status}");
+        Ok(())
+    })
+    .await?;
+    scene.is_quiet("after the change to hardware offload").await
+}

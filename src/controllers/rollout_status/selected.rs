@@ -85,6 +85,11 @@ impl RolloutStatus {
         };
         // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their progress.
         let Some(nodes) = &pool.nodes else {
+            if !pool.status.conditions.is_empty() {
+                // The pool had a node selector before.
+                let empty = json!({ "conditions": [] });
+                self.writer.apply(&POOL, name, &pool, &empty).await?;
+            }
             return Ok(Outcome::Done);
         };
         pools.wait_for_subscribers();
@@ -138,6 +143,8 @@ impl RolloutStatus {
     /// Collects the progress of the nodes that run the config daemon.
     fn selection<'a>(&self, names: impl Iterator<Item = &'a str>) -> StatusSelection {
         let mut selection = StatusSelection::default();
+        let mut names: Vec<&str> = names.collect();
+        names.sort_unstable();
         for name in names {
             // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
             let (delay, is_pending) = self.delays.get_with_pending(name);
