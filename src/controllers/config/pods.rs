@@ -94,10 +94,10 @@ impl PodHealth {
         let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
         let (reason, message) = waiting_cause(status).unwrap_or_else(ready_cause);
         let reason = match reason.as_deref().unwrap_or_default() {
+            "" if !is_ready => return None,
             _ if is_crashing => "CrashLoopBackOff",
             // The kubelet alternates between two reasons for an image that it cannot pull.
             "ErrImagePull" => "ImagePullBackOff",
-            "" if !is_ready => return None,
             reason => reason,
         };
         let created = pod.metadata.creation_timestamp.as_ref();
@@ -131,7 +131,7 @@ impl PodHealth {
     }
 }
 
-/// Returns whether the last two runs of the container ended with an error, and soon.
+/// Returns whether the container has restarted several times, and its last run was short and ended with an error.
 fn is_crashing(container: &ContainerStatus) -> bool {
     let last = container.last_state.as_ref();
     let last = last.and_then(|state| state.terminated.as_ref());
@@ -414,7 +414,12 @@ mod tests {
             "name": "daemon", "image": "x", "imageID": "", "ready": true, "restartCount": 0,
             "state": {"running": {"startedAt": CREATED}},
         }]});
-        assert_eq!(check(&[running], false, 600), (None, None));
+        let mut crashed_long_ago = crashing(true, "");
+        crashed_long_ago["conditions"] = ready("False");
+        assert_eq!(
+            check(&[running, crashed_long_ago], false, 600),
+            (None, None)
+        );
     }
 
     #[test]
