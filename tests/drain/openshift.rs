@@ -129,6 +129,16 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
     becomes(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, true).await?;
 
+    // The update of a paused pool never ends, so the administrator has to resume the pool.
+    let update = json!({ "spec": { "configuration": { "name": "rendered-3" } } });
+    admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
+    ask(&admin, "one", DRAIN).await?;
+    has_event(&admin, "one", "Warning", "DrainBlocked", "spec.paused").await?;
+    reached(&admin, "workers", "rendered-3").await?;
+    becomes(&admin, "one", COMPLETE, true).await?;
+    ask(&admin, "one", IDLE).await?;
+    becomes(&admin, "one", IDLE, false).await?;
+
     // A hosted control plane has no MachineConfigPools.
     admin
         .merge(MACHINE_CONFIG_POOL, "workers", &pause(false))

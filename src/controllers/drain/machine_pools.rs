@@ -30,6 +30,8 @@ pub(crate) enum PoolPause {
     Paused,
     /// The nodes of the pool are being updated. The node is reconciled when the pool changes.
     Updating(String),
+    /// The update of the nodes cannot end, because others have paused the pool.
+    Blocked(String),
     /// The pool of the node cannot be found, for this reason.
     Unknown(String),
 }
@@ -97,6 +99,11 @@ impl MachinePools {
         match pause::step_before_drain(live.view()) {
             PauseStep::Go => {}
             PauseStep::Pause => self.writer.pause_pool(&pool, &live, true).await?,
+            PauseStep::Wait if live.view().paused => {
+                return Ok(PoolPause::Blocked(format!(
+                    "MachineConfigPool {pool} is paused and has a pending update; set its spec.paused to false"
+                )));
+            }
             PauseStep::Wait => {
                 let view = live.view();
                 let name = |configuration: Option<&str>| configuration.unwrap_or("none").to_owned();

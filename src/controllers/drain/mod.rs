@@ -306,6 +306,11 @@ impl Drains {
                     .record_cause(name, state, Reason::DrainWaiting, &note);
                 return Ok(Outcome::Done);
             }
+            PoolPause::Blocked(note) => {
+                self.events
+                    .record_cause(name, state, Reason::DrainBlocked, &note);
+                return Ok(Outcome::Done);
+            }
             PoolPause::Unknown(reason) => {
                 let note = format!("failed to find the MachineConfigPool of the node: {reason}");
                 self.events
