@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     cluster::rollout_settings::{CANARY_NODES, CanarySettings, RolloutSettings},
+    rollout_plan::READ_WITHIN,
     settings::format_duration,
     text::ShortList,
 };
@@ -113,10 +114,12 @@ impl<'a> CanaryGroup<'a> {
             let ready_since = mark
                 .ready_since
                 .filter(|_| node.progress == CanaryProgress::Ready)?;
+            let ready_at = ready_since.saturating_add(ready_for);
+            let read_at = mark.since.saturating_add(READ_WITHIN);
             Some(
-                ready_since
-                    .saturating_add(ready_for)
-                    .unwrap_or(Timestamp::MAX),
+                ready_at
+                    .unwrap_or(Timestamp::MAX)
+                    .max(read_at.unwrap_or(Timestamp::MAX)),
             )
         });
         let ready_at: Option<Vec<Timestamp>> = ready_at.collect();

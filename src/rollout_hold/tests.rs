@@ -296,6 +296,17 @@ fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
 }
 
 #[test]
+fn the_others_wait_until_the_config_daemon_of_a_canary_has_read_its_spec() {
+    let pool = pool(&[(CANARY_NODES, "1"), (CANARY_READY_FOR, "0s")]);
+    let first = canary("a", "2026-12-19T10:00:01Z", CanaryProgress::Ready);
+    let nodes = [first, changed("b")];
+    let waiting = json!(["b WaitingForCanary", "", "2026-12-19T10:00:10Z"]);
+    assert_eq!(decide_at(&pool, &nodes, "2026-12-19T10:00:02Z"), waiting);
+    let released = json!(["b release", "", null]);
+    assert_eq!(decide_at(&pool, &nodes, "2026-12-19T10:00:10Z"), released);
+}
+
+#[test]
 fn a_node_in_several_pools_waits_for_the_canaries_of_one_of_them() {
     let pools = [pool(&[]), pool(&[(CANARY_NODES, "1")])];
     let in_both = |name| HeldNodeView {

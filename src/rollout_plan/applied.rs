@@ -1,5 +1,7 @@
 //! Compares a node with its spec, after the config daemon has reported success.
 
+use std::time::Duration;
+
 use super::{
     nics::{differences, is_external},
     reported::{ReportedNode, ReportedPf},
@@ -9,9 +11,12 @@ use crate::{
     text::non_empty,
 };
 
+/// How long a config daemon may take to read a new spec. Until then, it reports the success of the older one.
+pub const READ_WITHIN: Duration = Duration::from_secs(10);
+
 /// Returns the first setting of a node that differs from its spec, such as `ens1f0 numVfs: 0 -> 8`.
 ///
-/// The config daemon reads a new spec a moment after the operator wrote it. Until then, it reports the success of the older one.
+/// Some changes show no difference, such as the removal of a NIC from the spec. So callers also wait for [`READ_WITHIN`].
 pub fn first_difference(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,

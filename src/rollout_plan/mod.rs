@@ -30,7 +30,7 @@ mod reported;
 mod view;
 mod warning;
 
-pub use applied::first_difference;
+pub use applied::{READ_WITHIN, first_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
 pub use view::RolloutView;

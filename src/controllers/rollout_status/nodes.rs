@@ -9,12 +9,10 @@ use tokio::time::Instant;
 
 use crate::{
     k8s::apply::Repairs,
+    rollout_plan::READ_WITHIN,
     rollout_status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
     stores::{Cache, Cached, Caches, Change, NodeStateSummary, NodeSummary},
 };
-
-/// How long a config daemon may take to read a new spec. Until then, it reports the success of the older one.
-const READ_WITHIN: Duration = Duration::from_secs(10);
 
 /// The nodes that run the config daemon.
 pub(super) struct NodeTable {
