@@ -141,7 +141,7 @@ pub struct Events {
 
 /// An object, as text, and what is recorded about it.
 type Topic = (String, Reason);
-/// The notes that hold, each with the time when it was published.
+/// The notes that still apply, each with the time when it was published.
 type PublishedNotes = HashMap<String, Instant>;
 
 impl Events {
@@ -173,6 +173,11 @@ impl Events {
 
     /// Publishes something that has just happened to an object.
     pub fn publish(&self, object: &ObjectReference, reason: Reason, note: &str) {
+        self.try_publish(object, reason, note);
+    }
+
+    /// Returns false if the Event is dropped, because too many are waiting.
+    fn try_publish(&self, object: &ObjectReference, reason: Reason, note: &str) -> bool {
         let [name, type_, action] = reason.fields();
         let now = Timestamp::now();
         let about = object.name.as_deref().unwrap_or(CONTROLLER);
@@ -195,17 +200,19 @@ impl Events {
             type_: Some(type_.into()),
             ..Event::default()
         };
-        if self.queue.try_send(event).is_err() {
+        let is_queued = self.queue.try_send(event).is_ok();
+        if !is_queued {
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }
+        is_queued
     }
 
-    /// Publishes something that holds for an object, unless it is published already.
+    /// Publishes a lasting state of an object, unless it is published already.
     pub fn record_once(&self, object: &ObjectReference, reason: Reason, note: &str) {
         self.record(object, reason, &[note], false);
     }
 
-    /// Publishes those notes that the last call for this object and reason did not have. `notes` are all that hold now, so that
+    /// Publishes those notes that the last call for this object and reason did not have. `notes` are all that apply now, so that
     /// a note that ends and begins again is published again.
     pub fn record_new(&self, object: &ObjectReference, reason: Reason, notes: &[impl AsRef<str>]) {
         self.record(object, reason, notes, true);
@@ -219,34 +226,27 @@ impl Events {
         are_all: bool,
     ) {
         let now = Instant::now();
-        let news: Vec<&str> = {
-            let mut recorded = self.recorded.lock();
-            if recorded.len() >= MAX_OBJECTS {
-                recorded.clear();
+        let mut recorded = self.recorded.lock();
+        if recorded.len() >= MAX_OBJECTS {
+            recorded.clear();
+        }
+        let known = recorded.entry((identity(object), reason));
+        if notes.is_empty() {
+            if let (Entry::Occupied(known), true) = (known, are_all) {
+                known.remove();
             }
-            let known = recorded.entry((identity(object), reason));
-            if notes.is_empty() {
-                if let (Entry::Occupied(known), true) = (known, are_all) {
-                    known.remove();
-                }
-                return;
+            return;
+        }
+        let known = known.or_default();
+        known.retain(|note, since| {
+            let applies = !are_all || notes.iter().any(|current| current.as_ref() == note);
+            applies && now.duration_since(*since) < REPEAT_AFTER
+        });
+        for note in notes.iter().map(AsRef::as_ref) {
+            let is_new = known.len() < MAX_NOTES && !known.contains_key(note);
+            if is_new && self.try_publish(object, reason, note) {
+                known.insert(note.to_owned(), now);
             }
-            let known = known.or_default();
-            known.retain(|note, since| {
-                let holds = !are_all || notes.iter().any(|current| current.as_ref() == note);
-                holds && now.duration_since(*since) < REPEAT_AFTER
-            });
-            let mut news = Vec::new();
-            for note in notes.iter().map(AsRef::as_ref) {
-                if known.len() < MAX_NOTES && !known.contains_key(note) {
-                    known.insert(note.to_owned(), now);
-                    news.push(note);
-                }
-            }
-            news
-        };
-        for note in news {
-            self.publish(object, reason, note);
         }
     }
 }
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_note_that_holds_is_published_once_until_its_event_is_deleted() {
+    async fn a_lasting_note_is_published_once_until_its_event_is_deleted() {
         let (events, mut waiting) = unsent();
         let blocked = |uid| events.record_once(&object(uid), Reason::DrainBlocked, "a budget");
         (0..3).for_each(|_| blocked("u"));
@@ -339,6 +339,17 @@ mod tests {
             events.record_once(&object("p"), Reason::PolicyConflict, &node.to_string());
         }
         assert_eq!(notes(&mut waiting).len(), MAX_NOTES);
+    }
+
+    #[tokio::test]
+    async fn a_dropped_note_does_not_count_as_published() {
+        let (events, mut waiting) = unsent();
+        (0..QUEUE).for_each(|_| events.publish(&object("u"), Reason::DrainStarted, "other"));
+        let blocked = || events.record_once(&object("u"), Reason::DrainBlocked, "a budget");
+        blocked();
+        assert_eq!(notes(&mut waiting).len(), QUEUE);
+        blocked();
+        assert_eq!(notes(&mut waiting), ["a budget"]);
     }
 
     #[tokio::test(start_paused = true)]
