@@ -10,7 +10,7 @@ use super::{
 };
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
-use crate::support::kinds::{NAD, NAMESPACES, NETWORK, OVS_NETWORK};
+use crate::support::kinds::{EVENT, NAD, NAMESPACES, NETWORK, OVS_NETWORK};
 use crate::support::scene::Scene;
 use crate::support::wait::throughout;
 
@@ -66,6 +66,16 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
     has_no_definition(admin, "b/net").await?;
     namespace(admin, "c").await?;
     has_own_definition(admin, "c/net", &mine).await?;
+
+    // After a typo and its correction, the operator creates the object again. This is no repair.
+    admin.merge(NETWORK, "net", &to("typo")).await?;
+    is(admin, NETWORK, "net", "NamespaceNotFound", "typo").await?;
+    admin.merge(NETWORK, "net", &to("c")).await?;
+    has_own_definition(admin, "c/net", &mine).await?;
+    scene.settled_writes().await?;
+    let mut events = admin.list(EVENT).await?;
+    events.retain(|event| event["reason"] == "DriftRepaired");
+    ensure!(events.is_empty(), "{events:?}");
 
     // The network moves back to its own namespace, where it owns the object.
     admin

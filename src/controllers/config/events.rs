@@ -97,13 +97,8 @@ impl ConfigEvents {
         object: &ObjectRef,
         repair: &Repair,
     ) {
-        let cause = match repair {
-            Repair::Changed(Some(manager)) => format!("was changed by {manager}"),
-            Repair::Changed(None) => "was changed".to_owned(),
-            Repair::Deleted => "was deleted".to_owned(),
-        };
-        info!(%object, cause, "repaired an object");
-        let note = format!("{object} {cause} and is repaired");
+        let note = repair.describe(object);
+        info!(note, "repaired an object");
         self.record(config, Reason::DriftRepaired, &note);
     }
 }

@@ -38,6 +38,7 @@ use super::{
 use crate::{
     api::{Condition, condition::READY},
     k8s::{
+        apply::Repair,
         cache::Cached,
         events::{Events, Reason},
     },
@@ -172,6 +173,8 @@ impl Networks {
     async fn delete(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<(), Error> {
         for stale in &plan.delete {
             self.writer.delete(&network.name, stale).await?;
+            // If the network returns to this namespace, the missing object is no drift.
+            self.drift.forget(network);
             info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
         }
         Ok(())
@@ -198,21 +201,20 @@ impl Networks {
                 return Ok(Some((ready, Outcome::Again(conflict.retry_in))));
             }
         };
-        let (answer, manager, change) = match write {
-            DefinitionWrite::Create => (self.writer.create(wanted).await?, None, "deleted"),
-            DefinitionWrite::Change(stored) => (
-                self.writer.change(wanted, stored).await?,
-                stored.last_other_manager().map(str::to_owned),
-                "changed",
-            ),
+        let (answer, manager, repair) = match write {
+            DefinitionWrite::Create => (self.writer.create(wanted).await?, None, Repair::Deleted),
+            DefinitionWrite::Change(stored) => {
+                let manager = stored.last_other_manager().map(str::to_owned);
+                let answer = self.writer.change(wanted, stored).await?;
+                (answer, manager.clone(), Repair::Changed(manager))
+            }
         };
         self.caches.definitions.record_write(&answer);
         self.drift
             .record_write(network, fingerprint, cause, manager);
         if cause == WriteCause::Drifted {
-            let note =
-                format!("repaired NetworkAttachmentDefinition {namespace}/{name}: it was {change}");
-            info!(%network, namespace, change, "repaired the NetworkAttachmentDefinition");
+            let note = repair.describe(format!("NetworkAttachmentDefinition {namespace}/{name}"));
+            info!(%network, note, "repaired an object");
             self.record_event(network, object, Reason::DriftRepaired, &note);
         } else {
             info!(%network, namespace, "wrote the NetworkAttachmentDefinition");

@@ -15,7 +15,10 @@ use crate::{
         node_delays::{NewSpec, NodeDelay},
     },
     drain::protocol::is_asking,
-    k8s::{apply::FieldManagerConflict, events::Reason},
+    k8s::{
+        apply::{FieldManagerConflict, Repair},
+        events::Reason,
+    },
     node_state::{Plan, hash_spec, placement::SelectedNode},
     rollout_hold::{CanaryMark, PendingChange},
     stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
@@ -129,9 +132,10 @@ impl NodePolicies {
                 None => self.drift.record_unchanged(&node, spec_hash),
                 Some(cause) => self.drift.record_write(&node, spec_hash, cause, None),
             }
+            let repair = state.map_or(Repair::Deleted, |_| Repair::Changed(None));
             if let Some(state) = written {
                 if cause == Some(WriteCause::Drifted) {
-                    let note = format!("repaired SriovNetworkNodeState {name}: it was changed");
+                    let note = repair.describe(format!("SriovNetworkNodeState {name}"));
                     let about = self.state_reference(name, &state);
                     self.events.publish(&about, Reason::DriftRepaired, &note);
                 }

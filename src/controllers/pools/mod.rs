@@ -1,7 +1,7 @@
 //! Pools with OVS hardware offload: on OpenShift, each MachineConfigPool that a pool names gets a MachineConfig.
 //!
 //! ```text
-//! pools, MachineConfigPools, MachineConfigs -> caches -> plan (pure) -> calls
+//! pools, MachineConfigPools, MachineConfigs -> caches -> plan (pure) -> writer
 //! ```
 //!
 //! There are few of these objects, and one can depend on all others. So each reconcile looks at all of them.
@@ -29,7 +29,7 @@ use super::{
 use crate::{
     api::POOL_FINALIZER,
     k8s::{
-        apply::FieldManagerConflict,
+        apply::{FieldManagerConflict, Repair},
         events::{Events, Reason},
     },
     machine_config::{
@@ -185,7 +185,7 @@ impl Pools {
                 Ok(WriteCause::Wanted) => {}
                 Ok(WriteCause::Drifted) => {
                     let name = machine_config_name(machine_pool);
-                    let note = format!("MachineConfig {name} was changed and is repaired");
+                    let note = Repair::Changed(None).describe(format!("MachineConfig {name}"));
                     for (pool, stored) in naming {
                         let about = self.reference(pool, stored);
                         self.events.publish(&about, Reason::DriftRepaired, &note);

@@ -39,6 +39,19 @@ pub enum Repair {
     Deleted,
 }
 
+impl Repair {
+    /// Returns the note of the Event about this repair.
+    pub fn describe(&self, object: impl std::fmt::Display) -> String {
+        match self {
+            Self::Changed(Some(manager)) => {
+                format!("{object} was changed by {manager} and is repaired")
+            }
+            Self::Changed(None) => format!("{object} was changed and is repaired"),
+            Self::Deleted => format!("{object} was deleted and is repaired"),
+        }
+    }
+}
+
 /// Applies and deletes objects in the cluster and in the operator's namespace.
 pub struct Applier {
     calls: ApplierCalls,
