@@ -140,7 +140,7 @@ fn with_spec(
         canary: state.written.canary,
         ..WrittenState::new(spec, hash_spec(spec), Some(node.owner.clone()))
     };
-    let patch = state_patch(uid, &state.written, spec, &written);
+    let patch = state_patch(uid, &state.written, Some(spec), &written);
     let mut after = live.clone();
     if let Some(patch) = patch {
         json_patch::merge(&mut after, &patch);

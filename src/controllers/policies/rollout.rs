@@ -366,9 +366,7 @@ impl NodePolicies {
             keep_until: None,
             ..written
         };
-        // The spec is not written, because its hash is the same.
-        let spec = SriovNetworkNodeStateSpec::default();
-        let written = self.writer.write_state(node, Some(state), &spec, written);
+        let written = self.writer.change_state(node, state, None, written);
         if let Some(state) = written.await? {
             self.states
                 .record(&ObjectKey::new(&self.namespace, node), state);

@@ -36,11 +36,12 @@ pub(crate) fn new_state(
     })
 }
 
-/// Returns the merge patch that changes a node state from `before` to `after`, or `None` if nothing differs.
+/// Returns the merge patch that changes a node state from `before` to `after`, or `None` if nothing differs. Without `spec`, the
+/// patch changes only the metadata.
 pub(crate) fn state_patch(
     uid: &str,
     before: &WrittenState,
-    spec: &SriovNetworkNodeStateSpec,
+    spec: Option<&SriovNetworkNodeStateSpec>,
     after: &WrittenState,
 ) -> Option<Value> {
     let mut metadata = json!({ "uid": uid });
@@ -57,8 +58,8 @@ pub(crate) fn state_patch(
     let annotate = annotations.as_object().is_some_and(|a| !a.is_empty());
     let owner = after.owner.as_deref().unwrap_or_default();
     let adopt = before.owner != after.owner;
-    let rewrite = before.spec_hash != after.spec_hash;
-    if !annotate && !adopt && !rewrite {
+    let spec = spec.filter(|_| before.spec_hash != after.spec_hash);
+    if !annotate && !adopt && spec.is_none() {
         return None;
     }
     if annotate {
@@ -68,7 +69,7 @@ pub(crate) fn state_patch(
         metadata["ownerReferences"] = json!([owner_reference(owner)]);
     }
     let mut patch = json!({ "metadata": metadata });
-    if rewrite {
+    if let Some(spec) = spec {
         let bridges = spec.bridges.as_ref().and_then(|b| b.ovs.as_ref());
         let mode = spec.system.as_ref().and_then(|s| s.rdma_mode.as_ref());
         let interfaces = spec.interfaces.as_ref().filter(|i| !i.is_empty());
@@ -94,7 +95,7 @@ mod tests {
     fn patch(before: &WrittenState, spec: Value) -> Option<Value> {
         let spec = serde_json::from_value(spec).unwrap();
         let after = WrittenState::new(&spec, hash_spec(&spec), Some("c".into()));
-        state_patch("u", before, &spec, &after)
+        state_patch("u", before, Some(&spec), &after)
     }
 
     #[test]

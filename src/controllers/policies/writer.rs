@@ -84,28 +84,28 @@ impl NodeWriter {
         spec: &SriovNetworkNodeStateSpec,
         written: WrittenState,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
-        let (metadata, body) = match state {
-            None => {
-                let metadata = self.create_state(node, spec, &written).await?;
-                (metadata, NodeStateSummary::created(written))
-            }
-            Some(state) => {
-                let Some(patch) = state_patch(&state.uid, &state.written, spec, &written) else {
-                    return Ok(None);
-                };
-                debug!(node, "writing the node state");
-                let metadata = self.patch_state(node, &patch).await?;
-                let body = state.with_spec(written, &metadata);
-                (metadata, body)
-            }
+        if let Some(state) = state {
+            return self.change_state(node, state, Some(spec), written).await;
+        }
+        let metadata = self.create_state(node, spec, &written).await?;
+        Ok(Some(cached(metadata, NodeStateSummary::created(written))))
+    }
+
+    /// Changes the metadata of a node state, and its spec if `spec` is given. Returns the node state if the operator wrote it.
+    pub(crate) async fn change_state(
+        &self,
+        node: &str,
+        state: &Cached<NodeStateSummary>,
+        spec: Option<&SriovNetworkNodeStateSpec>,
+        written: WrittenState,
+    ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
+        let Some(patch) = state_patch(&state.uid, &state.written, spec, &written) else {
+            return Ok(None);
         };
-        let version = metadata.resource_version.as_deref().unwrap_or_default();
-        Ok(Some(Cached {
-            uid: metadata.uid.unwrap_or_default().into(),
-            // The cache ignores version 0, because the watch has shown newer ones.
-            version: version.parse().unwrap_or_default(),
-            body,
-        }))
+        debug!(node, "writing the node state");
+        let metadata = self.patch_state(node, &patch).await?;
+        let body = state.with_spec(written, &metadata);
+        Ok(Some(cached(metadata, body)))
     }
 
     async fn create_state(
@@ -217,4 +217,15 @@ impl NodeWriter {
 /// Returns the name of the node state for messages.
 fn state_of(node: &str) -> String {
     format!("SriovNetworkNodeState {node}")
+}
+
+/// Returns the node state for the cache after a write.
+fn cached(metadata: ObjectMeta, body: NodeStateSummary) -> Cached<NodeStateSummary> {
+    let version = metadata.resource_version.as_deref().unwrap_or_default();
+    Cached {
+        // The cache ignores version 0, because the watch has shown newer ones.
+        version: version.parse().unwrap_or_default(),
+        uid: metadata.uid.unwrap_or_default().into(),
+        body,
+    }
 }
