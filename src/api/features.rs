@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::text::quote;
+
 /// Defines [`Feature`] from a table: the key in `spec.featureGates`, which is case-sensitive, and if the feature is on by default.
 macro_rules! features {
     ($($(#[$doc:meta])* $name:ident: $key:literal, $default:literal;)*) => {
@@ -47,15 +49,6 @@ features! {
     MellanoxFirmwareReset: "mellanoxFirmwareReset", true;
 }
 
-impl Feature {
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::KNOWN
-            .iter()
-            .copied()
-            .find(|feature| feature.name() == name)
-    }
-}
-
 /// The feature gates of a config.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Features {
@@ -81,12 +74,21 @@ impl Features {
             .unwrap_or(feature.is_default())
     }
 
-    /// Returns the unknown names in the config, sorted. They have no effect.
-    pub fn unknown(&self) -> impl Iterator<Item = &str> {
-        self.gates
+    /// Returns a warning for each unknown name in the config, sorted by name.
+    pub fn warnings(&self) -> Vec<String> {
+        let known: Vec<&str> = Feature::KNOWN.iter().map(|gate| gate.name()).collect();
+        let unknown = self
+            .gates
             .keys()
-            .map(String::as_str)
-            .filter(|name| Feature::from_name(name).is_none())
+            .filter(|name| !known.contains(&name.as_str()));
+        let warnings = unknown.map(|name| {
+            format!(
+                "spec.featureGates: {} is unknown and has no effect; the known feature gates are {}",
+                quote(name),
+                known.join(", ")
+            )
+        });
+        warnings.collect()
     }
 }
 
@@ -120,17 +122,9 @@ mod tests {
     #[test]
     fn unknown_names_are_listed_and_have_no_effect() {
         let features = features(&[("metricsexporter", true), ("a", false)]);
-        assert_eq!(
-            features.unknown().collect::<Vec<_>>(),
-            ["a", "metricsexporter"]
-        );
+        let warnings = features.warnings();
+        let names: Vec<_> = warnings.iter().map(|text| text.split('"').nth(1)).collect();
+        assert_eq!(names, [Some("a"), Some("metricsexporter")]);
         assert!(!features.is_enabled(Feature::MetricsExporter));
-    }
-
-    #[test]
-    fn every_known_gate_is_found_by_its_name() {
-        for feature in Feature::KNOWN {
-            assert_eq!(Feature::from_name(feature.name()), Some(*feature));
-        }
     }
 }

@@ -8,7 +8,7 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec, features::Feature},
+    api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec, features::Features},
     cluster::{
         ClusterView, Node,
         daemon_settings::DaemonSettings,
@@ -39,15 +39,8 @@ pub(crate) fn validate(
     for (name, _) in spec.config_daemon_env_vars.iter().flatten() {
         check_variable(name, validation);
     }
-    let known_gates: Vec<&str> = Feature::KNOWN.iter().map(|gate| gate.name()).collect();
-    for (gate, _) in spec.feature_gates.iter().flatten() {
-        if !known_gates.contains(&gate.as_str()) {
-            validation.add_warning(format!(
-                "spec.featureGates: {} is unknown and has no effect; the known feature gates are {}",
-                quote(gate),
-                known_gates.join(", ")
-            ));
-        }
+    for warning in Features::new(spec.feature_gates.iter().flatten()).warnings() {
+        validation.add_warning(warning);
     }
 }
 

@@ -162,11 +162,7 @@ impl RenderCommand {
                 settings.process.namespace
             ));
         }
-        for gate in features.unknown() {
-            notes
-                .warnings
-                .push(format!("spec.featureGates[{gate}] is unknown"));
-        }
+        notes.warnings.extend(features.warnings());
         let mut objects = Vec::new();
         for (component, desired) in render::all(&renderer, &facts, &Owners::default()) {
             if !self.component.is_empty()
@@ -347,7 +343,8 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
 
         let config = CONFIG.replace("spec: {", "spec: {featureGates: {paralel: true}, ");
         let (_, notes) = render(&config, &["--platform=kubernetes"]).unwrap();
-        assert_eq!(notes.warnings, ["spec.featureGates[paralel] is unknown"]);
+        assert_eq!(notes.warnings.len(), 1);
+        assert!(notes.warnings[0].starts_with("spec.featureGates: \"paralel\" is unknown"));
     }
 
     #[test]

@@ -21,9 +21,8 @@ use super::{
 };
 use crate::{
     api::{
-        API_VERSION, Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig,
-        condition::READY,
-        features::{Feature, Features},
+        API_VERSION, Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig, condition::READY,
+        features::Features,
     },
     controllers::{Context, Outcome},
     k8s::{
@@ -162,14 +161,7 @@ fn stored_conditions(config: &SriovOperatorConfig) -> &[Condition] {
 
 /// Returns a warning for each unknown feature gate of the config.
 fn unknown_gates(config: &SriovOperatorConfig) -> Vec<String> {
-    let known = Feature::KNOWN.iter().map(|feature| feature.name());
-    let known = known.collect::<Vec<&str>>().join(", ");
-    Features::new(config.spec.feature_gates.iter().flatten())
-        .unknown()
-        .map(|gate| {
-            format!("spec.featureGates[{gate}] is unknown and has no effect; the known feature gates are {known}")
-        })
-        .collect()
+    Features::new(config.spec.feature_gates.iter().flatten()).warnings()
 }
 
 fn conditions(
