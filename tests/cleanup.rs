@@ -48,6 +48,35 @@ async fn a_running_operator_finishes_first_and_a_second_cleanup_finds_nothing() 
     Ok(())
 }
 
+/// Helm deletes the operator after the cleanup. Then nothing would remove the finalizer.
+#[tokio::test]
+async fn a_running_operator_does_not_add_the_finalizer_of_a_pool_again() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    let admin = scene.admin().clone();
+    let offload = json!({ "ovsHardwareOffloadConfig": { "name": "workers" } });
+    admin
+        .create(&world::custom(POOL, "offload", &offload))
+        .await?;
+    scene.configure(&both_webhooks()).await?;
+    scene.operator.start()?;
+    let has_finalizer = async |expected: bool| {
+        let pool = admin.must_get(POOL, "offload").await?;
+        ensure!(
+            (pool["metadata"]["finalizers"][0] == POOL_FINALIZER) == expected,
+            "{pool}"
+        );
+        Ok(())
+    };
+    eventually(PATIENCE, "the finalizer", async || {
+        has_finalizer(true).await
+    })
+    .await?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    cli::run(&kubeconfig, &["cleanup"]).await?.succeeded()?;
+    scene.settled_writes().await?;
+    has_finalizer(false).await
+}
+
 #[tokio::test]
 async fn the_cleanup_works_without_an_operator() -> Result<()> {
     let mut scene = Scene::installed().await?;

@@ -65,6 +65,8 @@ async fn has_finalizer(admin: &User, name: &str, expected: bool) -> Result<()> {
 #[tokio::test]
 async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
     let mut scene = installed().await?;
+    let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
+    scene.configure(&without_webhooks).await?;
     scene.operator.start()?;
     let admin = scene.admin().clone();
     admin.create(&pool("first", "workers")).await?;

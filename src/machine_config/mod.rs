@@ -33,6 +33,8 @@ pub struct OffloadPool<'a> {
 /// The existing objects.
 #[derive(Clone, Debug, Default)]
 pub struct ExistingObjects<'a> {
+    /// The config exists and is not being deleted.
+    pub is_installed: bool,
     /// The pools in the namespace of the operator.
     pub pools: Vec<OffloadPool<'a>>,
     /// The MachineConfigPools. `None` on Kubernetes and with a hosted control plane, where the operator creates no MachineConfigs.
@@ -63,7 +65,8 @@ pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
     for pool in &view.pools {
         let offload = pool.offload.filter(|_| !pool.is_terminating);
         match (offload, pool.has_finalizer) {
-            (Some(_), false) => plan.add_finalizer.push(pool.name.to_owned()),
+            // Without an installed operator, nothing would remove the finalizer.
+            (Some(_), false) if view.is_installed => plan.add_finalizer.push(pool.name.to_owned()),
             (None, true) => plan.remove_finalizer.push(pool.name.to_owned()),
             _ => {}
         }

@@ -15,6 +15,7 @@ fn view<'a>(
     configs: &[&'a str],
 ) -> ExistingObjects<'a> {
     ExistingObjects {
+        is_installed: true,
         pools: pools.to_vec(),
         machine_pools: Some(machine_pools.iter().copied().collect()),
         machine_configs: configs.iter().map(|name| (*name, true)).collect(),

@@ -34,6 +34,14 @@ use crate::{
 
 /// The `ConfigMap` that changes how the injector works, in the operator's namespace.
 pub const SWITCHES: &str = "nri-control-switches";
+impl Cache<SriovOperatorConfig> {
+    /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing that `cleanup` removes.
+    pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
+        let config = self.read(|configs| configs.values().next().cloned());
+        config.filter(|config| config.metadata.deletion_timestamp.is_none())
+    }
+}
+
 /// The caches of a process. Clones are the same caches.
 ///
 /// The first call of a function starts the watch, which lasts as long as the process. So a replica watches what only the

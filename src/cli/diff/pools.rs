@@ -53,6 +53,7 @@ pub(super) async fn compare(
     };
     let managed = live.iter().filter(|(_, live)| is_managed(&live.metadata));
     let plan = plan(&ExistingObjects {
+        is_installed: cluster.config().is_some(),
         pools: pools
             .iter()
             .map(|(name, (pool, _))| view(name, pool))

@@ -200,8 +200,7 @@ impl Drains {
 
     /// Returns true if Kubernetes will delete a node state, because its config is deleted.
     fn has_deleted_owner(&self, state: &NodeStateSummary) -> bool {
-        let config = self.caches.config.get(&self.namespace, DEFAULT_CONFIG_NAME);
-        let config = config.filter(|config| config.metadata.deletion_timestamp.is_none());
+        let config = self.caches.config.installed();
         let owner = state.written.owner.as_deref();
         owner.is_some() && owner != config.as_ref().map(|config| &*config.uid)
     }

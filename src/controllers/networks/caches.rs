@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use super::objects::StoredNetwork;
 use crate::{
-    api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
+    api::{API_VERSION, SriovOperatorConfig},
     controllers::Inputs,
     k8s::{
         cache::{Cache, Change},
@@ -28,7 +28,7 @@ pub(crate) struct NetworkCaches {
     networks: [Cache<StoredNetwork>; 3],
     pub(crate) definitions: Cache<StoredDefinition>,
     pub(crate) namespaces: Cache<NamespaceSummary>,
-    config: Cache<SriovOperatorConfig>,
+    pub(crate) config: Cache<SriovOperatorConfig>,
     marked: Marked,
 }
 
@@ -83,12 +83,6 @@ impl NetworkCaches {
             config,
             marked,
         }
-    }
-
-    /// Returns whether the operator's config exists and is not being deleted.
-    pub(crate) fn is_installed(&self, namespace: &str) -> bool {
-        let config = self.config.get(namespace, DEFAULT_CONFIG_NAME);
-        config.is_some_and(|config| config.metadata.deletion_timestamp.is_none())
     }
 
     /// The networks of a kind.

@@ -99,7 +99,7 @@ impl Networks {
             settings: &self.settings,
             definition: &|namespace| self.caches.definitions.get(namespace, &network.name),
             marked: &marked,
-            is_installed: self.caches.is_installed(&self.settings.operator_namespace),
+            is_installed: self.caches.config.installed().is_some(),
             namespace: &|namespace| self.caches.namespaces.get("", namespace),
         });
         match &object {

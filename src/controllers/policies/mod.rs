@@ -280,9 +280,7 @@ fn relevant_parts(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
 impl NodePolicies {
     /// Returns the config, unless it is being deleted.
     fn config(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
-        self.config
-            .get(&self.namespace, DEFAULT_CONFIG_NAME)
-            .filter(|config| config.metadata.deletion_timestamp.is_none())
+        self.config.installed()
     }
 
     fn state_reference(&self, node: &str, state: &Cached<NodeStateSummary>) -> ObjectReference {

@@ -27,7 +27,7 @@ use super::{
     queue::Outcome,
 };
 use crate::{
-    api::POOL_FINALIZER,
+    api::{POOL_FINALIZER, SriovOperatorConfig},
     k8s::{
         apply::{FieldManagerConflict, Repair},
         events::{Events, Reason},
@@ -46,6 +46,7 @@ type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
 
 /// The controller of pools with hardware offload.
 pub struct Pools {
+    config: Cache<SriovOperatorConfig>,
     pools: Cache<StoredPool>,
     openshift: Option<OpenShift>,
     writer: PoolWriter,
@@ -115,10 +116,16 @@ impl Controller for Pools {
                 queue.add(());
             }
         });
+        let config = inputs.watch(caches.config(), |change, queue| {
+            if change.has_changed(|config| config.metadata.deletion_timestamp.is_some()) {
+                queue.add(());
+            }
+        });
         let is_openshift = context.settings.components.cluster_type == ClusterType::OpenShift;
         // A MachineConfig can exist without a pool whose change would trigger a reconcile.
         inputs.queue().add(());
         Self {
+            config,
             pools,
             openshift: is_openshift.then(|| OpenShift::new(caches, inputs)),
             writer: PoolWriter::new(context.client.clone(), caches.namespace()),
@@ -146,6 +153,7 @@ impl Controller for Pools {
             machine_configs = self.managed_configs(openshift).await?;
         }
         let plan = plan(&ExistingObjects {
+            is_installed: self.config.installed().is_some(),
             pools: pools.iter().map(|(name, pool)| view(name, pool)).collect(),
             machine_pools: machine_pools
                 .as_ref()
