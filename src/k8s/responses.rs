@@ -56,9 +56,10 @@ fn take_lines(unfinished: &mut Vec<u8>, chunk: &[u8]) -> Vec<u8> {
 }
 
 fn clean(bytes: Vec<u8>) -> String {
-    let mut text = String::from_utf8(bytes)
+    let text = String::from_utf8(bytes)
         .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
-    let mut at = 0;
+    // `cleaned` replaces the text before `copied`.
+    let (mut cleaned, mut copied, mut at) = (String::new(), 0, 0);
     while let Some(found) = memchr::memmem::find(&text.as_bytes()[at..], KEY.as_bytes()) {
         at += found + KEY.len();
         // A label or an annotation can have the same name.
@@ -68,18 +69,19 @@ fn clean(bytes: Vec<u8>) -> String {
         let Some(list) = Scanner::new(&text[at..]).value() else {
             break;
         };
-        let mut length = list.len();
         let mut entries = elements(list).unwrap_or_default();
         let count = entries.len();
         entries.retain(|entry| is_decodable(entry));
         if entries.len() < count {
-            let decodable = format!("[{}]", entries.join(","));
-            text.replace_range(at..at + length, &decodable);
-            length = decodable.len();
+            cleaned.extend([&text[copied..at], "[", &entries.join(","), "]"]);
+            copied = at + list.len();
         }
-        at += length;
+        at += list.len();
     }
-    text
+    if copied == 0 {
+        return text;
+    }
+    cleaned + &text[copied..]
 }
 
 fn is_decodable(entry: &str) -> bool {
@@ -121,6 +123,17 @@ mod tests {
             let cleaned = clean(object(&format!("{invalid},{valid}")).into());
             assert_eq!(cleaned, object(&valid));
         }
+    }
+
+    /// Moving the rest of the text for each list would copy a terabyte.
+    #[test]
+    fn many_undecodable_lists_are_removed_in_one_pass() {
+        let page = |list: &str| {
+            format!(r#"{{"managedFields":{list}}},"#).repeat(50_000) + &" ".repeat(20 << 20)
+        };
+        let (text, started) = (page("[1]"), std::time::Instant::now());
+        assert!(clean(text.into()) == page("[]"));
+        assert!(started.elapsed().as_secs() < 20, "{:?}", started.elapsed());
     }
 
     #[tokio::test]
