@@ -510,3 +510,42 @@ async fn status_shows_a_held_change_of_the_device_plugin() -> Result<()> {
         .is_shown(&NODES, "Paused", "pauses the rollout")
         .await
 }
+
+/// The config daemon of a node can fill the annotations of its node state.
+#[tokio::test]
+async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> Result<()> {
+    const MAX_ANNOTATIONS: usize = 256 * 1024;
+    const READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
+    let mut rollout = Rollout::start().await?;
+    rollout.annotate(&json!({ CANARY_NODES: "2" })).await?;
+    rollout.until_ready().await?;
+    let admin = &rollout.admin;
+    let state = admin.must_get(NODE_STATE, "w-0").await?;
+    let annotations = state["metadata"]["annotations"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    let used: usize = annotations
+        .map(|(key, value)| key.len() + text(value, "").len())
+        .sum();
+    // The first mark fits, and the second one does not.
+    let filler = "x".repeat(MAX_ANNOTATIONS - used - 100);
+    let filled = json!({ "metadata": { "annotations": { "a": filler } } });
+    admin.merge(NODE_STATE, "w-0", &filled).await?;
+    admin.delete(POLICY, "fast").await?;
+    eventually(PATIENCE, "the mark of the second canary", async || {
+        let state = admin.must_get(NODE_STATE, "w-1").await?;
+        ensure!(
+            !annotation(&state, READY_SINCE).is_empty(),
+            "{}",
+            state["metadata"]
+        );
+        Ok(())
+    })
+    .await?;
+    let state = admin.must_get(NODE_STATE, "w-0").await?;
+    ensure!(
+        !annotation(&state, CANARY_SINCE).is_empty() && annotation(&state, READY_SINCE).is_empty()
+    );
+    Ok(())
+}

@@ -76,15 +76,18 @@ impl NodePolicies {
             return Ok(Outcome::Again(Duration::ZERO));
         }
         self.apply(&decisions);
+        // A node state that cannot be written must not stop the rollouts of other pools.
+        let mut marked = Ok(());
         for (node, change) in &decisions.marks {
             // The reconcile of a released node writes the node state at the same time, with a new mark.
             if !matches!(
                 decisions.nodes.get(node),
                 Some(HoldDecision::Release { .. })
             ) {
-                self.change_mark(node, *change, now).await?;
+                marked = marked.and(self.change_mark(node, *change, now).await);
             }
         }
+        marked?;
         if !is_complete {
             // The controller removes the marks after it has compared all nodes.
             return Ok(Outcome::Again(LEADER_SETTLE));
@@ -222,24 +225,17 @@ impl NodePolicies {
 
     /// Finds out which changes need a drain.
     async fn compare(&self, nodes: &[Box<str>]) -> Result<(), NodeWriteError> {
+        let compare = |state: &SriovNetworkNodeState| {
+            if nodes.binary_search(&state.name_any().into()).is_ok() {
+                self.compare_state(state);
+            }
+        };
         if nodes.len() <= MAX_SINGLE_READS {
             for node in nodes {
-                if let Some(state) = self.writer.read_state(node).await? {
-                    self.compare_state(&state);
-                }
+                self.writer.read_states(Some(node), compare).await?;
             }
         } else {
-            let mut page = None;
-            loop {
-                for state in self.writer.read_states(&mut page).await? {
-                    if nodes.binary_search(&state.name_any().into()).is_ok() {
-                        self.compare_state(&state);
-                    }
-                }
-                if page.is_none() {
-                    break;
-                }
-            }
+            self.writer.read_states(None, compare).await?;
         }
         for node in nodes {
             let waiting = self.gate.get(node);

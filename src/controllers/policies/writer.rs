@@ -16,14 +16,14 @@ use crate::{
     k8s::{
         apply::{patch_params, post_params},
         call::{CallSlots, found, with_uid},
+        collection::Collection,
     },
     stores::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
+    text::json_error,
 };
 
 /// The label selector of the pods of the device plugin.
 const PLUGIN_PODS: &str = "app=sriov-device-plugin";
-/// The number of node states in a page. A node state can have hundreds of kilobytes.
-const PAGE_SIZE: u32 = 50;
 
 /// Why the objects of a node could not be written.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -61,19 +61,28 @@ impl NodeWriter {
         self.slots.call("read", &state_of(node), state).await
     }
 
-    /// Reads the next page of all node states. `page` is the token of the page, and becomes `None` after the last one.
+    /// Passes the node state of one node, or all node states, to `read`. Skips those that cannot be decoded, because each node writes
+    /// its own status.
     pub(crate) async fn read_states(
         &self,
-        page: &mut Option<String>,
-    ) -> Result<Vec<SriovNetworkNodeState>, Error> {
-        let params = ListParams {
-            continue_token: page.take(),
-            ..ListParams::default().limit(PAGE_SIZE)
+        only: Option<&str>,
+        read: impl Fn(&SriovNetworkNodeState),
+    ) -> Result<(), Error> {
+        let all = Collection::new(self.states.resource_url());
+        let states = match only {
+            Some(node) => all.named(node),
+            None => all,
         };
-        let states = self.states.list(&params);
-        let states = self.slots.call("list", "the node states", states).await?;
-        *page = states.metadata.continue_.filter(|token| !token.is_empty());
-        Ok(states.items)
+        let client = self.states.clone().into_client();
+        let listed = states.list(&client, |page| {
+            for state in page {
+                match serde_json::from_str(&state.text) {
+                    Ok(state) => read(&state),
+                    Err(error) => debug!(object = %state.key, error = json_error(&error), "ignoring malformed object"),
+                }
+            }
+        });
+        listed.await.map(drop)
     }
 
     /// Creates a node state, or changes it to `spec`. `written` describes the result. Returns the node state if the operator wrote it.
