@@ -198,6 +198,10 @@ impl ClusterArgs {
         let mut paths: Vec<PathBuf> = env::split_paths(given)
             .filter(|path| !path.as_os_str().is_empty())
             .collect();
+        // Like kubectl, skips the missing files of a list.
+        if paths.iter().any(|path| path.exists()) {
+            paths.retain(|path| path.exists());
+        }
         if paths.is_empty() {
             let usual = env::home_dir().map(|home| home.join(".kube/config"));
             paths.extend(usual.filter(|path| path.is_file()));
@@ -240,6 +244,25 @@ mod tests {
     use tokio::{net::TcpListener, time::Instant};
 
     use super::*;
+
+    #[test]
+    fn missing_files_in_a_list_of_kubeconfigs_are_skipped() {
+        #[derive(clap::Parser)]
+        struct Line {
+            #[command(flatten)]
+            cluster: ClusterArgs,
+        }
+        let paths = |list: String| {
+            let line = <Line as clap::Parser>::parse_from(["status", "--kubeconfig", &list]);
+            line.cluster.paths()
+        };
+        let file = tempfile::NamedTempFile::new().unwrap();
+        assert_eq!(
+            paths(format!("/missing:{}", file.path().display())),
+            [file.path()]
+        );
+        assert_eq!(paths("/missing".to_owned()), [PathBuf::from("/missing")]);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_request_without_an_answer_ends_with_an_error() {
