@@ -13,6 +13,7 @@ use crate::support::config_daemons::{
 use crate::support::kinds::{CONFIG_MAP, EVENT, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
+use crate::support::wait::eventually;
 use crate::support::world::{condition, custom};
 
 const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";

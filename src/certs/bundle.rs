@@ -4,6 +4,7 @@
 //! blocks. The operator therefore publishes only text that this module has written.
 
 use jiff::Timestamp;
+use memchr::memmem;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::{PemObject, SectionKind};
 
@@ -71,7 +72,7 @@ impl Bundle {
 
     /// Reads the `caBundle` of a live webhook configuration, or a `ca.crt`, as the API server does. It ignores other blocks.
     pub fn from_live(pem: &[u8]) -> Self {
-        if contains(pem, JOINED) {
+        if memmem::find(pem, JOINED).is_some() {
             return Self::default();
         }
         sections(pem)
@@ -157,7 +158,7 @@ const JOINED: &[u8] = b"----------BEGIN ";
 fn separate_blocks(pem: &[u8]) -> Vec<u8> {
     let mut text = Vec::with_capacity(pem.len());
     let mut rest = pem;
-    while let Some(at) = find(rest, JOINED) {
+    while let Some(at) = memmem::find(rest, JOINED) {
         let (head, tail) = rest.split_at(at + 5);
         text.extend_from_slice(head);
         text.push(b'\n');
@@ -181,16 +182,6 @@ fn label(kind: SectionKind) -> &'static str {
         SectionKind::Crl => "revocation list",
         _ => "block of another kind",
     }
-}
-
-fn contains(haystack: &[u8], needle: &[u8]) -> bool {
-    find(haystack, needle).is_some()
-}
-
-fn find(haystack: &[u8], needle: &[u8]) -> Option<usize> {
-    haystack
-        .windows(needle.len())
-        .position(|window| window == needle)
 }
 
 #[cfg(test)]

@@ -14,10 +14,11 @@ use time::OffsetDateTime;
 
 use super::{
     key::{CertificateWithKey, PrivateKey},
-    lifetimes::{BACKDATE, after, before},
+    lifetimes::BACKDATE,
     names::ServiceName,
     serving_certificate::UnusableCertificate,
 };
+use crate::time::{after, before};
 
 /// Common name of every CA that the operator creates.
 pub const CA_NAME: &str = "sriov-operator-ca";

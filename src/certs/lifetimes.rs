@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
-use crate::time::span;
+use crate::time::{before, span};
 
 /// The time from `notBefore` to the moment of issuing. A verifier whose clock is slightly slow therefore accepts the
 /// certificate. This time does not count towards the lifetime.
@@ -49,23 +49,10 @@ impl Validity {
     }
 }
 
-/// `at + by`, or the latest possible time.
-pub fn after(at: Timestamp, by: Duration) -> Timestamp {
-    at.saturating_add(signed(by)).unwrap_or(Timestamp::MAX)
-}
-
-/// `at - by`, or the earliest possible time.
-pub fn before(at: Timestamp, by: Duration) -> Timestamp {
-    at.saturating_sub(signed(by)).unwrap_or(Timestamp::MIN)
-}
-
-fn signed(duration: Duration) -> SignedDuration {
-    SignedDuration::try_from(duration).unwrap_or(SignedDuration::MAX)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::after;
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(second).unwrap()

@@ -6,8 +6,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::key::CertificateWithKey;
-use super::lifetimes::after;
 use super::names::{Endpoint, ServiceName};
+use crate::time::after;
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 

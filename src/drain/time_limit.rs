@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use crate::{
     cluster::drain_timeout::{DrainTimeout, TimeoutAction},
     settings::format_duration,
-    time::span,
+    time::{after, span},
 };
 
 /// The time limit of a pool for one node.
@@ -53,7 +53,7 @@ impl TimeLimit {
     /// the pool can drain.
     pub fn given_up(&self) -> String {
         let since = self.since;
-        let retry = since.saturating_add(self.timeout.after).unwrap_or(since);
+        let retry = after(since, self.timeout.after);
         format!(
             "the operator gave up the drain of the node at {since:.0}, and tries again at {retry:.0}"
         )

@@ -1,6 +1,6 @@
 //! The canaries of a pool: the nodes that change first.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use super::{
     canary_mark::MarkChange,
@@ -12,6 +12,7 @@ use crate::{
     rollout_plan::READ_WITHIN,
     settings::format_duration,
     text::ShortList,
+    time::after,
 };
 
 /// The nodes of one pool, or those without a pool.
@@ -107,20 +108,13 @@ impl<'a> CanaryGroup<'a> {
             );
             return Some((hold(HoldReason::CanaryFailed, text), None));
         }
-        let ready_for = SignedDuration::try_from(canary.ready_for).unwrap_or(SignedDuration::MAX);
         // `None` if a canary is not ready.
         let ready_at = self.canaries.iter().map(|node| {
             let mark = node.canary.filter(|_| node.change.is_none())?;
             let ready_since = mark
                 .ready_since
                 .filter(|_| node.progress == CanaryProgress::Ready)?;
-            let ready_at = ready_since.saturating_add(ready_for);
-            let read_at = mark.since.saturating_add(READ_WITHIN);
-            Some(
-                ready_at
-                    .unwrap_or(Timestamp::MAX)
-                    .max(read_at.unwrap_or(Timestamp::MAX)),
-            )
+            Some(after(ready_since, canary.ready_for).max(after(mark.since, READ_WITHIN)))
         });
         let ready_at: Option<Vec<Timestamp>> = ready_at.collect();
         let next = match ready_at.map(|times| times.into_iter().max()) {

@@ -10,11 +10,7 @@ use crate::certs::bundle::Bundle;
 use crate::certs::ca::{CA_NAME, CaError};
 use crate::certs::certificate::Certificate;
 use crate::certs::key::CertificateWithKey;
-use crate::{
-    certs::lifetimes::{MAX_CHECK_INTERVAL, after},
-    settings::Lifetimes,
-    time::span,
-};
+use crate::{certs::lifetimes::MAX_CHECK_INTERVAL, settings::Lifetimes, time::after, time::span};
 
 /// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it earlier.
 const OUTDATED_CHECK_INTERVAL: Duration = Duration::from_secs(2);

@@ -8,7 +8,7 @@ use crate::certs::certificate::Certificate;
 use crate::certs::key::CertificateWithKey;
 use crate::certs::names::ServiceName;
 use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
-use crate::{certs::lifetimes::after, settings::Lifetimes};
+use crate::{settings::Lifetimes, time::after};
 
 /// The content of a serving Secret, parsed once.
 #[derive(Clone, Debug)]

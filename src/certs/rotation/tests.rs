@@ -9,10 +9,10 @@ use super::*;
 use crate::certs::SecretData;
 use crate::certs::bundle::Bundle;
 use crate::certs::key::CertificateWithKey;
-use crate::certs::lifetimes::before;
 use crate::certs::names::Endpoint;
 use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
 use crate::certs::testing::{at, endpoints, now, operator_service};
+use crate::time::before;
 
 use super::{
     serving_secret::{IssueReason, SecretAction, ServingSecret},

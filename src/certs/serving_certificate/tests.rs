@@ -10,10 +10,10 @@ use time::OffsetDateTime;
 
 use super::*;
 use crate::certs::key::{CertificateWithKey, PrivateKey};
-use crate::certs::lifetimes::{after, before};
 use crate::certs::testing::{
     HOUR, LATER, ca, injector_service, now, operator_service, serving_certificate,
 };
+use crate::time::{after, before};
 
 /// A certificate as somebody else's tool makes it.
 fn params(name: &str) -> CertificateParams {

@@ -24,6 +24,7 @@ use crate::{
     render::Component,
     stores::{Cache, Caches},
     text::{one_line, shorten},
+    time::after,
 };
 
 /// How long a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new
@@ -120,14 +121,13 @@ impl PodHealth {
             (true, false) => None,
             (_, true) => Some(self.since),
             (false, false) if !was_ready => Some(self.since),
-            (false, false) => Some(self.since.saturating_add(GRACE).unwrap_or(self.since)),
+            (false, false) => Some(after(self.since, GRACE)),
         }
     }
 
     /// Returns when a pod that is ready counts as healthy although it has crashed.
     fn recovers_at(&self) -> Option<Timestamp> {
-        let stable = self.since.saturating_add(GRACE).unwrap_or(self.since);
-        self.is_ready.then_some(stable)
+        self.is_ready.then(|| after(self.since, GRACE))
     }
 }
 
@@ -285,7 +285,7 @@ impl Pods {
                 if let Some(warning) = self.last_warning(&pods.name).await {
                     pods.cause.message = warning;
                 } else {
-                    let again = now.saturating_add(EXPLAIN_AGAIN).unwrap_or(now);
+                    let again = after(now, EXPLAIN_AGAIN);
                     changes_at = changes_at.into_iter().chain([again]).min();
                 }
             }

@@ -52,7 +52,7 @@ use super::{
     queue::{Outcome, Queue},
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
+    api::SriovOperatorConfig,
     k8s::{
         apply::LiveObject,
         call::CallSlots,

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use super::{NodePolicies, Outcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::stores::{Cached, NodeStateSummary};
-use crate::time::span;
+use crate::time::{after, span};
 
 /// The next step for a stale node state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,8 +25,7 @@ fn next_step(keep_until: Option<&str>, now: Timestamp, stale_after: Duration) ->
         return StaleStep::Delete;
     }
     let Some(until) = keep_until.and_then(|text| text.parse::<Timestamp>().ok()) else {
-        let delay = SignedDuration::try_from(stale_after).unwrap_or(SignedDuration::MAX);
-        return StaleStep::Keep(now.saturating_add(delay).unwrap_or(now));
+        return StaleStep::Keep(after(now, stale_after));
     };
     match span(now, until) {
         Duration::ZERO => StaleStep::Delete,

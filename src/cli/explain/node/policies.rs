@@ -35,10 +35,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         }
     }
     // The strongest policy comes first.
-    selecting.sort_by(|a, b| {
-        let strength = a.priority().cmp(&b.priority());
-        strength.then_with(|| b.name().cmp(a.name()))
-    });
+    selecting.sort_by(|a, b| b.compare_strength(a));
     if selecting.is_empty() {
         let labels = facts.labels().map(|labels| json!(labels).to_string());
         explanations.push(Explanation::information(

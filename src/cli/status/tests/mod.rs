@@ -11,7 +11,6 @@ use super::{StatusObjects, StatusReport};
 use crate::{
     certs::{
         bundle::Bundle,
-        lifetimes::after,
         published::WebhookConfiguration,
         secrets::CA_SECRET,
         testing::{HOUR, ca, now, serving_certificate},
@@ -19,6 +18,7 @@ use crate::{
     cli::part::{Part, UNKNOWN_KIND},
     network_definition::NetworkKind,
     settings::SecretNames,
+    time::after,
 };
 
 mod nodes;

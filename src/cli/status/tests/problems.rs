@@ -68,7 +68,7 @@ fn the_lease() {
     one_problem(
         &["has not renewed the Lease since 2027-01-15T07:"],
         |world| {
-            let then = crate::certs::lifetimes::before(now(), HOUR);
+            let then = crate::time::before(now(), HOUR);
             world.lease = Part::Read(Some(object(lease("a", then))));
         },
     );
