@@ -50,6 +50,7 @@ enum SharedSetting {
     Mtu,
     LinkType,
     ESwitchMode,
+    ExternallyManaged,
 }
 
 /// The conflicts of a policy, each with the nodes and NICs where it occurs.
@@ -179,6 +180,12 @@ impl<'a> Conflicts<'a> {
                 SharedSetting::ESwitchMode,
                 own.e_switch_mode() != other.e_switch_mode(),
             ),
+            (
+                SharedSetting::ExternallyManaged,
+                // If both policies name the NIC, this is an error.
+                own.is_externally_managed() != other.is_externally_managed()
+                    && !self.externally_managed.contains_key(other.name()),
+            ),
         ] {
             if differs {
                 let places = self.settings.entry((other.name(), setting)).or_default();
@@ -240,6 +247,7 @@ impl<'a> Conflicts<'a> {
                 SharedSetting::Mtu => "spec.mtu",
                 SharedSetting::LinkType => "spec.linkType",
                 SharedSetting::ESwitchMode => "spec.eSwitchMode",
+                SharedSetting::ExternallyManaged => "spec.externallyManaged",
             };
             validation.add_warning(format!(
                 "{field}: policy {} has another value for the same NIC: {}",

@@ -223,6 +223,14 @@ fn policies_that_name_the_same_nic_need_the_same_externally_managed() {
 }
 
 #[test]
+fn another_externally_managed_for_a_nic_that_only_one_policy_names_causes_a_warning() {
+    let old = json!({"nicSelector": {"vendor": "8086"}, "numVfs": 2, "externallyManaged": true});
+    let new = json!({"nicSelector": {"pfNames": ["lan-a#2-3"]}});
+    let warning = "spec.externallyManaged: policy \"old\" has another value for the same NIC";
+    assert_allowed(&validated_in(&world_with("old", old), new), &[warning]);
+}
+
+#[test]
 fn policies_of_one_resource_need_the_same_exclude_topology_on_a_node() {
     let topo = |nodes: Value, exclude: Option<bool>| {
         validated(
