@@ -148,8 +148,9 @@ mod tests {
 
     use super::*;
     use crate::{
+        inject::Switches,
         k8s::{fake_api::FakeApi, reflectors::Reflectors},
-        stores::Caches,
+        stores::{Caches, ClusterStores, PodStores},
     };
 
     #[tokio::test(start_paused = true)]
@@ -160,8 +161,8 @@ mod tests {
         let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let readiness = Readiness {
             stores: AdmissionStores {
-                cluster: None,
-                pods: None,
+                cluster: Some(ClusterStores::new(&caches)),
+                pods: Some(PodStores::new(&caches, &api.client(), &Switches::default())),
                 caches: caches.clone(),
             },
             certificates: Arc::new(ServingStore::new([])),
@@ -173,8 +174,8 @@ mod tests {
         assert!(!checks.run().await.is_ok(), "nothing is listed yet");
 
         tokio::spawn(run);
-        caches.config().health().wait_filled().await;
-        api.fail("/sriovoperatorconfigs", Some(StatusCode::TOO_MANY_REQUESTS));
+        sleep(Duration::from_secs(1)).await;
+        api.fail("GET", Some(StatusCode::TOO_MANY_REQUESTS));
         api.end_watches();
         sleep(Duration::from_secs(600)).await;
         let report = checks.run().await;

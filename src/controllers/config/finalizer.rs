@@ -56,3 +56,23 @@ async fn patch(
 pub(crate) fn finalizers(config: &SriovOperatorConfig) -> &[String] {
     config.metadata.finalizers.as_deref().unwrap_or_default()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::k8s::fake_api::FakeApi;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_write_without_an_answer_ends() {
+        let server = FakeApi::default();
+        server.set_silent(true);
+        let api = Api::namespaced(server.client(), "sriov");
+        let error = add(&api, &SriovOperatorConfig::default())
+            .await
+            .unwrap_err();
+        assert!(
+            error.to_string().ends_with("no answer within 20s"),
+            "{error}"
+        );
+    }
+}
