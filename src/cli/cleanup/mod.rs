@@ -10,6 +10,7 @@
 
 mod finalizers;
 mod nodes;
+mod problem;
 mod remaining;
 
 use std::{collections::BTreeSet, fmt, time::Duration};
@@ -33,7 +34,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::remaining::CleanupProblem;
+use self::problem::CleanupProblem;
 use super::{
     client::{ClusterArgs, ConnectedCluster},
     output, process,
@@ -215,7 +216,7 @@ impl Cleaner {
         let began = Instant::now();
         // Without the right to read the Lease, this process cannot wait for it.
         let may_lead = !matches!(self.lease().await, Err(error) if error.is_forbidden());
-        let (mut waiting, mut is_announced) = (Vec::new(), false);
+        let (mut waiting, mut has_printed) = (Vec::new(), false);
         loop {
             let leads = !may_lead || *leadership.borrow_and_update() == Leadership::Leading;
             let mut problems = Vec::new();
@@ -228,22 +229,22 @@ impl Cleaner {
                 problems = unreadable;
             }
             // Nobody else deletes the objects, and waiting brings no right.
-            let is_hopeless = leads
+            let lacks_rights = leads
                 && !problems.is_empty()
                 && problems.iter().all(|problem| problem.is_forbidden)
                 && remaining
                     .iter()
                     .all(|remaining| remaining.object.starts_with(CONFIG));
             problems.extend(remaining.iter().map(CleanupProblem::from));
-            if problems.is_empty() || is_hopeless || began.elapsed() >= timeout {
+            if problems.is_empty() || lacks_rights || began.elapsed() >= timeout {
                 return problems;
             }
             if !leads {
-                if !is_announced && began.elapsed() > PATIENCE {
+                if !has_printed && began.elapsed() > PATIENCE {
                     output::print_progress(
                         "waiting for the running operator to delete its objects",
                     );
-                    is_announced = true;
+                    has_printed = true;
                 }
             } else if problems != waiting {
                 for problem in &problems {

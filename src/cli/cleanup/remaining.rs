@@ -4,56 +4,18 @@ use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, api::ObjectMeta};
 
-use super::{AT_ONCE, CONFIG, Cleaner};
+use super::{
+    AT_ONCE, CONFIG, Cleaner,
+    problem::{CleanupProblem, RemainingObject},
+};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::secrets::{CA_SECRET, is_managed},
     controllers::config::{finalizer, teardown},
-    k8s::{apply, call::CallError},
+    k8s::call::CallError,
     render::Component,
     settings::{ClusterType, SecretNames},
 };
-
-/// A step that failed, or an object that still exists.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct CleanupProblem {
-    pub(super) text: String,
-    /// A right is missing, so that waiting does not help.
-    pub(super) is_forbidden: bool,
-}
-
-impl From<&RemainingObject> for CleanupProblem {
-    fn from(remaining: &RemainingObject) -> Self {
-        Self {
-            text: format!("{}: {}", remaining.object, remaining.reason),
-            is_forbidden: false,
-        }
-    }
-}
-
-impl From<CallError> for CleanupProblem {
-    fn from(error: CallError) -> Self {
-        Self {
-            text: error.to_string(),
-            is_forbidden: error.is_forbidden(),
-        }
-    }
-}
-
-impl From<apply::Error> for CleanupProblem {
-    fn from(error: apply::Error) -> Self {
-        Self {
-            text: error.to_string(),
-            is_forbidden: error.is_forbidden(),
-        }
-    }
-}
-
-/// An object that still exists, with the reason.
-pub(super) struct RemainingObject {
-    pub(super) object: String,
-    reason: String,
-}
 
 impl Cleaner {
     /// Returns the objects of the operator that still exist, and the errors of those that cannot be read.
