@@ -8,11 +8,8 @@ use serde::Serialize;
 use super::{
     SettingsError,
     tls::TlsOptions,
-    values::{BindAddress, any, boolean, dns_label, dns_subdomain, list, webhook_address},
+    values::{BindAddress, List, any, boolean, dns_label, dns_subdomain, list, webhook_address},
 };
-
-/// Several names. The alias keeps clap from reading one flag per name.
-type Names = Vec<String>;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Webhook server")]
@@ -36,7 +33,7 @@ pub struct AdmissionSettings {
     /// Names of the accepted clients, separated by commas. The certificate of a client must contain one of them. Without names,
     /// every certificate of the CA is accepted.
     #[arg(long, env, value_name = "NAMES", default_value = "", value_parser = list(any), help_heading = "TLS")]
-    client_allowed_names: Names,
+    client_allowed_names: List<String>,
     #[command(flatten)]
     pub injector: InjectorSettings,
 }
@@ -135,7 +132,7 @@ pub struct InjectorSettings {
         env = "NETWORK_RESOURCE_NAME_KEYS"
     )]
     #[arg(value_name = "KEYS", default_value = "k8s.v1.cni.cncf.io/resourceName", value_parser = annotation_keys)]
-    pub resource_name_keys: Names,
+    pub resource_name_keys: List<String>,
     /// Add the resources of the networks to the resources that the pod already requests. Otherwise, the injector only adds what
     /// is missing. The ConfigMap nri-control-switches overrides this setting.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]

@@ -10,16 +10,10 @@ use super::{
     admission::FailurePolicy,
     daemon_sets::{DaemonSetSettings, daemon_sets},
     values::{
-        PolicyPort, absolute_path, boolean, dns_label, dns_subdomain, image, list, minutes,
+        List, PolicyPort, absolute_path, boolean, dns_label, dns_subdomain, image, list, minutes,
         network_policy_peers, policy_port, port, positive_duration, webhook_timeout,
     },
 };
-
-/// Several names. The alias keeps clap from reading one flag per name.
-type Names = Vec<String>;
-
-/// The clients of a NetworkPolicy.
-type Peers = Vec<NetworkPolicyPeer>;
 
 /// The platform.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
@@ -64,7 +58,7 @@ pub struct ComponentSettings {
     release_version: Option<String>,
     /// Pull secrets of all pods that the operator deploys, separated by commas.
     #[arg(long, env, value_name = "NAMES", default_value = "", value_parser = list(dns_subdomain))]
-    pub image_pull_secrets: Names,
+    pub image_pull_secrets: List<String>,
     /// Tolerations, resources and priority classes of the DaemonSets that the operator deploys, as YAML or JSON.
     #[arg(long, env, value_name = "MAPPING", default_value = "", value_parser = daemon_sets)]
     pub daemon_sets: DaemonSetSettings,
@@ -103,11 +97,11 @@ pub struct ComponentSettings {
     /// Clients that can connect to the DaemonSets of the webhooks: a JSON list, as in ingress.from of a NetworkPolicy. An empty list
     /// means every client.
     #[arg(long, env, value_name = "JSON", default_value = "[]", value_parser = network_policy_peers)]
-    pub webhook_clients: Peers,
+    pub webhook_clients: List<NetworkPolicyPeer>,
     /// Clients that can read the metrics of these DaemonSets, in the same form. An empty list means no client. By default, every
     /// client can read them.
     #[arg(long, env, value_name = "JSON", value_parser = network_policy_peers)]
-    pub metrics_clients: Option<Peers>,
+    pub metrics_clients: Option<List<NetworkPolicyPeer>>,
     #[command(flatten)]
     pub images: Images,
     #[command(flatten)]
@@ -200,7 +194,7 @@ pub struct InjectorWebhook {
         env = "INJECTOR_EXEMPT_NAMESPACES"
     )]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(dns_label))]
-    pub exempt_namespaces: Names,
+    pub exempt_namespaces: List<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]

@@ -43,6 +43,9 @@ pub use given::{GivenSettings, flags_among, flags_of_variables};
 pub use process::{LeaderElection, LogFormat, ProcessSettings};
 pub use values::{BindAddress, PolicyPort, duration, format_duration};
 
+/// The resource prefix that the chart sets, for commands that cannot read the setting.
+pub const DEFAULT_RESOURCE_PREFIX: &str = "openshift.io";
+
 /// The settings of `sriov-operator run`.
 #[derive(Clone, Debug, clap::Parser)]
 #[command(mut_args(as_setting))]

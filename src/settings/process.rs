@@ -4,14 +4,11 @@ use std::{convert::Infallible, env, path::PathBuf, time::Duration};
 
 use super::{
     SettingsError,
-    values::{BindAddress, dns_label, duration, optional_address, positive_duration},
+    values::{BindAddress, List, dns_label, duration, optional_address, positive_duration},
 };
 
 /// An address that may be turned off. The alias keeps clap from reading the `Option` as "not required".
 type OptionalAddress = Option<BindAddress>;
-/// Several paths. The alias keeps clap from reading one flag per path.
-type Paths = Vec<PathBuf>;
-
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Process")]
 pub struct ProcessSettings {
@@ -24,7 +21,7 @@ pub struct ProcessSettings {
     /// Kubeconfig files for access to the cluster, separated by colons and merged as kubectl does. Without them, the operator
     /// uses the ServiceAccount of its pod.
     #[arg(long, env, value_name = "PATHS", default_value = "", value_parser = paths)]
-    pub kubeconfig: Paths,
+    pub kubeconfig: List<PathBuf>,
     /// Address of the health probes /healthz and /readyz, or 0 to turn them off.
     #[arg(long, env, value_name = "ADDRESS", default_value = ":8081", value_parser = optional_address)]
     pub health_probe_bind_address: OptionalAddress,

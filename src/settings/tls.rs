@@ -10,7 +10,7 @@ use rustls::{
     crypto::{SupportedKxGroup, aws_lc_rs},
 };
 
-use super::values::list;
+use super::values::{List, list};
 
 /// A TLS version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
@@ -135,9 +135,6 @@ impl Curve {
         })
     }
 }
-
-/// A list. The alias keeps clap from reading one flag per item.
-type List<T> = Vec<T>;
 
 /// The requested TLS settings, from the settings of the process or from the TLS profile of OpenShift.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]

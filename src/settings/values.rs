@@ -17,6 +17,9 @@ use crate::{
     text::quote_unless_long,
 };
 
+/// The value of a setting with several items. The alias keeps clap from reading one flag for each item.
+pub(super) type List<T> = Vec<T>;
+
 /// The address of a listener, such as `:6443`, `127.0.0.1:6443` or `[::1]:6443`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BindAddress {

@@ -15,8 +15,8 @@ use crate::{
     cli::{client::ConnectedCluster, images::default_images, output::complain},
     k8s::call::{CallError, call},
     settings::{
-        GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings, flags_among,
-        flags_of_variables,
+        DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
+        flags_among, flags_of_variables,
     },
 };
 
@@ -26,8 +26,6 @@ const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 const OWN_LABEL: (&str, &str) = ("app.kubernetes.io/name", "sriov-operator");
 /// An API group that only OpenShift has.
 const OPENSHIFT: &str = "config.openshift.io";
-/// The default of the chart.
-const RESOURCE_PREFIX: &str = "openshift.io";
 
 /// Returns the settings of an unknown operator: the defaults, and the flags of the user.
 pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings> {
@@ -108,7 +106,7 @@ fn complete(mut flags: Vec<OsString>, given: &GivenSettings, namespace: &str) ->
 fn defaults(platform: &str) -> Vec<OsString> {
     vec![
         format!("--cluster-type={platform}").into(),
-        format!("--resource-prefix={RESOURCE_PREFIX}").into(),
+        format!("--resource-prefix={DEFAULT_RESOURCE_PREFIX}").into(),
     ]
 }
 

@@ -25,7 +25,7 @@ use crate::{
     cluster::daemon_nodes::linux_workers,
     inject,
     render::{self, Component, DesiredComponent, Owners, Registration, RenderInput, Renderer},
-    settings::{CertificateMode, ClusterType, Images, Settings},
+    settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
     text::quote,
 };
 
@@ -36,7 +36,7 @@ use crate::{
 #[derive(Debug, clap::Args)]
 #[command(mut_args(hide_setting), mut_arg("namespace", from_config))]
 #[command(mut_arg("cluster_type", from_platform))]
-#[command(mut_arg("resource_prefix", |prefix| prefix.required(false).default_value("openshift.io")))]
+#[command(mut_arg("resource_prefix", |prefix| prefix.required(false).default_value(DEFAULT_RESOURCE_PREFIX)))]
 #[command(after_help = "Examples:
   sriov-operator render --config config.yaml
   sriov-operator render --config config.yaml --platform openshift --component injector")]

@@ -15,6 +15,7 @@ use crate::{
     field_error::annotation_path,
     k8s::pod::why_not_running,
     render::DEVICE_PLUGIN_CONFIG,
+    settings::DEFAULT_RESOURCE_PREFIX,
 };
 
 /// The annotation with which the config daemon keeps a device plugin from starting.
@@ -156,7 +157,7 @@ fn resource_prefix(facts: &NodeFacts) -> &str {
     let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
     arguments
         .find_map(|argument| argument.strip_prefix("--resource-prefix="))
-        .unwrap_or("openshift.io")
+        .unwrap_or(DEFAULT_RESOURCE_PREFIX)
 }
 
 #[cfg(test)]
