@@ -247,6 +247,7 @@ impl Problems<'_> {
         if now.duration_since(renewal) > expires.duration_since(now) {
             let remedy = match mode {
                 "provided" => "renew it, because the operator does not",
+                "cert-manager" | "service-ca" => "check the issuer of the certificate",
                 _ => {
                     "read the log of the operator, which renews it in the last third of its lifetime"
                 }

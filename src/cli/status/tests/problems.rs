@@ -128,6 +128,19 @@ fn the_certificates() {
         late[0].contains("expires at") && late[0].contains("was not renewed"),
         "{late:?}"
     );
+    let of_cert_manager = problems(|world| {
+        world.now = after(now(), HOUR * 26);
+        world.lease = Part::Read(Some(object(lease("a", world.now))));
+        for live in world.configurations.values_mut() {
+            if let Part::Read(Some(live)) = live {
+                live["metadata"]["annotations"] = json!({"cert-manager.io/inject-ca-from": "a/b"});
+            }
+        }
+    });
+    assert!(
+        of_cert_manager[0].contains("check the issuer"),
+        "{of_cert_manager:?}"
+    );
     let expired = problems(|world| {
         world.now = after(now(), Duration::from_secs(3600 * 31));
         world.lease = Part::Read(Some(object(lease("a", world.now))));
