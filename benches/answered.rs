@@ -10,7 +10,7 @@ use sriov_operator::{
     admission::{
         self, AdmissionRequest, AdmissionWebhook, Decision, DecisionResult, ReviewLimits, Undecided,
     },
-    inject::{self, KnownNads, Nads, Switches},
+    inject::{self, ControlSwitches, KnownNads, Nads},
     metrics::Metrics,
 };
 use tokio_util::sync::CancellationToken;
@@ -19,7 +19,7 @@ use tower::ServiceExt;
 /// The injector.
 pub(crate) struct Injector {
     pub(crate) nads: Nads,
-    pub(crate) switches: Switches,
+    pub(crate) switches: ControlSwitches,
 }
 
 impl AdmissionWebhook for Injector {

@@ -10,10 +10,10 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 use sriov_operator::{
     api::{SriovOperatorConfigSpec, features::Features},
-    inject::{self, Injection, KnownNads, Nad, Nads, PodReview, Switches, match_condition},
+    inject::{self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition},
     render::{self, Owners, Registration, RenderInput, Renderer},
     settings::Settings,
-    validate::{self, ResourceKind, Rules, Subject},
+    validate::{self, ResourceKind, Subject, ValidationSettings},
 };
 
 use crate::{
@@ -134,9 +134,9 @@ fn injector() -> Injector {
         let nad = Nad::new(&keys, |key| annotations[key].as_str());
         nads.insert("default", &world::nad_name(number), nad);
     }
-    let switches = Switches {
+    let switches = ControlSwitches {
         hugepages: true,
-        ..Switches::default()
+        ..ControlSwitches::default()
     };
     Injector { nads, switches }
 }
@@ -164,8 +164,8 @@ fn inject(networks: Option<&str>) -> Box<dyn Fn()> {
     })
 }
 
-fn rules() -> Rules {
-    Rules {
+fn rules() -> ValidationSettings {
+    ValidationSettings {
         namespace: NAMESPACE.to_owned(),
         dev_mode: false,
     }
@@ -229,7 +229,7 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
             operator_registration: &registration,
             validating_registration: &registration,
             injector_registration: &registration,
-            injector_condition: &match_condition(&Switches::default()),
+            injector_condition: &match_condition(&ControlSwitches::default()),
             has_control_plane_nodes: true,
             default_nodes: &BTreeMap::new(),
         };

@@ -14,7 +14,7 @@ use sriov_operator::{
     api::{SriovOperatorConfigSpec, features::Features},
     cli::check::schema::Schema,
     field_error::join_errors,
-    inject::{Injection, PodReview, Switches, match_condition, selection},
+    inject::{ControlSwitches, Injection, PodReview, match_condition, selection},
     metrics::Metrics,
     render::{self, DesiredComponent, Owners, Registration, RenderInput, Renderer},
     settings::Settings,
@@ -128,7 +128,7 @@ pub(crate) fn selection(text: &str) {
 
 /// Injects resources into any pod. The patch applies to the pod, and the patched pod needs no second patch.
 pub(crate) fn injection(pod: &Value, [hugepages, honor_existing]: [bool; 2]) {
-    let switches = Switches {
+    let switches = ControlSwitches {
         hugepages,
         honor_existing,
         injections: WORLD.switches.injections.clone(),

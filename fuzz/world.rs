@@ -9,9 +9,10 @@ use sriov_operator::{
     },
     cluster::Cluster,
     inject::{
-        self, CONFIG_KEY, Injection, KnownNads, LoadedSwitches, Nad, Nads, PodReview, Switches,
+        self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad, Nads,
+        PodReview,
     },
-    validate::{self, Rules},
+    validate::{self, ValidationSettings},
 };
 
 use crate::corpus;
@@ -21,8 +22,8 @@ pub(crate) const NAMESPACE: &str = "sriov-network-operator";
 pub(crate) struct World {
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
-    pub(crate) switches: Switches,
-    pub(crate) rules: Rules,
+    pub(crate) switches: ControlSwitches,
+    pub(crate) rules: ValidationSettings,
 }
 
 impl World {
@@ -30,8 +31,8 @@ impl World {
         let mut world = Self {
             cluster: Cluster::default(),
             nads: Nads::default(),
-            switches: Switches::default(),
-            rules: Rules {
+            switches: ControlSwitches::default(),
+            rules: ValidationSettings {
                 namespace: NAMESPACE.to_owned(),
                 dev_mode: false,
             },
@@ -47,7 +48,8 @@ impl World {
                 }
                 "ConfigMap" if metadata["name"] == "nri-control-switches" => {
                     let text = object["data"][CONFIG_KEY].as_str();
-                    world.switches = LoadedSwitches::parse(text, &Switches::default()).switches;
+                    world.switches =
+                        LoadedControlSwitches::parse(text, &ControlSwitches::default()).switches;
                 }
                 _ => assert_eq!(world.cluster.insert_object(object, NAMESPACE), []),
             }
@@ -56,7 +58,7 @@ impl World {
     }
 
     /// Returns the injection of a pod if only the recorded networks exist.
-    pub(crate) fn inject(&self, pod: &PodReview<'_>, switches: &Switches) -> Injection {
+    pub(crate) fn inject(&self, pod: &PodReview<'_>, switches: &ControlSwitches) -> Injection {
         let nads = KnownNads::listed(&self.nads, &self.nads);
         inject::decide(pod, nads, switches, inject::MULTUS_NAMESPACE)
     }

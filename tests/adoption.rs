@@ -489,7 +489,7 @@ async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
 #[tokio::test]
 async fn a_second_installation_changes_nothing_and_names_the_first() -> Result<()> {
     let mut scene = Scene::installed().await?;
-    let made = |kind: Kind, name: &str, content: &Value| {
+    let created = |kind: Kind, name: &str, content: &Value| {
         let mut object = content.clone();
         object["apiVersion"] = kind.api_version.into();
         object["kind"] = kind.name.into();
@@ -498,7 +498,7 @@ async fn a_second_installation_changes_nothing_and_names_the_first() -> Result<(
         object
     };
     let first = [
-        made(
+        created(
             MUTATING,
             "network-resources-injector-config",
             &json!({ "webhooks": [{
@@ -508,7 +508,7 @@ async fn a_second_installation_changes_nothing_and_names_the_first() -> Result<(
                 "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"] }],
             }] }),
         ),
-        made(
+        created(
             CLUSTER_ROLE,
             "sriov-metrics-kube-rbac-role",
             &json!({ "rules": [] }),

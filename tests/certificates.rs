@@ -205,8 +205,8 @@ async fn a_lost_ca_is_replaced_without_a_failed_call() -> Result<()> {
         }
         let is_replaced = async || {
             let data = scene.admin().must_get(SECRET, CA_SECRET).await?["data"].clone();
-            let made = data["ca.crt"].is_string() || data["next.crt"].is_string();
-            ensure!(made, "Secret {CA_SECRET} has no CA");
+            let created = data["ca.crt"].is_string() || data["next.crt"].is_string();
+            ensure!(created, "Secret {CA_SECRET} has no CA");
             let live = live_bundle(scene.admin(), kind, name).await?;
             ensure!(live.contains(old.trim()), "the old CA is not trusted");
             ensure!(live != old, "the new CA is not published");
@@ -342,14 +342,14 @@ async fn cert_manager_writes_secrets_and_bundles() -> Result<()> {
     drop(stand_in);
     let (service, name) = ENDPOINTS[0];
     let issuer = Issuer::new("somebody else")?;
-    let pair = issuer.issue(service)?;
+    let issued = issuer.issue(service)?;
     let broken = [
         (
-            json!({ "tls.crt": STANDARD.encode(&pair.certificate) }),
+            json!({ "tls.crt": STANDARD.encode(&issued.certificate) }),
             "does not match",
         ),
         (
-            json!({ "tls.key": STANDARD.encode(&pair.key) }),
+            json!({ "tls.key": STANDARD.encode(&issued.key) }),
             "does not verify",
         ),
         (json!({ "tls.crt": "" }), "missing or empty"),
@@ -508,11 +508,11 @@ async fn provided_certificates_are_used_if_the_given_bundles_verify_them() -> Re
 
     let untrusted = Issuer::new("untrusted")?;
     let ((operator, first), (injector, second)) = (ENDPOINTS[0], ENDPOINTS[1]);
-    for (name, pair) in [
+    for (name, issued) in [
         (first, untrusted.issue(operator)?),
         (second, issuer.issue("another-service")?),
     ] {
-        let wrong = secret(name, "Opaque", &pair, &untrusted.bundle());
+        let wrong = secret(name, "Opaque", &issued, &untrusted.bundle());
         scene.admin().create(&wrong).await?;
     }
     says(&scene, "Degraded", &["does not verify", "does not cover"]).await?;
@@ -628,8 +628,8 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
             says(scene, "Ready", &["False", ENDPOINTS[0].1, CA_CRT[0]]).await?;
             both_answer(scene).await?;
             for (service, name) in ENDPOINTS {
-                let pair = issuer.issue(service)?;
-                let wanted = secret(name, "kubernetes.io/tls", &pair, &bundle);
+                let issued = issuer.issue(service)?;
+                let wanted = secret(name, "kubernetes.io/tls", &issued, &bundle);
                 if from == Mode::ServiceCa {
                     scene.admin().delete(SECRET, name).await?;
                     scene.admin().create(&wanted).await?;

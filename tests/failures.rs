@@ -562,12 +562,16 @@ async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change()
     for object in &unmanaged {
         let (kind, name) = (Kind::of(object)?, text(object, "/metadata/name"));
         scene.admin().delete(kind, name).await?;
-        eventually(NOTICED, &format!("our {} {name}", kind.name), async || {
-            let now = scene.admin().must_get(kind, name).await?;
-            let label = &now["metadata"]["labels"][MANAGED_BY];
-            ensure!(*label == "sriov-operator", "the object is {now}");
-            Ok(())
-        })
+        eventually(
+            NOTICED,
+            &format!("the managed {} {name}", kind.name),
+            async || {
+                let now = scene.admin().must_get(kind, name).await?;
+                let label = &now["metadata"]["labels"][MANAGED_BY];
+                ensure!(*label == "sriov-operator", "the object is {now}");
+                Ok(())
+            },
+        )
         .await?;
     }
     scene.is_ready().await?;

@@ -35,7 +35,7 @@ fn plain(name: &str) -> Value {
     pod
 }
 
-fn labelled(name: &str, label: &str, value: &str) -> Value {
+fn labeled(name: &str, label: &str, value: &str) -> Value {
     let mut pod = plain(name);
     pod["metadata"]["labels"] = json!({ label: value });
     pod
@@ -308,7 +308,7 @@ async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result
         };
         delays.measure(what, is_injected).await
     };
-    let by_label = || labelled("labelled", "fast-lane", "true");
+    let by_label = || labeled("labeled", "fast-lane", "true");
 
     switch(admin, &switches(&json!({}), &[("fast-lane", "fast,fast")])).await?;
     becomes("an injection", by_label(), "2").await?;
@@ -433,8 +433,8 @@ async fn with_the_feature_gate_other_pods_do_not_depend_on_the_injector() -> Res
     let concerned = [
         world::pod("by-networks", "fast"),
         by_default_network,
-        labelled("by-label", label, "True"),
-        labelled("by-other-label", "other", "true"),
+        labeled("by-label", label, "True"),
+        labeled("by-other-label", "other", "true"),
     ];
     let mut bare = plain("bare");
     bare["metadata"] = json!({ "name": "bare", "namespace": "default" });
@@ -443,8 +443,8 @@ async fn with_the_feature_gate_other_pods_do_not_depend_on_the_injector() -> Res
     let others = [
         plain("plain"),
         bare,
-        labelled("not-true", label, "false"),
-        labelled("unknown-label", "fast-lane", "true"),
+        labeled("not-true", label, "false"),
+        labeled("unknown-label", "fast-lane", "true"),
         of_the_system,
     ];
     for pod in &concerned {

@@ -215,11 +215,11 @@ async fn check_shows_the_node_states_before_they_are_created() -> Result<()> {
 
     admin.create(&policy).await?;
     has_groups(&admin, "w-1", &["ens1f0 0-1 a"]).await?;
-    let made = admin.must_get(NODE_STATE, "w-1").await?;
+    let created = admin.must_get(NODE_STATE, "w-1").await?;
     ensure!(
-        made["spec"] == promised["spec"],
+        created["spec"] == promised["spec"],
         "{} came of {promised}",
-        made["spec"]
+        created["spec"]
     );
     offers(&admin, "w-1", Some(&["a"])).await?;
 
@@ -264,7 +264,7 @@ async fn a_node_joins_changes_its_labels_and_is_deleted() -> Result<()> {
     let owner = &metadata["ownerReferences"][0];
     ensure!(
         owner["uid"] == config["metadata"]["uid"] && owner["controller"] == true,
-        "the state goes with the config: {metadata}"
+        "the state is deleted with the config: {metadata}"
     );
     has_label(admin, "node-0", Some("Disabled")).await?;
     offers(admin, "node-0", Some(&[])).await?;

@@ -138,18 +138,18 @@ async fn systemd_units_follow_the_mode(scene: &mut Scene) -> Result<()> {
     scene
         .ready_with(&json!({ "configurationMode": "systemd" }))
         .await?;
-    let made = scene.admin().must_get(MACHINE_CONFIG, UNITS).await?;
-    let labels = &made["metadata"]["labels"];
+    let created = scene.admin().must_get(MACHINE_CONFIG, UNITS).await?;
+    let labels = &created["metadata"]["labels"];
     ensure!(
         labels["machineconfiguration.openshift.io/role"] == "worker"
             && labels["example.com/sriov"] == "007",
         "{labels}"
     );
     ensure!(
-        made["metadata"].get("ownerReferences").is_none(),
-        "the MachineConfig has an owner, so its deletion can reboot nodes: {made}"
+        created["metadata"].get("ownerReferences").is_none(),
+        "the MachineConfig has an owner, so its deletion can reboot nodes: {created}"
     );
-    let units = &made["spec"]["config"]["systemd"]["units"];
+    let units = &created["spec"]["config"]["systemd"]["units"];
     ensure!(
         units[0]["name"] == "sriov-config.service"
             && units[1]["name"] == "sriov-config-post-network.service",
@@ -165,7 +165,7 @@ async fn systemd_units_follow_the_mode(scene: &mut Scene) -> Result<()> {
         .await?;
     eventually(PATIENCE, "the units to exist again", async || {
         let now = scene.admin().must_get(MACHINE_CONFIG, UNITS).await?;
-        ensure!(now["spec"] == made["spec"], "{now}");
+        ensure!(now["spec"] == created["spec"], "{now}");
         Ok(())
     })
     .await?;

@@ -87,13 +87,13 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
     .await?;
     ensure!(admin.get(MACHINE_CONFIG, CONFIG).await?.is_none());
     machine_pool(&admin, "workers").await?;
-    let made = eventually(PATIENCE, "the MachineConfig", async || {
+    let created = eventually(PATIENCE, "the MachineConfig", async || {
         has_offload(&admin).await
     })
     .await?;
     ensure!(
-        made["metadata"]["labels"]["machineconfiguration.openshift.io/role"] == "workers",
-        "{made}"
+        created["metadata"]["labels"]["machineconfiguration.openshift.io/role"] == "workers",
+        "{created}"
     );
 
     scene.settled_writes().await?;
@@ -111,7 +111,7 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
     })
     .await?;
     admin.delete(MACHINE_CONFIG, CONFIG).await?;
-    let made = eventually(PATIENCE, "the MachineConfig to exist again", async || {
+    let created = eventually(PATIENCE, "the MachineConfig to exist again", async || {
         has_offload(&admin).await
     })
     .await?;
@@ -123,7 +123,7 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
     throughout(Duration::from_secs(1), "the MachineConfig", async || {
         let now = has_offload(&admin).await?;
         ensure!(
-            now["metadata"]["resourceVersion"] == made["metadata"]["resourceVersion"],
+            now["metadata"]["resourceVersion"] == created["metadata"]["resourceVersion"],
             "{now}"
         );
         Ok(())

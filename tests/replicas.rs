@@ -228,9 +228,9 @@ async fn the_readiness_probe_fails_if_the_webhooks_cannot_respond() -> Result<()
     })
     .await?;
     for (service, name) in crate::support::issuer::ENDPOINTS {
-        let pair = issuer.issue(service)?;
-        let pair = crate::support::issuer::secret(name, "Opaque", &pair, "");
-        scene.admin().create(&pair).await?;
+        let issued = issuer.issue(service)?;
+        let issued = crate::support::issuer::secret(name, "Opaque", &issued, "");
+        scene.admin().create(&issued).await?;
     }
     scene.operator.ready().await?;
     scene.is_ready().await?;

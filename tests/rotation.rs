@@ -25,7 +25,7 @@ struct Pace {
     certificate: u64,
     lasts: u64,
     /// The lowest number of CAs.
-    authorities: usize,
+    cas: usize,
 }
 
 /// `LONG=1` (`make long`) takes three minutes, with a CA lifetime of one minute.
@@ -35,14 +35,14 @@ fn pace() -> Pace {
             ca: 60,
             certificate: 20,
             lasts: 180,
-            authorities: 4,
+            cas: 4,
         };
     }
     Pace {
         ca: 30,
         certificate: 15,
         lasts: 75,
-        authorities: 3,
+        cas: 3,
     }
 }
 
@@ -153,7 +153,7 @@ async fn no_call_fails_during_rotations_and_changes_of_tokens() -> Result<()> {
         ])
         .await?;
     tally.has_no_failures(usize::try_from(pace.lasts)? * 10)?;
-    ensure!(seen.len() >= pace.authorities, "only {} CAs", seen.len());
+    ensure!(seen.len() >= pace.cas, "only {} CAs", seen.len());
     ensure!(revoked, "the first token was not revoked");
     // The API server would deny the old token now.
     second.ready().await?;
@@ -187,7 +187,7 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
         ca: 24,
         certificate: 9,
         lasts: 0,
-        authorities: 0,
+        cas: 0,
     };
     let mut scene = Scene::installed().await?;
     arguments(&mut scene.operator, &pace);
@@ -211,12 +211,12 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
         })
         .await?;
         scene.operator.kill();
-        let made = data.get("next.crt").unwrap_or(&data["ca.crt"]).clone();
+        let created = data.get("next.crt").unwrap_or(&data["ca.crt"]).clone();
         if successor.is_null() {
-            successor = made.clone();
+            successor = created.clone();
         }
         ensure!(
-            made == successor,
+            created == successor,
             "a second rotation began before {phase:?}"
         );
         scene.operator.start()?;
@@ -260,7 +260,7 @@ async fn expired_certificates_are_replaced_immediately() -> Result<()> {
         ca: 15,
         certificate: 10,
         lasts: 0,
-        authorities: 0,
+        cas: 0,
     };
     let mut scene = Scene::installed().await?;
     arguments(&mut scene.operator, &pace);

@@ -44,8 +44,8 @@ async fn the_status_follows_an_installation_until_it_is_ready() -> Result<()> {
     ensure!(ready["certificateMode"] == "self-signed", "{ready}");
     ensure!(ready["leader"]["inForce"] == true, "{}", ready["leader"]);
     for webhook in ready["webhooks"].as_array().into_iter().flatten() {
-        let authorities = webhook["registered"]["caBundle"].as_array();
-        ensure!(authorities.is_some_and(|all| all.len() == 1), "{webhook}");
+        let cas = webhook["registered"]["caBundle"].as_array();
+        ensure!(cas.is_some_and(|all| all.len() == 1), "{webhook}");
         ensure!(webhook["servedBy"]["serving"] == "in-process", "{webhook}");
     }
     for certificate in ready["certificates"].as_array().into_iter().flatten() {

@@ -17,7 +17,7 @@ use crate::{
     names::MAX_SUBDOMAIN,
     stores::{ClusterStores, Unavailable},
     text::{json_error, shorten},
-    validate::{self, ResourceKind, Rules, Subject, Validation},
+    validate::{self, ResourceKind, Subject, Validation, ValidationSettings},
 };
 
 /// Sets the defaults of new and changed custom resources.
@@ -48,11 +48,11 @@ impl AdmissionWebhook for DefaultingWebhook {
 /// Validates new and changed custom resources.
 pub struct ValidatingWebhook {
     stores: Arc<ClusterStores>,
-    rules: Rules,
+    rules: ValidationSettings,
 }
 
 impl ValidatingWebhook {
-    pub fn new(stores: Arc<ClusterStores>, rules: Rules) -> Self {
+    pub fn new(stores: Arc<ClusterStores>, rules: ValidationSettings) -> Self {
         Self { stores, rules }
     }
 
@@ -275,7 +275,7 @@ mod tests {
             .unwrap_or_else(|_| panic!());
         let subject = resource.subject();
         let cluster = Cluster::default();
-        let rules = Rules {
+        let rules = ValidationSettings {
             namespace: "sriov-network-operator".into(),
             dev_mode: false,
         };

@@ -66,7 +66,7 @@ impl PodWebhook {
             None => return Ok(Injection::Unchanged { warnings }),
         };
         let switches = self.stores.switches();
-        let injection = self.stores.look(|watched| {
+        let injection = self.stores.read(|watched| {
             let nads = match listed {
                 None => KnownNads::watched(watched),
                 Some(listed) => KnownNads::listed(watched, listed),

@@ -258,7 +258,7 @@ impl WebhookRoute {
 
     /// Returns the decision of the webhook.
     async fn decide(&self, request: &AdmissionRequest<'_>) -> Result<Decision, HttpError> {
-        // Reviews of SR-IOV resources that wait for a list must not take the places of the pods.
+        // Reviews of SR-IOV resources that wait for a list must not use the permits for reviews of pods.
         let _permit = if self.webhook.is_expensive() {
             None
         } else {

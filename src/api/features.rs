@@ -25,7 +25,7 @@ macro_rules! features {
             }
 
             /// Returns true if the feature is on by default.
-            pub const fn is_default(self) -> bool {
+            pub const fn is_enabled_by_default(self) -> bool {
                 match self {
                     $(Self::$name => $default,)*
                 }
@@ -71,7 +71,7 @@ impl Features {
         self.gates
             .get(feature.name())
             .copied()
-            .unwrap_or(feature.is_default())
+            .unwrap_or(feature.is_enabled_by_default())
     }
 
     /// Returns a warning for each unknown name in the config, sorted by name.

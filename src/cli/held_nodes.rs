@@ -94,7 +94,7 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
             change: pending_change(state, &planner, name),
             waits_for_drain: daemon.waits_for_drain,
             canary: daemon.canary,
-            is_busy: daemon.is_busy,
+            is_draining_or_drained: daemon.is_draining_or_drained,
             progress: progress(daemon, state.down_nodes.contains(name)),
         })
     });

@@ -12,7 +12,7 @@ use crate::settings::Images;
 
 /// The values of the chart.
 const VALUES: &str = include_str!("../../deploy/chart/values.yaml");
-/// The values of the chart, in the order in which the images are printed.
+/// The keys below `images`, in the order in which the command prints them.
 const NAMES: [&str; 9] = [
     OPERATOR,
     "sriovConfigDaemon",

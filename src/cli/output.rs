@@ -117,13 +117,13 @@ pub(crate) fn print_progress(text: impl std::fmt::Display) {
 }
 
 /// Prints one line to standard error.
-pub(crate) fn complain(text: impl std::fmt::Display) {
+pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr(), "{}", escape_control(&text.to_string()));
 }
 
 pub(crate) fn print_error(error: &anyhow::Error) {
     let error = error_chain(error.as_ref());
-    complain(format_args!("sriov-operator: {error}"));
+    print_to_stderr(format_args!("sriov-operator: {error}"));
 }
 
 /// Colors the text of each line if `colors` is true. Control characters in the text must be escaped already.

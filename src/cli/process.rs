@@ -10,7 +10,7 @@ use tracing::{info, warn};
 use super::client::Clients;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
-    inject::Switches,
+    inject::ControlSwitches,
     k8s::reflectors::Reflectors,
     settings::{InjectorSettings, ProcessSettings},
     stores::{Caches, ClusterStores, PodStores},
@@ -140,12 +140,12 @@ fn raise_descriptor_limit() {
     }
 }
 
-/// Returns the switches of the injector that apply if its `ConfigMap` does not set them.
-pub(crate) fn start_up_switches(injector: &InjectorSettings) -> Switches {
-    Switches {
+/// Returns the settings of the injector that apply if the ConfigMap `nri-control-switches` does not set them.
+pub(crate) fn start_up_switches(injector: &InjectorSettings) -> ControlSwitches {
+    ControlSwitches {
         hugepages: injector.inject_hugepage_down_api,
         honor_existing: injector.honor_resources,
-        ..Switches::default()
+        ..ControlSwitches::default()
     }
 }
 

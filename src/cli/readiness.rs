@@ -148,7 +148,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        inject::Switches,
+        inject::ControlSwitches,
         k8s::{fake_api::FakeApi, reflectors::Reflectors},
         stores::{Caches, ClusterStores, PodStores},
     };
@@ -162,7 +162,11 @@ mod tests {
         let readiness = Readiness {
             stores: AdmissionStores {
                 cluster: Some(ClusterStores::new(&caches)),
-                pods: Some(PodStores::new(&caches, &api.client(), &Switches::default())),
+                pods: Some(PodStores::new(
+                    &caches,
+                    &api.client(),
+                    &ControlSwitches::default(),
+                )),
                 caches: caches.clone(),
             },
             certificates: Arc::new(ServingStore::new([])),

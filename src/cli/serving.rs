@@ -38,7 +38,7 @@ use crate::{
     },
     settings::{AdmissionSettings, BindAddress, FailurePolicy, tls::TlsOptions},
     supervisor::ShutdownStage,
-    validate::Rules,
+    validate::ValidationSettings,
 };
 
 /// The admission part of a process.
@@ -135,7 +135,7 @@ fn webhooks(
     admission: &AdmissionSettings,
     published: &PublishedWebhooks,
 ) -> Vec<Arc<dyn AdmissionWebhook>> {
-    let rules = Rules {
+    let rules = ValidationSettings {
         namespace: process.settings.namespace.clone(),
         dev_mode: admission.dev_mode.is_enabled(),
     };
@@ -272,7 +272,7 @@ pub(crate) fn tls_config(
 ) -> Result<Arc<ServerConfig>> {
     let (settings, warnings) = options.served();
     for warning in warnings {
-        warn!(%warning, "TLS settings");
+        warn!(%warning, "ignoring a part of the TLS settings");
     }
     let client_ca = admission.client_ca();
     Ok(tls::configure(

@@ -11,7 +11,7 @@ pub use crate::k8s::call::CallError as Error;
 use crate::{
     certs::{published::PublishedWebhooks, serving::ServingStore},
     health::HealthChecks,
-    inject::LoadedSwitches,
+    inject::LoadedControlSwitches,
     k8s::events::Events,
     metrics::Metrics,
     render::Renderer,
@@ -47,7 +47,7 @@ pub struct Context {
     /// The readiness checks of this process.
     pub readiness: Arc<HealthChecks>,
     /// The `ConfigMap` `nri-control-switches`.
-    pub switches: watch::Receiver<Arc<LoadedSwitches>>,
+    pub switches: watch::Receiver<Arc<LoadedControlSwitches>>,
 }
 
 /// One controller, for one leadership.

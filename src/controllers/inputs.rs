@@ -13,21 +13,21 @@ use crate::k8s::{
 };
 
 /// How long a controller waits for a cache before it logs a warning.
-const LATE: Duration = Duration::from_secs(10);
+const LIST_WARNING_AFTER: Duration = Duration::from_secs(10);
 
 /// The caches that a controller reads during one leadership, and its queue.
 pub struct Inputs<K> {
     pub(super) queue: Queue<K>,
     duty: &'static str,
-    pub(super) lists: Lists,
+    pub(super) lists: FirstLists,
     pub(super) subscriptions: Vec<Subscription>,
 }
 
 /// The first lists of the caches that a controller reads.
 #[derive(Clone, Default)]
-pub struct Lists(Vec<(String, Arc<dyn AnyCache>)>);
+pub struct FirstLists(Vec<(String, Arc<dyn AnyCache>)>);
 
-impl Lists {
+impl FirstLists {
     /// Names the objects that the API server has not shown yet, with its error if there is one.
     pub(crate) fn missing(&self) -> Vec<String> {
         let missing = self
@@ -53,7 +53,10 @@ impl Lists {
     /// Waits for all lists, and logs which one is late and why.
     pub(super) async fn wait(&self, controller: &str) {
         for (name, cache) in &self.0 {
-            while timeout(LATE, cache.health().wait_filled()).await.is_err() {
+            while timeout(LIST_WARNING_AFTER, cache.health().wait_filled())
+                .await
+                .is_err()
+            {
                 let error = cache.health().error().map(tracing::field::display);
                 warn!(
                     controller,
@@ -71,7 +74,7 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
         Self {
             queue: Queue::new(longest_retry),
             duty,
-            lists: Lists::default(),
+            lists: FirstLists::default(),
             subscriptions: Vec::new(),
         }
     }
@@ -82,7 +85,7 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
     }
 
     /// The first lists of all caches that the controller reads until now.
-    pub fn lists(&self) -> &Lists {
+    pub fn lists(&self) -> &FirstLists {
         &self.lists
     }
 

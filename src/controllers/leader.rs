@@ -98,7 +98,7 @@ async fn reconcile<C: Controller>(
     };
     let result = match outcome {
         Outcome::Done => "success",
-        Outcome::Again(_) => "requeue_after",
+        Outcome::RequeueAfter(_) => "requeue_after",
         Outcome::Retry => "error",
     };
     let took = started.elapsed();

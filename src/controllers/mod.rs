@@ -4,11 +4,15 @@
 //! caches -> changes -> keys -> Queue -> reconcile(key): look at the caches -> pure plan -> calls -> record the answers
 //! ```
 //!
-//! A controller says in [`Controller::start`] which caches it reads and which keys a change concerns, and in
-//! [`Controller::reconcile`] what it does about one key. [`run`] does the rest. It runs the controller while this replica is the
-//! leader, waits until the caches are filled, handles each key once at a time and different keys side by side, and backs off
-//! from failures. A reconcile can end at any point, so what it needs to continue is in the cluster. A reconcile without a change
-//! sends no request.
+//! [`Controller::start`] names the caches that a controller reads, and the keys that a change concerns. [`Controller::reconcile`]
+//! handles one key. [`run`] does the rest:
+//!
+//! - It runs the controller while this replica is the leader, after the caches are filled.
+//! - It reconciles different keys side by side, but never one key twice at a time. After a failure, it backs off.
+//! - All reconciles of a controller run in one task, so they interleave only at `.await`. Subscribers of caches run in other tasks.
+//!
+//! A reconcile can end at any point, so the cluster contains everything that the next one needs. A reconcile without a change sends
+//! no request.
 //!
 //! To add a controller: add a folder here, implement [`Controller`], and add it to [`tasks`].
 
@@ -34,7 +38,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::{
     controller::{Context, Controller, Error},
-    inputs::{Inputs, Lists},
+    inputs::{FirstLists, Inputs},
     leader::run,
     node_delays::NodeDelays,
     queue::{Outcome, Queue},

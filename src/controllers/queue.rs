@@ -25,7 +25,7 @@ pub enum Outcome {
     /// Nothing to do until a cache changes.
     Done,
     /// Reconcile again after this time, even if no cache changes.
-    Again(Duration),
+    RequeueAfter(Duration),
     /// Something failed that may work later. Reconcile again after a pause that grows with each failure in a row.
     Retry,
 }
@@ -146,10 +146,10 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
         let mut state = self.0.state.lock();
         let added = state.running.remove(&key).flatten();
         let pause = match outcome {
-            Outcome::Done | Outcome::Again(_) => {
+            Outcome::Done | Outcome::RequeueAfter(_) => {
                 state.failures.remove(&key);
                 match outcome {
-                    Outcome::Again(pause) => Some(pause),
+                    Outcome::RequeueAfter(pause) => Some(pause),
                     _ => None,
                 }
             }
@@ -243,7 +243,7 @@ mod tests {
         queue.done(1, Outcome::Retry);
         assert_eq!(unsettled(), (true, true), "it has failed");
         assert_eq!(queue.next().await, 1);
-        queue.done(1, Outcome::Again(Duration::from_secs(9)));
+        queue.done(1, Outcome::RequeueAfter(Duration::from_secs(9)));
         assert_eq!(unsettled(), (false, false), "it is planned for later");
         let weak = queue.downgrade();
         assert!(weak.upgrade().is_some());
@@ -292,7 +292,7 @@ mod tests {
         assert_eq!(queue.next().await, 1);
         assert_eq!(start.elapsed().as_secs(), 5);
         queue.add_after(1, Duration::from_secs(9));
-        queue.done(1, Outcome::Again(Duration::from_secs(7)));
+        queue.done(1, Outcome::RequeueAfter(Duration::from_secs(7)));
         assert_eq!(queue.next().await, 1);
         assert_eq!(start.elapsed().as_secs(), 12);
     }

@@ -78,21 +78,21 @@ pub enum Cordon {
 }
 
 /// Returns whether the node is draining or drained, so that it counts toward the budget.
-pub fn is_busy(current: Option<&str>) -> bool {
+pub fn is_draining_or_drained(current: Option<&str>) -> bool {
     matches!(current, Some(DRAINING | DRAIN_COMPLETE))
 }
 
 /// Returns whether the config daemon has a request.
-pub fn is_asking(wanted: Option<&str>) -> bool {
+pub fn has_drain_request(wanted: Option<&str>) -> bool {
     wanted.is_some_and(|wanted| wanted != IDLE)
 }
 
 /// Returns whether the config daemon has to do the next step. Otherwise, it waits until the node is drained, or the drain has ended.
 pub fn is_daemon_next(wanted: Option<&str>, current: Option<&str>) -> bool {
-    if is_asking(wanted) {
+    if has_drain_request(wanted) {
         current == Some(DRAIN_COMPLETE)
     } else {
-        !is_busy(current)
+        !is_draining_or_drained(current)
     }
 }
 
@@ -116,7 +116,7 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
             desired: !state.has_desired,
         };
     };
-    let busy = is_busy(Some(current));
+    let busy = is_draining_or_drained(Some(current));
     let request = match wanted {
         IDLE if !busy && node.cordoned_by_operator => {
             return DrainStep::End {
@@ -209,7 +209,7 @@ mod tests {
             current: Some(current),
             has_desired: true,
             external: false,
-            started_by_operator: is_busy(Some(current)),
+            started_by_operator: is_draining_or_drained(Some(current)),
         }
     }
 

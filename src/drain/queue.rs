@@ -1,4 +1,4 @@
-//! The order in which nodes will drain, for a preview. [`DrainBudget`](super::Budget) decides when a node really drains.
+//! The order in which nodes will drain, for a preview. [`DrainBudget`](super::DrainBudget) decides when a node really drains.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

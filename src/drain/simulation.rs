@@ -89,9 +89,9 @@ impl World {
         self.queue.clone_from(&self.asking);
     }
 
-    fn wake(&mut self, woken: &[Arc<str>]) {
+    fn enqueue(&mut self, enqueued: &[Arc<str>]) {
         let node = |name: &Arc<str>| name.strip_prefix("node-")?.parse::<usize>().ok();
-        self.queue.extend(woken.iter().filter_map(node));
+        self.queue.extend(enqueued.iter().filter_map(node));
     }
 
     fn tell(&mut self, node: usize, news: News) {
@@ -142,15 +142,15 @@ impl World {
             Some(true) => drop(self.asking.remove(&node)),
             // The API server has denied the write, or the node does not exist. So the operator knows that it wrote nothing.
             Some(false) | None => {
-                let woken = self.budget.give_back(&name(node));
-                self.wake(&woken);
+                let enqueued = self.budget.give_back(&name(node));
+                self.enqueue(&enqueued);
                 self.queue.insert(node);
             }
         }
     }
 
     fn hear(&mut self, node: usize) {
-        let woken = match self.news.entry(node).or_default().pop_front() {
+        let enqueued = match self.news.entry(node).or_default().pop_front() {
             Some(News::Busy(busy)) => self.budget.set_busy(&name(node), busy),
             Some(News::Present(present)) => {
                 let labels = present.then(LabelList::default);
@@ -158,7 +158,7 @@ impl World {
             }
             None => return,
         };
-        self.wake(&woken);
+        self.enqueue(&enqueued);
         if self.asking.contains(&node) {
             self.queue.insert(node);
         }

@@ -6,13 +6,13 @@ use serde_json::Value;
 
 use super::{
     selection::{DEFAULT_NETWORK, NETWORKS},
-    switches::Switches,
+    switches::ControlSwitches,
 };
 
 /// Returns a CEL expression that is true for a pod with a network annotation, or with the label of a user-defined injection.
 ///
 /// The expression must not fail for any pod, because the API server would deny the pod.
-pub fn match_condition(switches: &Switches) -> String {
+pub fn match_condition(switches: &ControlSwitches) -> String {
     let annotations = "object.metadata.annotations";
     let mut condition = format!(
         "has({annotations}) && ({} in {annotations} || {} in {annotations})",
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn the_condition_contains_both_annotations_and_the_labels_of_injections() {
-        let mut switches = Switches::default();
+        let mut switches = ControlSwitches::default();
         let base = "has(object.metadata.annotations) && \
             (\"k8s.v1.cni.cncf.io/networks\" in object.metadata.annotations || \
             \"v1.multus-cni.io/default-network\" in object.metadata.annotations)";

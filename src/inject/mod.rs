@@ -1,7 +1,7 @@
 //! Injects network resources into pods, as pure functions: a pod and a view of the cluster go in, and a patch comes out.
 //!
 //! [`decide`] reads which networks the pod attaches to, counts the devices that they need, and creates the patch that requests
-//! the devices. The caller passes the NADs (network attachment definitions) and the switches. If the watch of the NADs may lag
+//! the devices. The caller passes the NADs (network attachment definitions) and the ConfigMap `nri-control-switches`. If the watch of the NADs may lag
 //! behind, the caller lists them and calls [`decide`] again:
 //!
 //! ```text
@@ -37,7 +37,7 @@ pub use self::{
     pod::PodReview,
     resources::INJECTED_RESOURCES,
     selection::{DEFAULT_NETWORK, NETWORKS},
-    switches::{CONFIG_KEY, LoadedSwitches, Switches},
+    switches::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
 };
 use self::{
     networks::{Attachments, SelectedNetworks},
@@ -81,7 +81,7 @@ pub enum Injection {
 pub fn decide(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
-    switches: &Switches,
+    switches: &ControlSwitches,
     multus_namespace: &str,
 ) -> Injection {
     let mut warnings = Vec::new();
@@ -100,7 +100,7 @@ pub fn decide(
 fn inject(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
-    switches: &Switches,
+    switches: &ControlSwitches,
     multus_namespace: &str,
     warnings: &mut Vec<String>,
 ) -> Result<Option<Vec<u8>>, NoPatch> {
@@ -153,7 +153,7 @@ fn inject(
 /// Returns the annotations that the labels of the pod request. The last injection of a key counts.
 fn injected_annotations<'s>(
     pod: &PodReview<'_>,
-    switches: &'s Switches,
+    switches: &'s ControlSwitches,
 ) -> BTreeMap<&'s str, &'s str> {
     let mut injected = BTreeMap::new();
     for (label, annotations) in &switches.injections {
@@ -170,7 +170,7 @@ fn injected_annotations<'s>(
 fn inject_resources<'p>(
     spec: &PodSpecParts<'_>,
     attachments: &Attachments<'_>,
-    switches: &Switches,
+    switches: &ControlSwitches,
     annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
     patch: &mut Patch,
 ) -> Result<Option<String>, FieldError> {

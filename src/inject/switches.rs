@@ -24,7 +24,7 @@ const ANNOTATIONS: &str = "/metadata/annotations";
 
 /// The runtime settings of the injector.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Switches {
+pub struct ControlSwitches {
     /// If true, containers get files with their hugepages.
     pub hugepages: bool,
     /// If true, the injector adds the devices of the networks to the devices that the containers already request.
@@ -33,20 +33,20 @@ pub struct Switches {
     pub injections: BTreeMap<String, BTreeMap<String, String>>,
 }
 
-/// The switches from the ConfigMap, with the entries that the injector ignores.
+/// The settings from the ConfigMap, with the entries that the injector ignores.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LoadedSwitches {
-    pub switches: Switches,
+pub struct LoadedControlSwitches {
+    pub switches: ControlSwitches,
     /// One line for each ignored entry, for the log and an Event: the entry, its value and what is allowed.
     pub ignored: Vec<String>,
 }
 
-impl LoadedSwitches {
+impl LoadedControlSwitches {
     /// Parses the text of the key [`CONFIG_KEY`], which is `None` if the ConfigMap or the key is missing. A missing feature has
     /// the value of `start_up`.
-    pub fn parse(text: Option<&str>, start_up: &Switches) -> Self {
+    pub fn parse(text: Option<&str>, start_up: &ControlSwitches) -> Self {
         let mut loaded = Self {
-            switches: Switches {
+            switches: ControlSwitches {
                 hugepages: start_up.hugepages,
                 honor_existing: start_up.honor_existing,
                 injections: BTreeMap::new(),
@@ -165,14 +165,14 @@ mod tests {
 
     use super::*;
 
-    const START_UP: Switches = Switches {
+    const START_UP: ControlSwitches = ControlSwitches {
         hugepages: true,
         honor_existing: false,
         injections: BTreeMap::new(),
     };
 
-    fn load(text: &str) -> LoadedSwitches {
-        LoadedSwitches::parse(Some(text), &START_UP)
+    fn load(text: &str) -> LoadedControlSwitches {
+        LoadedControlSwitches::parse(Some(text), &START_UP)
     }
 
     #[test]
@@ -211,10 +211,10 @@ mod tests {
         ] {
             assert_eq!(features(text), expected, "{text}");
         }
-        let missing = LoadedSwitches::parse(None, &START_UP);
+        let missing = LoadedControlSwitches::parse(None, &START_UP);
         assert_eq!(
             missing,
-            LoadedSwitches {
+            LoadedControlSwitches {
                 switches: START_UP,
                 ignored: vec![]
             }
@@ -283,12 +283,12 @@ mod tests {
 
     #[test]
     fn the_start_up_values_contain_no_injections() {
-        let start_up = Switches {
+        let start_up = ControlSwitches {
             injections: BTreeMap::from([("a".to_owned(), BTreeMap::new())]),
             ..START_UP
         };
         assert!(
-            LoadedSwitches::parse(None, &start_up)
+            LoadedControlSwitches::parse(None, &start_up)
                 .switches
                 .injections
                 .is_empty()

@@ -1,6 +1,6 @@
 //! Waits until the API server may know a kind that it did not know before.
 //!
-//! The definition of the kind is watched by name, so that the objects appear as soon as the kind does.
+//! The CRD of the kind is watched by name, so that the objects appear as soon as the kind does.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ use super::{
     health::Health,
 };
 
-/// The number of lists after a change of the definition, because the API server needs a moment to serve the kind.
+/// The number of lists after a change of the CRD, because the API server needs a moment to serve the kind.
 const TRIES: u32 = 20;
 const TRY_PAUSE: Duration = Duration::from_millis(500);
-/// The pause between two lists if the definition does not change. Another API server may know the kind.
+/// The pause between two lists if the CRD does not change. Another API server may know the kind.
 const UNKNOWN_KIND_PAUSE: Duration = Duration::from_secs(300);
-/// The same pause if the operator cannot read the definition.
+/// The same pause if the operator cannot read the CRD.
 const UNKNOWN_DEFINITION_PAUSE: Duration = Duration::from_secs(60);
 /// The period in which the cache of a missing kind reports that it is current.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(20);
@@ -28,8 +28,8 @@ const SIGN_OF_LIFE: Duration = Duration::from_secs(20);
 /// A kind that the API server does not know.
 pub(super) struct MissingKind {
     client: Client,
-    definition: Collection,
-    /// The version up to which changes of the definition are known.
+    crd: Collection,
+    /// The version up to which changes of the CRD are known.
     version: Option<u64>,
     tries: u32,
 }
@@ -38,13 +38,13 @@ impl MissingKind {
     pub(super) fn new(client: &Client, collection: &Collection) -> Self {
         Self {
             client: client.clone(),
-            definition: collection.definition(),
+            crd: collection.crd(),
             version: None,
             tries: 0,
         }
     }
 
-    /// Waits until it is worth listing the kind again: its definition exists and is new or changed, or minutes have
+    /// Waits until it is worth listing the kind again: its CRD exists and is new or changed, or minutes have
     /// passed.
     pub(super) async fn may_exist(&mut self, health: &Health) {
         if self.tries > 0 {
@@ -75,13 +75,13 @@ impl MissingKind {
     }
 
     async fn definition_changed(&mut self) -> Result<(), CallError> {
-        let what = self.definition.name().to_owned();
+        let what = self.crd.name().to_owned();
         let mut version = if let Some(version) = self.version {
             version
         } else {
             let mut exists = false;
             let list = self
-                .definition
+                .crd
                 .list(&self.client, |page| exists |= !page.is_empty());
             let version = list.await?;
             self.version = Some(version);
@@ -91,15 +91,15 @@ impl MissingKind {
             version
         };
         loop {
-            let events = self.definition.watch(&self.client, version).await?;
+            let events = self.crd.watch(&self.client, version).await?;
             let mut events = std::pin::pin!(events);
             while let Some(event) = call_within(SILENCE, "watch", &what, events.try_next()).await? {
                 match event {
-                    WatchEvent::Added(definition) | WatchEvent::Modified(definition) => {
-                        self.version = Some(definition.version);
+                    WatchEvent::Added(crd) | WatchEvent::Modified(crd) => {
+                        self.version = Some(crd.version);
                         return Ok(());
                     }
-                    WatchEvent::Deleted(definition) => version = definition.version,
+                    WatchEvent::Deleted(crd) => version = crd.version,
                     WatchEvent::Bookmark(bookmark) => {
                         version = bookmark
                             .metadata

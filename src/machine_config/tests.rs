@@ -181,17 +181,17 @@ fn a_changed_machine_config_is_applied_again() {
 
 #[test]
 fn machine_configs_of_both_operators_are_current() {
-    let mut made = machine_config("workers");
-    assert_eq!(made["metadata"]["name"], CONFIG);
-    assert!(is_current(&made, "workers"));
-    assert!(!is_current(&made, "others"));
+    let mut created = machine_config("workers");
+    assert_eq!(created["metadata"]["name"], CONFIG);
+    assert!(is_current(&created, "workers"));
+    assert!(!is_current(&created, "others"));
     // The object of the upstream operator has no label of this operator, and has more fields.
-    made["metadata"]["labels"] = json!({ ROLE: "workers" });
-    made["spec"]["fips"] = json!(false);
-    made["spec"]["kernelArguments"] = Value::Null;
-    assert!(is_current(&made, "workers"));
-    made["spec"]["config"]["systemd"]["units"][0]["dropins"] = json!([]);
-    assert!(!is_current(&made, "workers"));
+    created["metadata"]["labels"] = json!({ ROLE: "workers" });
+    created["spec"]["fips"] = json!(false);
+    created["spec"]["kernelArguments"] = Value::Null;
+    assert!(is_current(&created, "workers"));
+    created["spec"]["config"]["systemd"]["units"][0]["dropins"] = json!([]);
+    assert!(!is_current(&created, "workers"));
 }
 
 #[test]

@@ -55,7 +55,7 @@ impl NetworkSettings {
 
 /// The `NetworkAttachmentDefinition` that a network needs. It has the name of the network.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct NetworkDefinition {
+pub struct WantedNad {
     /// The network.
     pub network: NetworkRef,
     /// The namespace of the `NetworkAttachmentDefinition`.
@@ -70,7 +70,7 @@ pub struct NetworkDefinition {
     pub metadata: PassedMetadata,
 }
 
-impl NetworkDefinition {
+impl WantedNad {
     /// Derives it from the spec of a network, which is null if the network has none. A network that is not stored has no uid.
     ///
     /// # Errors

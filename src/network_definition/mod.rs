@@ -15,8 +15,8 @@ use std::fmt;
 
 pub use config::{CommonFields, NetworkSpec};
 pub use definition::{
-    LAST_NAMESPACE_ANNOTATION, NetworkDefinition, NetworkSettings, OWNER_ANNOTATION,
-    RESOURCE_ANNOTATION, check_spec, config_fingerprint, fingerprint,
+    LAST_NAMESPACE_ANNOTATION, NetworkSettings, OWNER_ANNOTATION, RESOURCE_ANNOTATION, WantedNad,
+    check_spec, config_fingerprint, fingerprint,
 };
 pub use passed_metadata::PassedMetadata;
 

@@ -25,7 +25,7 @@ pub struct NodeView<'a> {
 
 /// The desired state of a node.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Plan {
+pub struct NodePlan {
     /// The spec of the node state.
     pub spec: SriovNetworkNodeStateSpec,
     /// The device plugin runs on the node.

@@ -47,14 +47,14 @@ use crate::{
     text::quote,
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
-pub use desired_state::{NodeView, Plan};
+pub use desired_state::{NodePlan, NodeView};
 pub use merge::PolicyProblem;
 use merge::{Group, MergedNic};
 pub use plugin::Resource;
 pub use waiting::{WaitingNic, waiting_nics};
 
 /// Computes the desired state of a node.
-pub fn plan(view: &NodeView<'_>) -> Plan {
+pub fn plan(view: &NodeView<'_>) -> NodePlan {
     let mut policies = ordered(view.policies);
     let system = System {
         rdma_mode: view.rdma_mode.map(str::to_owned),
@@ -70,7 +70,7 @@ pub fn plan(view: &NodeView<'_>) -> Plan {
     } else {
         Bridges::default()
     };
-    Plan {
+    NodePlan {
         enabled: !merged.is_empty(),
         resources: Some(plugin::resources(view.nics, &merged, view.nic_ids)),
         spec: SriovNetworkNodeStateSpec {

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    desired_state::{NodeView, Plan},
+    desired_state::{NodePlan, NodeView},
     plan,
     rdma::{self, RdmaMode},
 };
@@ -64,7 +64,7 @@ impl SelectedNode {
     /// part.
     ///
     /// This takes long if the node reports many NICs. So it uses no cluster, which would be locked meanwhile.
-    pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> Plan {
+    pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
         let policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
         plan(&NodeView {
             nics: &self.nics,

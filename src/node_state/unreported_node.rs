@@ -1,7 +1,7 @@
 //! The desired state of a node that has not reported its NICs: the parts of the stored spec that belong to policies that still select
 //! the node.
 
-use super::desired_state::{NodeView, Plan};
+use super::desired_state::{NodePlan, NodeView};
 use crate::{
     api::{
         SriovNetworkNodeStateSpec,
@@ -11,10 +11,10 @@ use crate::{
 };
 
 /// Computes the desired state without the NICs, because the config daemon lists none while it starts.
-pub(super) fn plan(view: &NodeView<'_>, policies: &[&ParsedPolicy], system: System) -> Plan {
+pub(super) fn plan(view: &NodeView<'_>, policies: &[&ParsedPolicy], system: System) -> NodePlan {
     let (interfaces, bridges) = stored_parts(view.stored, policies, view.bridges);
     let enabled = !interfaces.is_empty();
-    Plan {
+    NodePlan {
         spec: SriovNetworkNodeStateSpec {
             bridges: Some(bridges),
             interfaces: Some(interfaces),

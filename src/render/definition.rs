@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::{ComponentError, ObjectName, RenderInput, Warning, context::to_value};
+use super::{ComponentError, ObjectName, RenderInput, RenderWarning, context::to_value};
 use crate::api::SriovOperatorConfigSpec;
 
 /// A component that the config can deploy.
@@ -25,7 +25,7 @@ pub(super) struct ComponentDefinition {
 pub(super) struct ComponentValues {
     pub(super) values: Map<String, Value>,
     /// Parts of the config or of the settings that the component ignores.
-    pub(super) warnings: Vec<Warning>,
+    pub(super) warnings: Vec<RenderWarning>,
 }
 
 impl ComponentValues {

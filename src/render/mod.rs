@@ -7,7 +7,7 @@
 //! All templates read the same context ([`RenderInput`]). The files in `components` define when a component is enabled, and add the
 //! few values that a template cannot compute. The reconciler renders each [`Component`] alone, and `sriov-operator render` calls [`all`].
 
-mod catalogue;
+mod catalog;
 mod component;
 mod components;
 mod conditions;
@@ -23,7 +23,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-pub use catalogue::{DEVICE_PLUGIN_CONFIG, ObjectName, SWITCHES};
+pub use catalog::{DEVICE_PLUGIN_CONFIG, ObjectName, SWITCHES};
 pub use component::Component;
 pub use context::{Owner, Owners, Registration, RenderInput};
 pub use error::{ComponentError, RenderError};
@@ -34,14 +34,14 @@ use crate::settings::tls::TlsWarning;
 
 /// A part of the config or of the settings that the operator ignores.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Warning {
+pub enum RenderWarning {
     /// A name in `spec.configDaemonEnvVars` that the operator sets itself.
     ReservedVariable(String),
     /// A TLS setting that the proxy of the metrics exporter does not support.
     ProxyTls(TlsWarning),
 }
 
-impl fmt::Display for Warning {
+impl fmt::Display for RenderWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::ReservedVariable(name) => write!(
@@ -69,7 +69,7 @@ pub struct Rendered {
     pub objects: Vec<Value>,
     /// The objects to create if they are missing. Afterwards, the operator changes only their metadata.
     pub created_once: Vec<Value>,
-    pub warnings: Vec<Warning>,
+    pub warnings: Vec<RenderWarning>,
 }
 
 impl Component {
@@ -80,20 +80,20 @@ impl Component {
     pub fn render(
         self,
         renderer: &Renderer,
-        facts: &RenderInput<'_>,
+        input: &RenderInput<'_>,
         owners: &Owners,
     ) -> Result<DesiredComponent, ComponentError> {
-        if !self.is_enabled(facts.config) {
+        if !self.is_enabled(input.config) {
             return Ok(DesiredComponent::Off);
         }
-        let Some(own) = (self.definition().values)(facts)? else {
+        let Some(own) = (self.definition().values)(input)? else {
             return Ok(DesiredComponent::Off);
         };
-        let mut context = facts.context()?;
+        let mut context = input.context()?;
         context.extend(own.values);
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
-            objects::stamp(object, owners);
+            objects::set_label_and_owner(object, owners);
         }
         let (created_once, objects) = objects
             .into_iter()
@@ -109,9 +109,9 @@ impl Component {
 /// Renders every component, in the order in which the operator reconciles them. An error affects only its component.
 pub fn all(
     renderer: &Renderer,
-    facts: &RenderInput<'_>,
+    input: &RenderInput<'_>,
     owners: &Owners,
 ) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
-    let render = |component: Component| (component, component.render(renderer, facts, owners));
+    let render = |component: Component| (component, component.render(renderer, input, owners));
     Component::ALL.into_iter().map(render).collect()
 }

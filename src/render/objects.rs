@@ -152,7 +152,7 @@ fn unique(name: &str, items: &[Value]) -> Result<(), String> {
 ///
 /// The config owns the objects in its namespace, so that Kubernetes deletes them together. The namespace owns the others, so that
 /// Kubernetes deletes them even if no operator runs. A `MachineConfig` has no owner, because its deletion reboots nodes.
-pub(super) fn stamp(object: &mut Value, owners: &Owners) {
+pub(super) fn set_label_and_owner(object: &mut Value, owners: &Owners) {
     let kind = object.get("kind").cloned();
     let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) else {
         return;
@@ -263,7 +263,7 @@ mod tests {
             if !namespace.is_null() {
                 object["metadata"]["namespace"] = namespace;
             }
-            stamp(&mut object, &owners);
+            set_label_and_owner(&mut object, &owners);
             assert_eq!(object["metadata"]["labels"][MANAGED_BY_LABEL], MANAGED_BY);
             object["metadata"]["ownerReferences"].clone()
         };

@@ -52,7 +52,7 @@ pub struct HeldNodeView<'a> {
     /// True if the config daemon asks for a drain that has not begun.
     pub waits_for_drain: bool,
     /// True if the node is draining or drained.
-    pub is_busy: bool,
+    pub is_draining_or_drained: bool,
     pub canary: Option<CanaryMark>,
     pub progress: CanaryProgress,
 }

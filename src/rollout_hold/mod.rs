@@ -10,13 +10,14 @@
 //!
 //! # The rules
 //!
-//! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both.
+//! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both. The canaries of the
+//!   config are those of the nodes without a pool.
 //! - An invalid annotation holds everything that its object can hold.
 //! - A closed maintenance window holds changes that need a drain, or all changes.
 //! - With canaries, the first nodes of the pool change, and the others wait until those are ready for some time. The node states of the
 //!   canaries have annotations, so that another leader continues the rollout. When no node of the pool has a pending change, the rollout
 //!   has ended, and the operator removes the annotations.
-//! - A node whose drain has begun does not wait for canaries. It may need the change to end its drain, and the canaries may need its place.
+//! - A node whose drain has begun does not wait for canaries. It may need the change to end its drain, and the canaries may need its share of `maxUnavailable`.
 
 mod canaries;
 mod canary_mark;
@@ -84,7 +85,7 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
                 .nodes
                 .insert(node.name, HoldDecision::Hold { hold, pool });
         } else if let Some(change) = &node.change {
-            if change.has_new_spec && (!node.is_busy || node.canary.is_some()) {
+            if change.has_new_spec && (!node.is_draining_or_drained || node.canary.is_some()) {
                 group.free.push(node);
             } else {
                 let release = HoldDecision::Release { is_canary: false };

@@ -55,9 +55,9 @@ impl DrainPhase {
     pub fn new(wanted: Option<&str>, current: Option<&str>) -> Self {
         if current == Some(DRAIN_COMPLETE) {
             Self::Drained
-        } else if protocol::is_busy(current) {
+        } else if protocol::is_draining_or_drained(current) {
             Self::Draining
-        } else if protocol::is_asking(wanted) {
+        } else if protocol::has_drain_request(wanted) {
             Self::Requested
         } else {
             Self::Idle

@@ -54,7 +54,7 @@ pub struct ServerOptions {
     /// The time between two requests of a connection.
     pub idle_timeout: Duration,
     /// The time for requests in progress after the listener has closed.
-    pub drain_timeout: Duration,
+    pub shutdown_timeout: Duration,
     /// Cancelled after the drain timeout. The handlers must respond within one second then.
     pub give_up: CancellationToken,
 }
@@ -76,7 +76,7 @@ impl Default for ServerOptions {
             header_timeout: Duration::from_secs(10),
             request_timeout: Duration::from_secs(35),
             idle_timeout: Duration::from_secs(150),
-            drain_timeout: Duration::from_secs(10),
+            shutdown_timeout: Duration::from_secs(10),
             give_up: CancellationToken::new(),
         }
     }
@@ -92,7 +92,7 @@ impl ServerOptions {
             header_timeout: short,
             request_timeout: short,
             idle_timeout: short,
-            drain_timeout: Duration::from_secs(1),
+            shutdown_timeout: Duration::from_secs(1),
             ..Self::default()
         }
     }
@@ -163,7 +163,7 @@ const WARNING_PERIOD: Duration = Duration::from_secs(10);
 /// Serves `router` on `listener` until `shutdown`, with TLS if `tls` is set.
 ///
 /// After `shutdown`, the server answers the requests in progress and closes idle connections. This takes at most
-/// `drain_timeout` and one second. Returns an error only if the listener is unusable from the start.
+/// `shutdown_timeout` and one second. Returns an error only if the listener is unusable from the start.
 pub async fn serve(
     listener: TcpListener,
     tls: Option<SharedTlsConfig>,
@@ -220,10 +220,10 @@ pub async fn serve(
     }
     drop(listener);
     stages.closing.cancel();
-    info!(%address, connections = tasks.len(), "draining");
+    info!(%address, connections = tasks.len(), "closing the listener");
     stages.draining.cancel();
     tasks.close();
-    if timeout(server.options.drain_timeout, tasks.wait())
+    if timeout(server.options.shutdown_timeout, tasks.wait())
         .await
         .is_err()
     {

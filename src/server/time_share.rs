@@ -1,7 +1,7 @@
 //! Divides the processor time between the client addresses.
 //!
-//! The runtime gives each connection a turn, so a client with a thousand busy connections would get a thousand turns before a probe,
-//! the Lease or an API server gets one. Therefore, all connections of an address wait for the other tasks after a few milliseconds.
+//! The runtime gives each connection a turn. A client with a thousand busy connections would delay the probes, the Lease and the API
+//! servers by a thousand turns. Therefore, all connections of an address wait for the other tasks after a few milliseconds.
 //! This covers each kind of work: handshakes, HTTP and decisions.
 
 use std::{

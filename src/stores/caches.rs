@@ -6,13 +6,13 @@ use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde::de::DeserializeOwned;
 
 use super::{
-    definitions::{self, StoredDefinition},
     namespaces::NamespaceSummary,
     node_states::NodeStateSummary,
     nodes::NodeSummary,
     openshift::{ApiServerConfig, Infrastructure, MachineConfigSummary, MachinePool},
     policies::{ConfigMapData, StoredPolicy, SupportedNics},
     pools::StoredPool,
+    stored_nad::{self, StoredNad},
 };
 use crate::{
     api::{
@@ -20,7 +20,7 @@ use crate::{
         SriovOperatorConfig,
     },
     cluster::{nics::NicPool, supported_nics},
-    inject::{CONFIG_KEY, LoadedSwitches, Switches},
+    inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
     k8s::{
         apply::{Kind, LiveObject},
         cache::{Cache, CacheStatus, Cached, from_json},
@@ -128,22 +128,24 @@ impl Caches {
     }
 
     /// The `NetworkAttachmentDefinition`s of all namespaces.
-    pub fn definitions(&self) -> Cache<StoredDefinition> {
+    pub fn nads(&self) -> Cache<StoredNad> {
         let resource_keys = Arc::clone(&self.resource_keys);
-        let decode = move |text: &str| StoredDefinition::decode(text, &resource_keys);
-        self.reflectors
-            .cache_with(definitions::collection(), decode)
+        let decode = move |text: &str| StoredNad::decode(text, &resource_keys);
+        self.reflectors.cache_with(stored_nad::collection(), decode)
     }
 
     /// The `ConfigMap` `nri-control-switches`. `start_up` applies to what it does not set.
-    pub fn switches(&self, start_up: Switches) -> Cache<LoadedSwitches> {
+    pub fn switches(&self, start_up: ControlSwitches) -> Cache<LoadedControlSwitches> {
         let config_map = Collection::of::<ConfigMap>(Some(&self.namespace))
             .required()
             .named(SWITCHES);
         self.reflectors.cache_with(config_map, move |text| {
             let ConfigMapData { data } = from_json(text)?;
             let text = data.as_ref().and_then(|data| data.get(CONFIG_KEY));
-            Ok(LoadedSwitches::parse(text.map(String::as_str), &start_up))
+            Ok(LoadedControlSwitches::parse(
+                text.map(String::as_str),
+                &start_up,
+            ))
         })
     }
 

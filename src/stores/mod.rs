@@ -7,9 +7,8 @@
 
 mod caches;
 mod cluster;
-mod definitions;
 mod matched_nodes;
-mod nads;
+mod nad_list;
 mod namespaces;
 mod node_states;
 mod nodes;
@@ -20,6 +19,7 @@ mod policies;
 mod pools;
 mod recent;
 mod reported_status;
+mod stored_nad;
 
 use std::collections::BTreeMap;
 
@@ -31,10 +31,8 @@ pub use crate::k8s::{
 };
 pub use caches::{Caches, SWITCHES};
 pub use cluster::{ClusterStores, Unavailable};
-pub(crate) use definitions::DefinitionOwner;
-pub use definitions::StoredDefinition;
 pub use matched_nodes::StoredStatus;
-pub use nads::NadListError;
+pub use nad_list::NadListError;
 pub use namespaces::NamespaceSummary;
 pub use node_states::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use nodes::{NodeSummary, OPERATOR};
@@ -43,6 +41,8 @@ pub use platform::Platform;
 pub use pods::PodStores;
 pub use policies::{StoredPolicy, SupportedNics};
 pub use pools::StoredPool;
+pub(crate) use stored_nad::NadOwner;
+pub use stored_nad::StoredNad;
 
 /// The name of the `DaemonSet` of the config daemon.
 pub const CONFIG_DAEMON: &str = "sriov-network-config-daemon";

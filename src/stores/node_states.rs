@@ -277,11 +277,11 @@ impl NodeStateSummary {
     /// daemon.
     pub fn idle_since(&self, wanted: Option<&str>) -> Option<Timestamp> {
         self.unfinished_since
-            .filter(|_| is_daemon_next(wanted, self.current()))
+            .filter(|_| is_daemon_next(wanted, self.drain_progress()))
     }
 
     /// How far the operator is with the drain of the node.
-    pub fn current(&self) -> Option<&str> {
+    pub fn drain_progress(&self) -> Option<&str> {
         self.drain.current.as_deref()
     }
 
@@ -298,7 +298,7 @@ impl NodeStateSummary {
     /// The state as the rules for drains see it.
     pub fn view(&self) -> StateView<'_> {
         StateView {
-            current: self.current(),
+            current: self.drain_progress(),
             has_desired: self.drain.has_desired,
             external: self.drain.external,
             started_by_operator: self.drain.started,
@@ -401,6 +401,6 @@ mod tests {
         let answer = json!({"annotations": {CURRENT_STATE: "Draining"}});
         let answer = serde_json::from_value(answer).unwrap();
         let written = idle.with_spec(WrittenState::default(), &answer);
-        assert_eq!(written.current(), Some("Draining"));
+        assert_eq!(written.drain_progress(), Some("Draining"));
     }
 }

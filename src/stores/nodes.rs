@@ -84,7 +84,7 @@ impl From<NodeBody> for NodeSummary {
 
 impl NodeSummary {
     /// The request of the config daemon.
-    pub fn wanted(&self) -> Option<&str> {
+    pub fn drain_request(&self) -> Option<&str> {
         self.annotations.as_ref()?.wanted.as_deref()
     }
 
@@ -97,7 +97,7 @@ impl NodeSummary {
     pub fn view(&self) -> DrainNodeView<'_> {
         let cordoned_by = || self.annotations.as_ref()?.cordoned_by.as_deref();
         DrainNodeView {
-            wanted: self.wanted(),
+            wanted: self.drain_request(),
             unschedulable: self.unschedulable,
             cordoned_by_operator: cordoned_by() == Some(OPERATOR),
         }

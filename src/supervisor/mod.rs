@@ -58,7 +58,7 @@ const STOP_AFTER_FAILURE: Stop = Stop {
 
 /// Why the process exits with an error.
 #[derive(Debug, thiserror::Error)]
-pub enum Failure {
+pub enum TaskFailure {
     #[error("{task} failed: {source}")]
     Failed { task: String, source: TaskError },
     #[error("{task} panicked: {message}")]
@@ -131,12 +131,12 @@ impl Supervisor {
 
     /// Runs until a signal or a failure, and then stops the stages in their order.
     ///
-    /// After a second signal, this returns [`Failure::Forced`] at once and aborts the running tasks.
+    /// After a second signal, this returns [`TaskFailure::Forced`] at once and aborts the running tasks.
     pub async fn run(
         mut self,
         mut signals: mpsc::Receiver<StopSignal>,
         stop: Stop,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), TaskFailure> {
         let outcome = tokio::select! {
             signal = next_signal(&mut signals) => {
                 info!(%signal, delay = ?stop.delay, "stopping");
@@ -156,7 +156,7 @@ impl Supervisor {
             biased;
             _ = next_signal(&mut signals) => {
                 error!("received a second signal, exiting at once");
-                Err(Failure::Forced)
+                Err(TaskFailure::Forced)
             }
             stopped = self.stop(patience) => stopped,
         };
@@ -164,7 +164,7 @@ impl Supervisor {
     }
 
     /// Waits for the first task to exit. Without tasks, this never returns.
-    async fn first_end(&mut self) -> Failure {
+    async fn first_end(&mut self) -> TaskFailure {
         match self.tasks.join_next_with_id().await {
             Some(ended) => self.failure(ended),
             None => std::future::pending().await,
@@ -172,16 +172,16 @@ impl Supervisor {
     }
 
     /// Returns the failure of a task that exited before its stage stopped.
-    fn failure(&mut self, ended: Result<(Id, Result<(), TaskError>), JoinError>) -> Failure {
+    fn failure(&mut self, ended: Result<(Id, Result<(), TaskError>), JoinError>) -> TaskFailure {
         match ended {
-            Ok((id, Ok(()))) => Failure::Ended {
+            Ok((id, Ok(()))) => TaskFailure::Ended {
                 task: self.forget(id),
             },
-            Ok((id, Err(source))) => Failure::Failed {
+            Ok((id, Err(source))) => TaskFailure::Failed {
                 task: self.forget(id),
                 source,
             },
-            Err(error) => Failure::Panicked {
+            Err(error) => TaskFailure::Panicked {
                 task: self.forget(error.id()),
                 message: join_error_message(error),
             },
@@ -194,7 +194,7 @@ impl Supervisor {
     }
 
     /// Stops the stages in their order. Returns the first failure after all stages have stopped.
-    async fn stop(&mut self, stop: Stop) -> Result<(), Failure> {
+    async fn stop(&mut self, stop: Stop) -> Result<(), TaskFailure> {
         let serves_until = Instant::now() + stop.delay;
         let mut outcome = Ok(());
         for stage in ShutdownStage::ORDER {
@@ -210,7 +210,7 @@ impl Supervisor {
     }
 
     /// Waits until this time, or until a task fails.
-    async fn linger(&mut self, until: Instant) -> Result<(), Failure> {
+    async fn linger(&mut self, until: Instant) -> Result<(), TaskFailure> {
         tokio::select! {
             () = sleep_until(until) => Ok(()),
             failure = self.first_end() => {
@@ -221,7 +221,7 @@ impl Supervisor {
     }
 
     /// Waits until no task of the stage runs. It is a failure if a task of a later stage exits.
-    async fn drain(&mut self, stage: ShutdownStage, within: Duration) -> Result<(), Failure> {
+    async fn drain(&mut self, stage: ShutdownStage, within: Duration) -> Result<(), TaskFailure> {
         let deadline = Instant::now() + within;
         let mut outcome = Ok(());
         while self.names.values().any(|(_, of)| *of <= stage) {
@@ -246,7 +246,7 @@ impl Supervisor {
     }
 
     /// Forgets the tasks of the stage, so that the later stages still stop in order.
-    fn stuck(&mut self, stage: ShutdownStage, within: Duration) -> Failure {
+    fn stuck(&mut self, stage: ShutdownStage, within: Duration) -> TaskFailure {
         let mut tasks: Vec<_> = Vec::new();
         self.names.retain(|_, (name, of)| {
             let keep = *of > stage;
@@ -262,7 +262,7 @@ impl Supervisor {
             ?within,
             "tasks did not stop in time, continuing with the next stage"
         );
-        Failure::Stuck { tasks, within }
+        TaskFailure::Stuck { tasks, within }
     }
 }
 

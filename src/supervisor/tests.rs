@@ -83,7 +83,7 @@ async fn a_second_signal_ends_at_once() {
     signals.send(StopSignal::Terminate).await.unwrap();
     signals.send(StopSignal::Interrupt).await.unwrap();
     let failure = supervisor.run(receiver, STOP).await.unwrap_err();
-    assert!(matches!(failure, Failure::Forced), "{failure}");
+    assert!(matches!(failure, TaskFailure::Forced), "{failure}");
     assert_eq!(record.events(), []);
 }
 

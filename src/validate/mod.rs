@@ -21,7 +21,7 @@ pub mod validation;
 pub use self::{
     defaults::default_node_policy,
     node_policy::{NicClaim, claims},
-    subject::{ResourceKind, Rules, Subject},
+    subject::{ResourceKind, Subject, ValidationSettings},
     validation::{StatusCause, Validation},
 };
 use crate::{
@@ -31,7 +31,11 @@ use crate::{
 };
 
 /// Validates an object.
-pub fn validate(subject: &Subject<'_>, view: ClusterView<'_>, rules: &Rules) -> Validation {
+pub fn validate(
+    subject: &Subject<'_>,
+    view: ClusterView<'_>,
+    rules: &ValidationSettings,
+) -> Validation {
     let mut validation = Validation::default();
     if subject.is_being_deleted {
         return validation;

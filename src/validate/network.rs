@@ -4,7 +4,7 @@
 use serde::de::DeserializeOwned;
 
 use super::{
-    subject::{Rules, Subject},
+    subject::{Subject, ValidationSettings},
     validation::Validation,
 };
 use crate::{
@@ -22,7 +22,7 @@ const RESOURCE_NAME: (&str, &str) = (
 pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     kind: NetworkKind,
     subject: &Subject<'_>,
-    rules: &Rules,
+    rules: &ValidationSettings,
     validation: &mut Validation,
 ) {
     // The CRDs do not require a spec, and a missing spec contains no error.

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    subject::{Rules, Subject},
+    subject::{Subject, ValidationSettings},
     validation::Validation,
 };
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
 pub(crate) fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &Rules,
+    rules: &ValidationSettings,
     validation: &mut Validation,
 ) {
     check_identity(subject, rules, validation);
@@ -71,7 +71,7 @@ fn warn_about_restarts(
 }
 
 /// Denies every config except the one that the operator reads.
-fn check_identity(subject: &Subject<'_>, rules: &Rules, validation: &mut Validation) {
+fn check_identity(subject: &Subject<'_>, rules: &ValidationSettings, validation: &mut Validation) {
     for (field, value, expected) in [
         ("metadata.name", subject.name, DEFAULT_CONFIG_NAME),
         ("metadata.namespace", subject.namespace, &rules.namespace),

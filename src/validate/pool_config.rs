@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde::Deserialize;
 
 use super::{
-    subject::{ResourceKind, Rules, Subject},
+    subject::{ResourceKind, Subject, ValidationSettings},
     validation::Validation,
 };
 use crate::{
@@ -27,7 +27,7 @@ const MAX_COMPARED: usize = 2_000;
 pub(crate) fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &Rules,
+    rules: &ValidationSettings,
     validation: &mut Validation,
 ) {
     let Some(spec) = subject.decode::<SriovNetworkPoolConfigSpec>(&[], validation) else {

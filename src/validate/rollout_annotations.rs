@@ -25,7 +25,7 @@ mod tests {
     use super::*;
     use crate::{
         cluster::Cluster,
-        validate::{Rules, validate},
+        validate::{ValidationSettings, validate},
     };
 
     fn errors(kind: ResourceKind, annotations: &Value, stored: Option<&Value>) -> String {
@@ -36,7 +36,7 @@ mod tests {
             })
         };
         let (object, stored) = (object(annotations), stored.map(object));
-        let rules = Rules {
+        let rules = ValidationSettings {
             namespace: "sriov".to_owned(),
             dev_mode: false,
         };

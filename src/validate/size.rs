@@ -124,14 +124,14 @@ mod tests {
     use super::*;
     use crate::{
         cluster::Cluster,
-        validate::{Rules, validate},
+        validate::{ValidationSettings, validate},
     };
 
     #[test]
     fn a_policy_that_is_too_large_reaches_no_other_rule() {
         let long = "x".repeat(MAX_TEXT + 1);
         let labels: Value = (0..101).map(|key| (key.to_string(), "")).collect();
-        let rules = Rules {
+        let rules = ValidationSettings {
             namespace: "sriov".into(),
             dev_mode: false,
         };
@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn every_kind_has_limits() {
-        let rules = Rules {
+        let rules = ValidationSettings {
             namespace: "sriov".into(),
             dev_mode: false,
         };

@@ -44,7 +44,7 @@ impl ResourceKind {
 
 /// The settings of the operator that the rules depend on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct ValidationSettings {
     /// The operator's namespace.
     pub namespace: String,
     /// If true, policies can select unsupported NICs.
@@ -95,7 +95,7 @@ impl<'a> Subject<'a> {
     pub(super) fn warn_outside_operator_namespace(
         &self,
         objects: &str,
-        rules: &Rules,
+        rules: &ValidationSettings,
         validation: &mut Validation,
     ) {
         if self.namespace != rules.namespace {

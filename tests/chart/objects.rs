@@ -255,22 +255,22 @@ fn supported_nics_have_three_ids_and_users_can_add_nics() -> Result<()> {
 #[test]
 fn with_cert_manager_the_chart_creates_the_certificates() -> Result<()> {
     let objects = render(&everything())?;
-    let mut made: Vec<Value> = objects
+    let mut created: Vec<Value> = objects
         .of("Issuer")
         .chain(objects.of("Certificate"))
         .cloned()
         .collect();
-    for object in &mut made {
+    for object in &mut created {
         object["metadata"]
             .as_object_mut()
             .context("the object has no metadata")?
             .remove("labels");
     }
     let mut applied = read_yaml(&root().join("certs/cert-manager/certificates.yaml"))?;
-    for objects in [&mut made, &mut applied] {
+    for objects in [&mut created, &mut applied] {
         objects.sort_by_key(ToString::to_string);
     }
-    ensure!(made == applied, "the chart renders {made:#?}");
+    ensure!(created == applied, "the chart renders {created:#?}");
 
     let own = json!({ "operator": { "admissionControllers": { "certificates": { "certManager": { "enabled": true } } } } });
     ensure!(

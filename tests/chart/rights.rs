@@ -53,26 +53,26 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
                 "admissionControllers": { "serving": if dedicated { "dedicated" } else { "in-process" } },
             } }))?;
             let rules = rules(&objects)?;
-            let catalogue: Vec<ObjectName> = Component::ALL
+            let catalog: Vec<ObjectName> = Component::ALL
                 .into_iter()
                 .flat_map(Component::objects)
                 // These objects exist only on OpenShift, and their names depend on the pools.
                 .filter(|object| object.kind != "MachineConfig")
                 .copied()
                 .collect();
-            let made = catalogue
+            let created = catalog
                 .iter()
                 .copied()
                 .filter(|object| dedicated || !is_of_dedicated_webhooks(*object));
-            let made: BTreeSet<Right> = made.map(right).collect();
+            let created: BTreeSet<Right> = created.map(right).collect();
             let secrets =
                 SECRETS.map(|name| (String::new(), "secrets".to_owned(), name.to_owned()));
 
             ensure!(
-                granted(&rules, "create") == made,
+                granted(&rules, "create") == created,
                 "dedicated: {dedicated}, OpenShift: {openshift}"
             );
-            let mut patched = made.clone();
+            let mut patched = created.clone();
             patched.extend(secrets.clone());
             patched.insert(right(SWITCHES));
             patched.insert(plugin_config());
@@ -83,7 +83,7 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
             let former = Component::ALL
                 .into_iter()
                 .flat_map(Component::former_objects);
-            let mut deleted: BTreeSet<Right> = catalogue.iter().copied().map(right).collect();
+            let mut deleted: BTreeSet<Right> = catalog.iter().copied().map(right).collect();
             deleted.extend(former.copied().map(right));
             deleted.extend(secrets);
             deleted.insert(right(SWITCHES));

@@ -28,7 +28,7 @@ pub(crate) struct Stage {
     /// The objects that existed before the operator ran.
     pub(crate) found: BTreeMap<String, String>,
     /// Objects to delete at the end, in the order of their creation. None if the cluster ends with the demo.
-    made: Vec<Value>,
+    created: Vec<Value>,
     kubeconfig: PathBuf,
     pub(crate) cluster: Option<Cluster>,
     _directory: TempDir,
@@ -60,7 +60,7 @@ impl Stage {
             operator,
             admin,
             found,
-            made: Vec::new(),
+            created: Vec::new(),
             kubeconfig: cluster.admin_kubeconfig(),
             cluster: Some(cluster),
             _directory: directory,
@@ -78,13 +78,13 @@ impl Stage {
             );
         }
         let mut objects = manifests::shipped()?;
-        let mut made = Vec::new();
+        let mut created = Vec::new();
         for object in objects.iter().chain(&world::seeds()?) {
             if !exists(&admin, object).await? {
-                made.push(object.clone());
+                created.push(object.clone());
             }
         }
-        objects.retain(|object| made.contains(object));
+        objects.retain(|object| created.contains(object));
         let prepared = async {
             manifests::apply(&admin, &objects).await?;
             let address = Ipv4Addr::LOCALHOST;
@@ -94,7 +94,7 @@ impl Stage {
         let (operator, found) = match prepared.await {
             Ok(ready) => ready,
             Err(error) => {
-                clear(&admin, &made).await?;
+                clear(&admin, &created).await?;
                 return Err(error);
             }
         };
@@ -105,7 +105,7 @@ impl Stage {
             operator,
             admin,
             found,
-            made,
+            created,
             kubeconfig,
             cluster: None,
             _directory: directory,
@@ -171,7 +171,7 @@ impl Stage {
             )
             .await;
             self.operator.kill();
-            clear(&admin, &self.made).await?;
+            clear(&admin, &self.created).await?;
             deleted?;
         }
         Ok(())
@@ -185,8 +185,8 @@ fn proxy(admin: &User, operator: &Operator) -> ServiceProxy {
 }
 
 /// Deletes the objects in the reverse order of their creation.
-async fn clear(admin: &User, made: &[Value]) -> Result<()> {
-    for object in made.iter().rev() {
+async fn clear(admin: &User, created: &[Value]) -> Result<()> {
+    for object in created.iter().rev() {
         admin.delete(Kind::of(object)?, &name_of(object)).await?;
     }
     Ok(())

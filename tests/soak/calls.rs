@@ -49,19 +49,19 @@ impl Calls {
 }
 
 async fn run(checker: Checker, rate: u32, mut random: Random, stop: Arc<AtomicBool>) {
-    let places = Arc::new(Semaphore::new(AT_A_TIME));
+    let permits = Arc::new(Semaphore::new(AT_A_TIME));
     let mut ticks = interval(Duration::from_secs(1) / rate);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut calls = JoinSet::new();
     while !stop.load(Ordering::Relaxed) {
         ticks.tick().await;
-        let Ok(place) = Arc::clone(&places).acquire_owned().await else {
+        let Ok(permit) = Arc::clone(&permits).acquire_owned().await else {
             return;
         };
         let (checker, request) = (checker.clone(), random_request(&mut random));
         calls.spawn(async move {
             checker.check(&request).await;
-            drop(place);
+            drop(permit);
         });
         while calls.try_join_next().is_some() {}
     }
@@ -80,7 +80,7 @@ fn random_request(random: &mut Random) -> TestRequest {
             networks: (0..=random.below(2))
                 .map(|_| random.below(NETWORKS))
                 .collect(),
-            labelled: random.below(4) == 0,
+            labeled: random.below(4) == 0,
         },
     }
 }

@@ -29,7 +29,7 @@ pub(crate) enum Fact {
     /// The ConfigMap of the supported NICs.
     NicIds,
     /// The text in the ConfigMap of the injector.
-    Switches,
+    ControlSwitches,
     /// True if the webhook sets the defaults of policies.
     Defaulting,
     /// True if the webhook validates policies. Its registration changes shortly before or after the other one.

@@ -8,11 +8,12 @@ use serde_json::{Value, json};
 use sriov_operator::cli::check::schema::Schema;
 use sriov_operator::field_error::join_errors;
 use sriov_operator::inject::{
-    self, CONFIG_KEY, Injection, KnownNads, LoadedSwitches, Nad, Nads, PodReview, Switches,
+    self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad, Nads,
+    PodReview,
 };
 use sriov_operator::{
     cluster::Cluster,
-    validate::{self, ResourceKind, Rules, Subject},
+    validate::{self, ResourceKind, Subject, ValidationSettings},
 };
 
 use crate::history::{Fact, State};
@@ -33,10 +34,7 @@ const LABEL: &str = "soak.example.com/second-network";
 #[derive(Debug, Clone)]
 pub(crate) enum TestRequest {
     /// A pod with these networks. With the label, it can get another one.
-    Pod {
-        networks: Vec<usize>,
-        labelled: bool,
-    },
+    Pod { networks: Vec<usize>, labeled: bool },
     /// A policy for all virtual functions of the larger of two NICs.
     Large(usize),
     /// A policy for virtual functions that another policy can claim.
@@ -66,10 +64,10 @@ impl TestRequest {
     /// Returns the new object.
     pub(crate) fn object(&self) -> Value {
         let (name, spec) = match self {
-            Self::Pod { networks, labelled } => {
+            Self::Pod { networks, labeled } => {
                 let names: Vec<String> = networks.iter().map(|number| network(*number)).collect();
                 let mut pod = world::pod("soak", &names.join(","));
-                if *labelled {
+                if *labeled {
                     pod["metadata"]["labels"] = json!({ LABEL: "true" });
                 }
                 return pod;
@@ -122,7 +120,7 @@ impl TestRequest {
             Self::Pod { networks, .. } => {
                 let mut facts: Vec<Fact> = networks.iter().copied().map(Fact::Network).collect();
                 // The network that the label can add.
-                facts.extend([Fact::Network(0), Fact::Switches, Fact::Injector]);
+                facts.extend([Fact::Network(0), Fact::ControlSwitches, Fact::Injector]);
                 facts.sort_unstable();
                 facts.dedup();
                 facts
@@ -224,7 +222,7 @@ impl TestRequest {
 
 /// The rules and the constant parts of the cluster.
 pub(crate) struct Model {
-    rules: Rules,
+    rules: ValidationSettings,
     nodes: Cluster,
 }
 
@@ -236,7 +234,7 @@ impl Model {
             nodes.insert_object(&node(number), NAMESPACE);
         }
         Self {
-            rules: Rules {
+            rules: ValidationSettings {
                 namespace: NAMESPACE.to_owned(),
                 dev_mode: false,
             },
@@ -299,8 +297,8 @@ impl Model {
                 nads.insert("default", &network(*number), nad);
             }
         }
-        let text = state.get(&Fact::Switches).and_then(Value::as_str);
-        let switches = LoadedSwitches::parse(text, &Switches::default()).switches;
+        let text = state.get(&Fact::ControlSwitches).and_then(Value::as_str);
+        let switches = LoadedControlSwitches::parse(text, &ControlSwitches::default()).switches;
         let mut object = request.object();
         let raw = object.to_string();
         let pod = PodReview::new("default", &raw).context("the pod is invalid")?;

@@ -87,7 +87,7 @@ fn facts() -> Vec<Fact> {
     networks
         .chain(states)
         .chain(policy)
-        .chain([Fact::NicIds, Fact::Switches])
+        .chain([Fact::NicIds, Fact::ControlSwitches])
         .collect()
 }
 
@@ -158,7 +158,7 @@ impl Writer {
                 let data = json!({ "data": { "Nvidia_mlx5_ConnectX-5": supported } });
                 admin.merge(CONFIG_MAP, SUPPORTED, &data).await.map(drop)
             }
-            Fact::Switches => {
+            Fact::ControlSwitches => {
                 let data = model::switches(random.below(2) == 0, random.below(2) == 0);
                 let data = json!({ "data": data });
                 admin.merge(CONFIG_MAP, SWITCHES, &data).await.map(drop)
@@ -177,7 +177,7 @@ async fn read(admin: &User, fact: Fact) -> Result<Value> {
         Fact::State(number) => admin.get(NODE_STATE, &node_name(number)).await?,
         Fact::Policy(number) => admin.get(POLICY, &format!("held-{number}")).await?,
         Fact::NicIds => admin.get(CONFIG_MAP, SUPPORTED).await?,
-        Fact::Switches => {
+        Fact::ControlSwitches => {
             let map = admin.must_get(CONFIG_MAP, SWITCHES).await?;
             Some(model::switches_text(&map))
         }

@@ -53,7 +53,7 @@ struct Run {
     restarts: Vec<Range<usize>>,
     leaders: Vec<bool>,
     leaderships: usize,
-    authorities: BTreeSet<String>,
+    cas: BTreeSet<String>,
 }
 
 /// Runs for `seconds`. Returns true if there are no errors.
@@ -79,7 +79,7 @@ pub(crate) async fn run(seconds: u64, seed: u64) -> Result<bool> {
         restarts: Vec::new(),
         leaders: vec![false; 2],
         leaderships: 1,
-        authorities: BTreeSet::new(),
+        cas: BTreeSet::new(),
     };
     println!(
         "{RATE} calls per second; {} scheduled actions",
@@ -213,7 +213,7 @@ impl Run {
         let live = live_bundle(self.installation.cluster.admin(), kind, name).await;
         let blocks = live.unwrap_or_default();
         let blocks = blocks.split_inclusive("-----END CERTIFICATE-----\n");
-        self.authorities.extend(blocks.map(str::to_owned));
+        self.cas.extend(blocks.map(str::to_owned));
     }
 
     fn progress(&self, changes: usize, config_changes: usize) {
@@ -241,7 +241,7 @@ impl Run {
             totals.failed.0,
             totals.lost_to_kills,
             totals.lost_to_the_api_server,
-            self.authorities.len(),
+            self.cas.len(),
             processes.join("; ")
         );
     }
@@ -314,7 +314,7 @@ impl Run {
             let name = format!("longest_registration_delay{when}_ms");
             report.figure(&name, milliseconds(age.registered));
         }
-        report.figure("certificate_authorities", self.authorities.len());
+        report.figure("certificate_authorities", self.cas.len());
         report.figure("changes", changes);
         report.figure("config_changes", config_changes);
         report.figure("kills", self.kills);

@@ -41,7 +41,7 @@ pub(crate) struct Issuer {
 
 /// A serving certificate with its key, both as PEM.
 #[derive(Clone)]
-pub(crate) struct Pair {
+pub(crate) struct IssuedCertificate {
     pub(crate) certificate: String,
     pub(crate) key: String,
 }
@@ -64,12 +64,12 @@ impl Issuer {
     }
 
     /// Issues a certificate for a Service in the operator's namespace.
-    pub(crate) fn issue(&self, service: &str) -> Result<Pair> {
+    pub(crate) fn issue(&self, service: &str) -> Result<IssuedCertificate> {
         self.issue_for(&format!("{service}.{NAMESPACE}.svc"))
     }
 
     /// Issues a certificate for any name.
-    pub(crate) fn issue_for(&self, name: &str) -> Result<Pair> {
+    pub(crate) fn issue_for(&self, name: &str) -> Result<IssuedCertificate> {
         let mut params = CertificateParams::new(vec![name.to_owned()])?;
         params
             .distinguished_name
@@ -80,7 +80,7 @@ impl Issuer {
         ];
         in_date(&mut params);
         let key = KeyPair::generate()?;
-        Ok(Pair {
+        Ok(IssuedCertificate {
             certificate: params.signed_by(&key, &self.ca)?.pem(),
             key: key.serialize_pem(),
         })
@@ -94,15 +94,15 @@ fn in_date(params: &mut CertificateParams) {
 }
 
 /// Creates a Secret with a serving certificate.
-pub(crate) fn secret(name: &str, kind: &str, pair: &Pair, bundle: &str) -> Value {
+pub(crate) fn secret(name: &str, kind: &str, issued: &IssuedCertificate, bundle: &str) -> Value {
     json!({
         "apiVersion": "v1",
         "kind": "Secret",
         "metadata": { "name": name, "namespace": NAMESPACE },
         "type": kind,
         "data": {
-            "tls.crt": STANDARD.encode(&pair.certificate),
-            "tls.key": STANDARD.encode(&pair.key),
+            "tls.crt": STANDARD.encode(&issued.certificate),
+            "tls.key": STANDARD.encode(&issued.key),
             "ca.crt": STANDARD.encode(bundle),
         },
     })

@@ -105,20 +105,20 @@ impl Tally {
 
 async fn run(admin: User, rate: u32, shared: Arc<Shared>) {
     let start = Instant::now();
-    let places = Arc::new(Semaphore::new(AT_A_TIME));
+    let permits = Arc::new(Semaphore::new(AT_A_TIME));
     let mut ticks = interval(Duration::from_secs(1) / rate);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut calls = JoinSet::new();
     let mut number = 0_u32;
     while !shared.stop.load(Ordering::Relaxed) {
         ticks.tick().await;
-        let Ok(place) = Arc::clone(&places).acquire_owned().await else {
+        let Ok(permit) = Arc::clone(&permits).acquire_owned().await else {
             return;
         };
         number += 1;
         let (admin, shared) = (admin.clone(), Arc::clone(&shared));
         calls.spawn(async move {
-            let _place = place;
+            let _place = permit;
             match call(&admin, number).await {
                 Ok(()) => drop(shared.answered.fetch_add(1, Ordering::Relaxed)),
                 Err(error) => {

@@ -6,10 +6,10 @@ use futures::{FutureExt as _, future::BoxFuture};
 
 use super::*;
 use crate::{
-    inject::Switches,
+    inject::ControlSwitches,
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
     stores::{Caches, ClusterStores, PodStores},
-    validate::Rules,
+    validate::ValidationSettings,
 };
 
 const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
@@ -20,13 +20,13 @@ fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'s
     let (reflectors, run) = Reflectors::new(api.client());
     let caches = Caches::new(reflectors, NAMESPACE);
     let cluster = ClusterStores::new(&caches);
-    let start_up = Switches {
+    let start_up = ControlSwitches {
         hugepages: false,
         honor_existing: false,
         injections: BTreeMap::new(),
     };
     let pods = PodStores::new(&caches, &api.client(), &start_up);
-    let rules = Rules {
+    let rules = ValidationSettings {
         namespace: NAMESPACE.into(),
         dev_mode: false,
     };

@@ -127,7 +127,7 @@ impl World {
             if index < 2 || !self.second_is_blind {
                 slot.set_live(live);
             }
-            slot.reconsider(self.now);
+            slot.recheck(self.now);
         }
     }
 

@@ -136,19 +136,19 @@ fn the_ca_is_replaced_in_phases() {
     secrets.carry_out(at(33.0), &live);
     assert_eq!(secrets.plan(at(39.9), &live).phase(), RotationPhase::Stable);
 
-    let made = secrets.carry_out(at(40.0), &live);
-    assert_eq!(made.phase(), RotationPhase::Publishing);
-    assert_eq!(made.bundle.certificates().len(), 2);
-    assert_eq!(made.bundle.certificates()[0], one.certificates()[0]);
+    let created = secrets.carry_out(at(40.0), &live);
+    assert_eq!(created.phase(), RotationPhase::Publishing);
+    assert_eq!(created.bundle.certificates().len(), 2);
+    assert_eq!(created.bundle.certificates()[0], one.certificates()[0]);
 
     // Nothing happens while one configuration is outdated.
-    let half = [made.bundle.clone(), one];
+    let half = [created.bundle.clone(), one];
     assert_eq!(
         secrets.carry_out(at(41.0), &half).phase(),
         RotationPhase::Publishing
     );
 
-    let live = [made.bundle.clone(), made.bundle.clone()];
+    let live = [created.bundle.clone(), created.bundle.clone()];
     let settling = secrets.carry_out(at(41.5), &live);
     assert_eq!(settling.phase(), RotationPhase::Settling);
     assert_eq!(settling.check_at, at(43.5));
@@ -163,16 +163,19 @@ fn the_ca_is_replaced_in_phases() {
         activated.actions[0],
         SecretAction::Issue(IssueReason::NewCa)
     );
-    assert_eq!(activated.bundle, made.bundle, "the bundle stays the same");
+    assert_eq!(
+        activated.bundle, created.bundle,
+        "the bundle stays the same"
+    );
 
     // A slow replica may serve an old certificate, so the old CA stays until it expires.
-    assert_eq!(secrets.carry_out(at(60.0), &live).bundle, made.bundle);
+    assert_eq!(secrets.carry_out(at(60.0), &live).bundle, created.bundle);
     let last = secrets.plan(at(60.0), &live);
     assert!(span(at(60.0), last.check_at) <= seconds(1));
     let dropped = secrets.carry_out(at(61.0), &live);
     assert_eq!(
         dropped.bundle.certificates(),
-        &made.bundle.certificates()[1..]
+        &created.bundle.certificates()[1..]
     );
     assert!(matches!(dropped.changes[..], [CaChange::Expired { .. }]));
 }
@@ -203,9 +206,9 @@ fn a_certificate_waits_for_the_new_ca_until_its_last_sixth() {
     secrets.carry_out(at(14.0), &live);
     secrets.carry_out(at(28.0), &live);
     assert_eq!(secrets.expiry(0), at(48.0));
-    let made = secrets.carry_out(at(42.0), &live);
+    let created = secrets.carry_out(at(42.0), &live);
     assert_eq!(
-        made.actions[0],
+        created.actions[0],
         SecretAction::UpdateBundle,
         "it has been due since 41.3, but the CA has priority"
     );

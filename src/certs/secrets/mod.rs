@@ -2,7 +2,7 @@
 //!
 //! A reconcile looks at the CA Secret and the serving Secrets in the caches, plans, writes the CA Secret, and then writes the
 //! serving Secrets. A write fails if the Secret has changed since, and the reconcile then starts again. Secrets that others manage
-//! never change. For the other modes, see [`SecretReconciler::give_away`].
+//! never change. For the other modes, see [`SecretReconciler::release_to_issuer`].
 
 mod new_issuer;
 mod object;
@@ -49,7 +49,7 @@ use crate::{
     time::span,
 };
 
-pub use new_issuer::{NewIssuer, delete_left_behind};
+pub use new_issuer::{NewIssuer, delete_cert_manager_secrets};
 pub use object::{CA_SECRET, is_managed};
 use report::ATTEMPTS;
 pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};

@@ -27,7 +27,7 @@ impl SecretReconciler {
     ///
     /// # Errors
     /// If a request fails. The next call continues.
-    pub async fn give_away(
+    pub async fn release_to_issuer(
         &self,
         input: SecretInput<'_>,
         issuer: NewIssuer,
@@ -99,7 +99,7 @@ impl SecretReconciler {
 
 /// Deletes those of the Secrets that cert-manager has left behind: it keeps the Secrets of deleted Certificates. Returns their
 /// names.
-pub async fn delete_left_behind(
+pub async fn delete_cert_manager_secrets(
     client: &Client,
     namespace: &str,
     names: &[String],

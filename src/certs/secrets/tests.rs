@@ -127,7 +127,11 @@ async fn reconcile(
     reconciler.reconcile(input).await
 }
 
-async fn give_away(reconciler: &SecretReconciler, issuer: NewIssuer, live: &[Bundle]) -> bool {
+async fn release_to_issuer(
+    reconciler: &SecretReconciler,
+    issuer: NewIssuer,
+    live: &[Bundle],
+) -> bool {
     let (owner, endpoints) = (owner(), endpoints());
     sleep(Duration::from_millis(10)).await;
     let input = SecretInput {
@@ -136,7 +140,7 @@ async fn give_away(reconciler: &SecretReconciler, issuer: NewIssuer, live: &[Bun
         endpoints: &endpoints,
         live,
     };
-    reconciler.give_away(input, issuer).await.unwrap()
+    reconciler.release_to_issuer(input, issuer).await.unwrap()
 }
 
 fn assert_all_verified(api: &FakeApi, bundle: &Bundle, now: Timestamp) {
@@ -365,7 +369,7 @@ async fn a_new_issuer_can_write_to_the_secrets() {
     let api = FakeApi::default();
     let reconciler = start(api.client());
     let own = reconcile(&reconciler, now(), &[]).await.unwrap().bundle;
-    let is_done = give_away(
+    let is_done = release_to_issuer(
         &reconciler,
         NewIssuer::UpdatesSecrets,
         std::slice::from_ref(&own),
@@ -380,17 +384,17 @@ async fn a_new_issuer_can_write_to_the_secrets() {
             secret.data = wanted.data;
         });
     }
-    give_away(&reconciler, NewIssuer::UpdatesSecrets, &[own]).await;
+    release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[own]).await;
     let secret = stored(&api, OPERATOR).unwrap();
     assert_eq!(secret.metadata.labels, None);
     assert_eq!(secret.metadata.owner_references, None);
     assert_eq!(secret.data.unwrap()["tls.crt"], contents["tls.crt"]);
     assert!(stored(&api, CA).is_some(), "a live bundle contains it");
     let new = Bundle::from_live(&contents["ca.crt"].0);
-    assert!(give_away(&reconciler, NewIssuer::UpdatesSecrets, &[new]).await);
+    assert!(release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[new]).await);
     assert_eq!(existing(&api), [INJECTOR, OPERATOR]);
     let writes = count_writes(&api);
-    give_away(&reconciler, NewIssuer::UpdatesSecrets, &[]).await;
+    release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[]).await;
     assert_eq!(count_writes(&api), writes);
 }
 
@@ -413,7 +417,7 @@ async fn the_secrets_are_deleted_for_an_issuer_that_creates_its_own() {
     let api = FakeApi::default();
     let reconciler = start(api.client());
     reconcile(&reconciler, now(), &[]).await.unwrap();
-    assert!(give_away(&reconciler, NewIssuer::CreatesSecrets, &[]).await);
+    assert!(release_to_issuer(&reconciler, NewIssuer::CreatesSecrets, &[]).await);
     assert_eq!(existing(&api), Vec::<String>::new());
 }
 

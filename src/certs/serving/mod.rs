@@ -92,14 +92,14 @@ impl ServingStore {
         let dates = async {
             loop {
                 sleep(CHECK_INTERVAL).await;
-                self.reconsider(Timestamp::now());
+                self.recheck(Timestamp::now());
             }
         };
         tokio::join!(secrets, dates);
     }
 
     /// Checks the dates again.
-    pub fn reconsider(&self, now: Timestamp) {
+    pub fn recheck(&self, now: Timestamp) {
         self.change(now, |_| {});
     }
 
@@ -152,7 +152,7 @@ impl ServingStore {
         let mut has_changed = false;
         for slot in slots.iter_mut() {
             edit(slot);
-            has_changed |= slot.reconsider(now);
+            has_changed |= slot.recheck(now);
         }
         has_changed |= !was_filled && slots.iter().all(CertificateSlot::is_filled);
         if has_changed {

@@ -114,7 +114,7 @@ impl CertificateSlot {
     }
 
     /// Chooses the certificate again. Returns whether the certificate in use or the error has changed.
-    pub fn reconsider(&mut self, now: Timestamp) -> bool {
+    pub fn recheck(&mut self, now: Timestamp) -> bool {
         let Some(offered) = &self.offered else {
             return false;
         };

@@ -92,7 +92,7 @@ fn an_unusable_certificate_leaves_the_old_one_in_use() {
     ] {
         store.update_secret(OPERATOR, bad, now());
         assert_eq!(store.status()[0].unusable, None, "it may be half written");
-        store.reconsider(after(now(), UNUSABLE_GRACE));
+        store.recheck(after(now(), UNUSABLE_GRACE));
         assert!(is_serving(&store, &old));
         let status = store.status().remove(0);
         assert!(status.unusable.is_some());
@@ -120,7 +120,7 @@ fn a_new_certificate_waits_for_the_live_bundle_and_this_is_no_error() {
     store.update_secret(OPERATOR, Some(&data(&old)), now());
     publish(&store, &[&first]);
     store.update_secret(OPERATOR, Some(&data(&new)), now());
-    store.reconsider(at(1.0));
+    store.recheck(at(1.0));
     assert!(is_serving(&store, &old));
     publish(&store, &[&first, &second]);
     assert!(is_serving(&store, &new));
@@ -136,8 +136,8 @@ fn if_no_certificate_works_the_new_one_does_not_wait_for_the_live_bundle() {
     publish(&store, &[&first]);
     store.update_secret(OPERATOR, Some(&data(&new)), now());
     assert!(is_serving(&store, &new));
-    store.reconsider(at(1.0));
-    store.reconsider(at(9.0));
+    store.recheck(at(1.0));
+    store.recheck(at(9.0));
     assert!(matches!(
         store.status()[0].unusable,
         Some(UnusableCertificate::NotTrusted { .. })
@@ -150,15 +150,15 @@ fn the_dates_are_checked_again_without_an_event() {
     let early = ca.issue(&operator_service(), at(3600.0), HOUR).unwrap();
     let store = store();
     store.update_secret(OPERATOR, Some(&data(&early)), now());
-    store.reconsider(at(9.0));
+    store.recheck(at(9.0));
     assert!(matches!(
         store.status()[0].unusable,
         Some(UnusableCertificate::NotYetValid(_))
     ));
-    store.reconsider(at(3600.0));
+    store.recheck(at(3600.0));
     assert!(is_serving(&store, &early));
-    store.reconsider(*LATER);
-    store.reconsider(after(*LATER, UNUSABLE_GRACE));
+    store.recheck(*LATER);
+    store.recheck(after(*LATER, UNUSABLE_GRACE));
     assert!(matches!(
         store.status()[0].unusable,
         Some(UnusableCertificate::Expired(_))
@@ -175,12 +175,12 @@ fn only_a_change_triggers_a_reconcile() {
     store.update_secret(OPERATOR, Some(&good), now());
     assert_eq!(*changes.borrow(), 1);
     store.update_secret(OPERATOR, Some(&good), now());
-    store.reconsider(now());
+    store.recheck(now());
     assert_eq!(*changes.borrow(), 1);
     store.update_secret(INJECTOR, None, now());
     assert!(store.is_filled());
     assert_eq!(*changes.borrow(), 2);
-    store.reconsider(after(now(), UNUSABLE_GRACE));
+    store.recheck(after(now(), UNUSABLE_GRACE));
     let status = store.status().remove(1);
     assert_eq!((status.unusable, status.reloads.failed), (None, 0));
     assert_eq!(
@@ -189,7 +189,7 @@ fn only_a_change_triggers_a_reconcile() {
         "a Secret that never existed is no error"
     );
     store.update_secret(OPERATOR, None, now());
-    store.reconsider(after(now(), UNUSABLE_GRACE));
+    store.recheck(after(now(), UNUSABLE_GRACE));
     assert_eq!(*changes.borrow(), 3);
 }
 

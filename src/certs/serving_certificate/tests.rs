@@ -15,7 +15,7 @@ use crate::certs::testing::{
 };
 use crate::time::{after, before};
 
-/// A certificate as somebody else's tool makes it.
+/// A certificate as another tool creates it.
 fn params(name: &str) -> CertificateParams {
     let moment = |at: Timestamp| OffsetDateTime::from_unix_timestamp(at.as_second()).unwrap();
     let mut params = CertificateParams::new(vec![operator_service().called_as()]).unwrap();

@@ -15,15 +15,13 @@ use crate::{
     field_error::FieldError,
     inject::{self, Injection, KnownNads, PodReview},
     names::check_dns_subdomain,
-    network_definition::{
-        NetworkDefinition, NetworkKind, NetworkRef, NetworkSettings, PassedMetadata,
-    },
-    validate::{self, NicClaim, ResourceKind, Rules, StatusCause, Subject},
+    network_definition::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
+    validate::{self, NicClaim, ResourceKind, StatusCause, Subject, ValidationSettings},
 };
 
 /// Checks objects against a state, which the valid objects change.
 pub(crate) struct Checker {
-    rules: Rules,
+    rules: ValidationSettings,
     networks: NetworkSettings,
     pub(crate) state: ClusterState,
 }
@@ -54,7 +52,7 @@ pub(crate) struct CheckedObject {
 impl Checker {
     pub(crate) fn new(state: ClusterState) -> Self {
         Self {
-            rules: Rules {
+            rules: ValidationSettings {
                 namespace: state.namespace.clone(),
                 dev_mode: state.settings.admission.dev_mode.is_enabled(),
             },
@@ -201,7 +199,7 @@ impl Checker {
         };
         let stored = self.state.stored(object);
         let uid = stored.and_then(|stored| stored["metadata"]["uid"].as_str());
-        let definition = NetworkDefinition::new(&network, uid, &object["spec"], &self.networks);
+        let definition = WantedNad::new(&network, uid, &object["spec"], &self.networks);
         let map = |field: &str| serde_json::from_value(object["metadata"][field].clone());
         let (labels, annotations) = (map("labels"), map("annotations"));
         let metadata =

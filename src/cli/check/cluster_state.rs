@@ -20,9 +20,9 @@ use crate::{
     controllers::policies::plugin_map::PluginMap,
     drain::{
         CURRENT_STATE, DESIRED_STATE,
-        protocol::{is_asking, is_busy},
+        protocol::{has_drain_request, is_draining_or_drained},
     },
-    inject::{CONFIG_KEY, LoadedSwitches, Nad, Nads, Switches},
+    inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
     render::DEVICE_PLUGIN_CONFIG,
     rollout_hold::CanaryMark,
     rollout_plan::ReportedNode,
@@ -50,7 +50,7 @@ pub(crate) struct ClusterState {
     pub(crate) plugins: Option<PluginMap>,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
-    pub(crate) switches: Switches,
+    pub(crate) switches: ControlSwitches,
     stored: HashMap<ResourceId, Value>,
     node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
     reported: HashMap<String, ReportedNode>,
@@ -68,7 +68,7 @@ pub(crate) struct DaemonState {
     /// True if the config daemon asks for a drain that has not begun.
     pub(crate) waits_for_drain: bool,
     /// True if the node is draining or drained.
-    pub(crate) is_busy: bool,
+    pub(crate) is_draining_or_drained: bool,
     pub(crate) is_degraded: bool,
 }
 
@@ -87,7 +87,7 @@ impl ClusterState {
             cluster: Cluster::default(),
             nads: Nads::default(),
             // The content of the ConfigMap that the operator creates.
-            switches: Switches {
+            switches: ControlSwitches {
                 hugepages: true,
                 ..start_up_switches(&settings.admission.injector)
             },
@@ -143,7 +143,7 @@ impl ClusterState {
             }
             "ConfigMap" if namespace == self.namespace && name == SWITCHES => {
                 let text = object["data"][CONFIG_KEY].as_str();
-                let loaded = LoadedSwitches::parse(text, &start_up_switches(injector));
+                let loaded = LoadedControlSwitches::parse(text, &start_up_switches(injector));
                 self.switches = loaded.switches;
                 self.ignored.extend(loaded.ignored);
             }
@@ -261,12 +261,12 @@ impl DaemonState {
                 .map(String::as_str)
         };
         Self {
-            is_busy: is_busy(annotation(CURRENT_STATE)),
+            is_draining_or_drained: is_draining_or_drained(annotation(CURRENT_STATE)),
             is_degraded: is_degraded(&state),
             progress: DaemonProgress::new(&state),
             canary: CanaryMark::read(annotation),
-            waits_for_drain: is_asking(annotation(DESIRED_STATE))
-                && !is_busy(annotation(CURRENT_STATE)),
+            waits_for_drain: has_drain_request(annotation(DESIRED_STATE))
+                && !is_draining_or_drained(annotation(CURRENT_STATE)),
         }
     }
 }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{cluster_state::ClusterState, operator_settings, schema::plural};
 use crate::{
     api::API_VERSION,
-    cli::{client::ConnectedCluster, output::complain},
+    cli::{client::ConnectedCluster, output::print_to_stderr},
     cluster::supported_nics,
     k8s::{apply::Kind, call::call, collection::Collection},
     render::DEVICE_PLUGIN_CONFIG,
@@ -107,7 +107,7 @@ pub(crate) async fn list<T: DeserializeOwned>(
         for object in page {
             match serde_json::from_str(&object.text) {
                 Ok(object) => add(object),
-                Err(error) => complain(format!(
+                Err(error) => print_to_stderr(format!(
                     "ignoring malformed object {} of {}: {}",
                     object.key,
                     collection.name(),

@@ -10,9 +10,9 @@ use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
     cluster::{Node, pool::Pool},
     node_state::{
-        Plan, hash_spec,
+        NodePlan, hash_spec,
         placement::{DaemonPlacement, find_placement},
-        plugin::{Spelling, text},
+        plugin::{PluginFormat, text},
     },
     validate::ResourceKind,
 };
@@ -34,7 +34,7 @@ impl<'a> NodeStatePlanner<'a> {
     }
 
     /// Returns the future state of a node, and why its RDMA mode does not change. `None` if no config daemon runs there.
-    pub(crate) fn plan(&self, node: &str) -> Option<(Plan, Option<String>)> {
+    pub(crate) fn plan(&self, node: &str) -> Option<(NodePlan, Option<String>)> {
         match self.placement(node) {
             DaemonPlacement::Selected(wanted) => {
                 let stored = self.state.node_state_spec(node);
@@ -125,7 +125,7 @@ fn preview(planner: &NodeStatePlanner<'_>, name: &str) -> Option<NodeStatePrevie
     let stored = planner.state.node_state_spec(name);
     let problems = plan.problems.into_iter();
     let problems = problems.map(|it| format!("policy {}: {}", it.policy, it.text));
-    let device_plugin = plan.resources.map(|it| text(&it, Spelling::Full));
+    let device_plugin = plan.resources.map(|it| text(&it, PluginFormat::Full));
     Some(NodeStatePreview {
         node: name.to_owned(),
         changes: stored.map(|stored| hash_spec(stored) != hash_spec(&plan.spec)),

@@ -12,7 +12,7 @@ use kube::{Api, api::ListParams};
 use super::input::Document;
 use crate::{
     certs::published::WebhookConfiguration,
-    cli::{client::ConnectedCluster, images::default_images, output::complain},
+    cli::{client::ConnectedCluster, images::default_images, output::print_to_stderr},
     k8s::call::{CallError, call},
     settings::{
         DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
@@ -42,7 +42,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> R
     let settings = complete(defaults, given, &cluster.namespace)?;
     // Most users have no rights in the namespace of the operator.
     if !error.downcast_ref().is_some_and(CallError::is_forbidden) {
-        complain(format_args!(
+        print_to_stderr(format_args!(
             "warning: using the default settings: {error:#}"
         ));
     }
@@ -85,7 +85,7 @@ pub(crate) async fn resolve(
     // The paths of a Deployment are in its pods. Its author must not choose which local files a command prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
     if !given.0.iter().any(is_given) && settings.components.templates_dir.take().is_some() {
-        complain(
+        print_to_stderr(
             "warning: ignoring the templates of the Deployment; diff accepts a local copy with --templates-dir",
         );
     }

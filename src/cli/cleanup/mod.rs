@@ -41,7 +41,7 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
-    certs::secrets::delete_left_behind,
+    certs::secrets::delete_cert_manager_secrets,
     controllers::config::{finalizer, teardown},
     k8s::{
         apply::{Applier, patch_params},
@@ -101,13 +101,15 @@ impl CleanupCommand {
     async fn clean(&self) -> Result<()> {
         let ConnectedCluster { client, namespace } = self.cluster.connect().await?;
         if !self.cert_manager_secrets.is_empty() {
-            for name in delete_left_behind(&client, &namespace, &self.cert_manager_secrets).await? {
+            for name in
+                delete_cert_manager_secrets(&client, &namespace, &self.cert_manager_secrets).await?
+            {
                 output::print_progress(format_args!("deleted Secret {name}"));
             }
             return Ok(());
         }
         if self.cluster.namespace.is_none() {
-            output::complain(format_args!("the namespace of the operator is {namespace}"));
+            output::print_to_stderr(format_args!("the namespace of the operator is {namespace}"));
         }
         let mut cleaner = Cleaner {
             configs: Api::namespaced(client.clone(), &namespace),
@@ -123,7 +125,7 @@ impl CleanupCommand {
         Box::pin(cleaner.clean(self.timeout)).await;
         if !cleaner.problems.is_empty() {
             for problem in &cleaner.problems {
-                output::complain(&problem.text);
+                output::print_to_stderr(&problem.text);
             }
             bail!("not everything is deleted");
         }

@@ -14,7 +14,7 @@ use crate::{
     cli::process::start_up_switches,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::config::{finalizer, teardown},
-    inject::{self, CONFIG_KEY, LoadedSwitches},
+    inject::{self, CONFIG_KEY, LoadedControlSwitches},
     k8s::{
         apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview, finalizers},
         call::call,
@@ -115,7 +115,7 @@ async fn deployment_steps(
     let switches = switches.and_then(|switches| switches["data"][CONFIG_KEY].as_str());
     let start_up = start_up_switches(&settings.admission.injector);
     let platform = &cluster.platform;
-    let facts = RenderInput {
+    let input = RenderInput {
         config: &config.spec,
         settings,
         features: &Features::new(config.spec.feature_gates.iter().flatten()),
@@ -127,12 +127,12 @@ async fn deployment_steps(
         validating_registration: &validating,
         injector_registration: &injector,
         injector_condition: &inject::match_condition(
-            &LoadedSwitches::parse(switches, &start_up).switches,
+            &LoadedControlSwitches::parse(switches, &start_up).switches,
         ),
     };
     let renderer = Renderer::new(settings.components.templates_dir.as_deref())?;
     let mut steps = Vec::new();
-    for (component, desired) in render::all(&renderer, &facts, &owners(cluster, config)) {
+    for (component, desired) in render::all(&renderer, &input, &owners(cluster, config)) {
         let rendered = match desired {
             Ok(DesiredComponent::On(rendered)) => rendered,
             Ok(DesiredComponent::Off) => render::Rendered::default(),

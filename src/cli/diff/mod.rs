@@ -94,7 +94,7 @@ impl DiffCommand {
         let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
         let report = process::runtime()?.block_on(self.report(documents))?;
         for warning in &report.warnings {
-            output::complain(format_args!("warning: {warning}"));
+            output::print_to_stderr(format_args!("warning: {warning}"));
         }
         let text = report.print(self.output, self.color.is_enabled())?;
         output::print(&mut stdout().lock(), &text)?;

@@ -15,21 +15,19 @@ use crate::{
     api::NETWORK_FINALIZER,
     controllers::networks::{
         objects::StoredNetwork,
-        plan::{
-            DefinitionWrite, FinalizerChange, LastNamespaceChange, NetworkPlan, NetworkView, plan,
-        },
+        plan::{FinalizerChange, LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
     },
     k8s::apply::{AdoptedFields, Preview, finalizers},
     network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings},
     settings::Settings,
-    stores::{Cached, NamespaceSummary, StoredDefinition},
+    stores::{Cached, NamespaceSummary, StoredNad},
     validate::ResourceKind,
 };
 
 const DEFINITION: &str = "NetworkAttachmentDefinition";
 
 /// The `NetworkAttachmentDefinition`s by namespace and name.
-type Definitions<'a> = BTreeMap<(&'a str, &'a str), Arc<Cached<StoredDefinition>>>;
+type Definitions<'a> = BTreeMap<(&'a str, &'a str), Arc<Cached<StoredNad>>>;
 
 /// Compares the objects of all networks with their specs.
 pub(super) fn compare(
@@ -38,23 +36,20 @@ pub(super) fn compare(
     report: &mut DiffReport,
 ) -> Result<()> {
     let network_settings = NetworkSettings::new(settings, &cluster.namespace);
-    let mut definitions = Definitions::new();
+    let mut nads = Definitions::new();
     let mut marked: BTreeMap<NetworkRef, Vec<String>> = BTreeMap::new();
     for (namespace, name, live) in cluster.all_live(DEFINITION) {
         let keys = &network_settings.resource_name_keys;
-        let Ok(definition) = StoredDefinition::decode(&live.to_string(), keys) else {
+        let Ok(nad) = StoredNad::decode(&live.to_string(), keys) else {
             continue;
         };
-        if let Some(network) = definition
-            .marked_network()
-            .filter(|network| network.name == name)
-        {
+        if let Some(network) = nad.marked_network().filter(|network| network.name == name) {
             marked
                 .entry(network.clone())
                 .or_default()
                 .push(namespace.to_owned());
         }
-        definitions.insert((namespace, name), Arc::new(cached(live, definition)));
+        nads.insert((namespace, name), Arc::new(cached(live, nad)));
     }
     let is_installed = cluster.config().is_some();
     let stored = stored_networks(cluster);
@@ -70,15 +65,15 @@ pub(super) fn compare(
             network,
             object: view.as_ref(),
             settings: &network_settings,
-            definition: &|namespace| {
-                let definition = definitions.get(&(namespace, network.name.as_str()));
-                definition.cloned()
+            nad: &|namespace| {
+                let nad = nads.get(&(namespace, network.name.as_str()));
+                nad.cloned()
             },
             marked: marked.get(network).map(Vec::as_slice).unwrap_or_default(),
             is_installed,
             namespace: &namespace,
         });
-        add_definitions(cluster, network, &plan, report)?;
+        add_nads(cluster, network, &plan, report)?;
         if let Some((object, view)) = object.zip(view.as_ref()) {
             report.add(with_metadata(object, view, &plan));
         }
@@ -129,7 +124,7 @@ fn read<T: DeserializeOwned>(object: &Value) -> Result<Cached<T>> {
 }
 
 /// Adds the `NetworkAttachmentDefinition`s that the operator creates, changes or deletes for a network.
-fn add_definitions(
+fn add_nads(
     cluster: &DiffCluster,
     network: &NetworkRef,
     plan: &NetworkPlan,
@@ -146,8 +141,8 @@ fn add_definitions(
         return Ok(());
     };
     let live: Option<DynamicObject> = match write {
-        DefinitionWrite::Create => None,
-        DefinitionWrite::Change(_) => {
+        NadWrite::Create => None,
+        NadWrite::Change(_) => {
             let live = live(&wanted.namespace).cloned();
             live.map(serde_json::from_value).transpose()?
         }

@@ -148,8 +148,12 @@ impl RolloutReport {
 
 /// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
 fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
-    let is_busy = |node: &&&str| state.daemon(node).is_some_and(|daemon| daemon.is_busy);
-    let busy: ShortList = nodes.iter().filter(is_busy).collect();
+    let is_draining_or_drained = |node: &&&str| {
+        state
+            .daemon(node)
+            .is_some_and(|daemon| daemon.is_draining_or_drained)
+    };
+    let busy: ShortList = nodes.iter().filter(is_draining_or_drained).collect();
     (!busy.is_empty()).then(|| {
         let nodes = busy.join(", ");
         format!("the drain of {nodes} has begun, and continues after a pause or a revert")

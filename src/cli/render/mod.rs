@@ -111,7 +111,7 @@ impl RenderCommand {
         let (objects, notes) = self.rendered()?;
         output::objects(&mut stdout().lock(), output, &objects)?;
         for warning in &notes.warnings {
-            output::complain(format_args!("warning: {warning}"));
+            output::print_to_stderr(format_args!("warning: {warning}"));
         }
         if !notes.errors.is_empty() {
             bail!("{}", notes.errors.join("; "));
@@ -138,7 +138,7 @@ impl RenderCommand {
         let features = Features::new(config.spec.feature_gates.iter().flatten());
         let [operator, injector] = registrations(&settings.certificate_mode());
         let condition = inject::match_condition(&start_up_switches(&settings.admission.injector));
-        let facts = RenderInput {
+        let input = RenderInput {
             config: &config.spec,
             settings: &settings,
             features: &features,
@@ -164,7 +164,7 @@ impl RenderCommand {
         }
         notes.warnings.extend(features.warnings());
         let mut objects = Vec::new();
-        for (component, desired) in render::all(&renderer, &facts, &Owners::default()) {
+        for (component, desired) in render::all(&renderer, &input, &Owners::default()) {
             if !self.component.is_empty()
                 && !self.component.iter().any(|name| name == component.name())
             {

@@ -182,7 +182,7 @@ impl Certificates {
                 issued.injector = CaBundle::Own(bundle);
             }
             CertificateMode::Provided(bundles) => {
-                self.give_away(input, NewIssuer::UpdatesSecrets, report)
+                self.release_to_issuer(input, NewIssuer::UpdatesSecrets, report)
                     .await;
                 let [operator, injector] = &self.endpoints;
                 let read = |endpoint, pem: &str, variable, report: &mut KeyReport| {
@@ -194,7 +194,7 @@ impl Certificates {
                 issued.injector = read(injector, &bundles.injector, INJECTOR_CA_CRT, report);
             }
             CertificateMode::CertManager => {
-                self.give_away(input, NewIssuer::UpdatesSecrets, report)
+                self.release_to_issuer(input, NewIssuer::UpdatesSecrets, report)
                     .await;
                 let [operator, injector] = &self.endpoints;
                 let cas = |endpoint| self.secrets.cas_of_cert_manager(endpoint, now);
@@ -202,7 +202,7 @@ impl Certificates {
                 issued.injector = CaBundle::Others(cas(injector));
             }
             CertificateMode::ServiceCa => {
-                self.give_away(input, NewIssuer::CreatesSecrets, report)
+                self.release_to_issuer(input, NewIssuer::CreatesSecrets, report)
                     .await;
                 issued.blocked = self.blocked_by_secrets(input, published, report).await;
             }
@@ -244,8 +244,13 @@ impl Certificates {
     }
 
     /// Gives the Secrets to a new issuer, and deletes what only the operator needed.
-    async fn give_away(&self, input: SecretInput<'_>, issuer: NewIssuer, report: &mut KeyReport) {
-        match self.secrets.give_away(input, issuer).await {
+    async fn release_to_issuer(
+        &self,
+        input: SecretInput<'_>,
+        issuer: NewIssuer,
+        report: &mut KeyReport,
+    ) {
+        match self.secrets.release_to_issuer(input, issuer).await {
             Ok(true) => {}
             Ok(false) => report.requeue_within(RETRY_INTERVAL),
             Err(error) => add_error(report, &error),

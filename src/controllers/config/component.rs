@@ -111,8 +111,8 @@ impl Deployer {
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
         let input = RenderInput {
-            has_control_plane_nodes: cluster.look(|cluster| cluster.nodes().has_control_plane()),
-            default_nodes: &cluster.look(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
+            has_control_plane_nodes: cluster.read(|cluster| cluster.nodes().has_control_plane()),
+            default_nodes: &cluster.read(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
             config: &config.spec,
             settings,
             features: &Features::new(config.spec.feature_gates.iter().flatten()),

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// How long the operator waits for the first lists before the condition `Ready` names those that are missing.
-const LIST_PATIENCE: Duration = Duration::from_secs(5);
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ConfigController {
     /// Reconciles a key while there is a config. Returns `None` if the key has to wait for another one, which triggers it.
@@ -58,7 +58,7 @@ impl ConfigController {
         }
         let missing = self.lists.missing();
         if !missing.is_empty() {
-            let rest = LIST_PATIENCE.saturating_sub(self.progress.lock().elapsed());
+            let rest = LIST_TIMEOUT.saturating_sub(self.progress.lock().elapsed());
             if rest.is_zero() {
                 report.wait_for("operator", format!("a list of {}", missing.join(", ")));
             } else {

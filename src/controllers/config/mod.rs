@@ -50,7 +50,7 @@ use self::{
 };
 use super::{
     controller::{Context, Controller, Error},
-    inputs::{Inputs, Lists},
+    inputs::{FirstLists, Inputs},
     queue::{Outcome, Queue},
 };
 use crate::{
@@ -61,7 +61,7 @@ use crate::{
 };
 
 /// How long the operator waits for the reports of all keys before the condition `Ready` names those that are missing.
-const REPORT_PATIENCE: Duration = Duration::from_secs(10);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often the operator checks if it lacks a right. This sends no request.
 const RIGHTS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -70,7 +70,7 @@ pub struct ConfigController {
     context: Context,
     caches: Arc<ConfigCaches>,
     /// The lists that the operator needs before it deploys a component.
-    lists: Lists,
+    lists: FirstLists,
     applier: Arc<Applier>,
     certificates: Certificates,
     deployer: Deployer,
@@ -84,10 +84,10 @@ impl ConfigController {
     /// Writes the conditions while the components are deployed.
     async fn report(&self, config: &SriovOperatorConfig) -> Result<Outcome, Error> {
         let (mut report, missing, since) = self.progress.lock().summarize(config);
-        let rest = REPORT_PATIENCE.saturating_sub(since);
+        let rest = REPORT_TIMEOUT.saturating_sub(since);
         let is_complete = missing.is_empty() && self.status.pods.is_listed();
         if !(rest.is_zero() || is_complete) {
-            return Ok(Outcome::Again(rest));
+            return Ok(Outcome::RequeueAfter(rest));
         }
         for key in missing {
             report.wait_for(key, "an answer of the API server");

@@ -33,7 +33,7 @@ const GRACE: Duration = Duration::from_secs(60);
 /// A container that crashes again within this time is in a crash loop. The kubelet uses the same time.
 const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// How long the operator waits after a change, since many pods can change at the same time.
-const GATHER: Duration = Duration::from_secs(1);
+const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// How soon the operator reads the Events of a pod again that does not say why it does not start.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
 /// The longest reason and message of a pod, in bytes.
@@ -249,7 +249,7 @@ impl Pods {
         Self {
             _subscription: cache.subscribe(move |change| {
                 if change.has_changed(|pod| pod) {
-                    queue.add_after(ConfigKey::Status, GATHER);
+                    queue.add_after(ConfigKey::Status, BATCH_DELAY);
                 }
             }),
             cache,
@@ -303,7 +303,8 @@ impl Pods {
         // A pod has few different warnings, but its node can create many large ones.
         let params = ListParams::default().fields(&selector).limit(SMALL_PAGE);
         let warnings = call("list the Events of", pod, self.events.list(&params)).await;
-        let warnings = warnings.inspect_err(|error| debug!(%error, "a pod has no explanation"));
+        let warnings =
+            warnings.inspect_err(|error| debug!(%error, "failed to list the Events of a pod"));
         let last = warnings.ok()?.items.into_iter().max_by_key(|event| {
             let last = event.last_timestamp.as_ref().map(|at| at.0);
             last.or(event.event_time.as_ref().map(|at| at.0))

@@ -124,7 +124,7 @@ impl KeyReport {
             return Outcome::Retry;
         }
         self.requeue_after.map_or(Outcome::Done, |pause| {
-            Outcome::Again(pause.min(LONGEST_REQUEUE))
+            Outcome::RequeueAfter(pause.min(LONGEST_REQUEUE))
         })
     }
 }
@@ -175,7 +175,10 @@ mod tests {
         );
         assert_eq!(report.conflicts(), ["b: y"]);
         assert_eq!(report.warnings(), ["w"]);
-        assert_eq!(report.outcome(), Outcome::Again(Duration::from_secs(3)));
+        assert_eq!(
+            report.outcome(),
+            Outcome::RequeueAfter(Duration::from_secs(3))
+        );
         let mut failed = KeyReport::default();
         failed.add_error("c", "z");
         report.merge(failed);
@@ -190,7 +193,10 @@ mod tests {
         report.wait_for("a", "c");
         assert_eq!(report.outcome(), Outcome::Done);
         report.requeue_within(Duration::from_secs(2));
-        assert_eq!(report.outcome(), Outcome::Again(Duration::from_secs(2)));
+        assert_eq!(
+            report.outcome(),
+            Outcome::RequeueAfter(Duration::from_secs(2))
+        );
         report.add_error("a", "d");
         assert_eq!(report.outcome(), Outcome::Retry);
     }

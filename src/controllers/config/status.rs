@@ -1,6 +1,6 @@
 //! Writes the conditions of the config: `Ready`, and `Degraded` if something works but needs attention.
 //!
-//! Reason and message stay the same as long as the cause does: they contain no counters and no times.
+//! Reason and message stay the same as long as the cause does, so that an idle operator writes nothing.
 
 use std::sync::Arc;
 
@@ -62,7 +62,7 @@ impl ConfigStatusWriter {
             report.add_lasting_error(component, text);
         }
         self.write(config, &report).await?;
-        Ok(pods.changes_in.map_or(Outcome::Done, Outcome::Again))
+        Ok(pods.changes_in.map_or(Outcome::Done, Outcome::RequeueAfter))
     }
 
     /// Adds the warnings about the rights of the operator, the config, the injector and the TLS settings.

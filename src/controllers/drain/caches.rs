@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 
-use super::key::{DrainKey, GATHER};
+use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::SriovOperatorConfig,
     controllers::{Context, Inputs, Queue},
@@ -67,7 +67,7 @@ impl DrainCaches {
             move |change, queue| on_state(change, &budget, queue)
         });
         let config = inputs.watch(caches.config(), |change, queue| {
-            queue.add_after(DrainKey::Conditions, GATHER);
+            queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             if change.has_changed(|config| rollout_settings(Some(config))) {
                 queue.add(DrainKey::Held);
             }
@@ -104,7 +104,7 @@ impl DrainCaches {
     pub(crate) fn record_held(&self, node: &str) {
         self.give_back(node);
         if self.held.lock().insert(node.into()) {
-            self.queue.add_after(DrainKey::PausedPools, GATHER);
+            self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
             // The hold may have ended before the node was in the list.
             self.queue.add(DrainKey::Node(node.into()));
         }
@@ -174,7 +174,7 @@ fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<DrainBudget>, queue:
     // The node may have been the last one of its MachineConfigPool with a request.
     if change
         .before
-        .is_some_and(|node| protocol::is_asking(node.wanted()))
+        .is_some_and(|node| protocol::has_drain_request(node.drain_request()))
     {
         queue.add(DrainKey::PausedPools);
     }
@@ -186,13 +186,19 @@ fn on_state(
     queue: &Queue<DrainKey>,
 ) {
     if change.has_changed(|state| (state.view(), state.unfinished_since)) {
-        queue.add_after(DrainKey::Conditions, GATHER);
+        queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
     if change.has_changed(|state| (state.view(), &state.written.owner)) {
-        let is_busy = protocol::is_busy(change.after.and_then(|state| state.current()));
-        add_nodes(queue, &budget.lock().set_busy(&change.key.name, is_busy));
+        let is_draining_or_drained =
+            protocol::is_draining_or_drained(change.after.and_then(|state| state.drain_progress()));
+        add_nodes(
+            queue,
+            &budget
+                .lock()
+                .set_busy(&change.key.name, is_draining_or_drained),
+        );
         if change.has_changed(|state| state.view().external) {
-            queue.add_after(DrainKey::PausedPools, GATHER);
+            queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
         }
         queue.add(DrainKey::Node(change.key.name.clone()));
     }

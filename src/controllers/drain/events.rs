@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::ObjectReference;
 use tracing::info;
 
-use super::key::{DrainKey, GATHER};
+use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     controllers::{Context, NodeDelays, Queue, calls::reference},
     k8s::events::{Events, Reason},
@@ -87,7 +87,7 @@ impl DrainEvents {
             let reason = reason.map(str::to_owned);
             self.delays
                 .update(node, |delay| delay.blocked_drain = reason);
-            self.queue.add_after(DrainKey::Conditions, GATHER);
+            self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::{
     controllers::{Error, NodeDelays},
     drain::{
         pause::{self, PauseStep},
-        protocol::{DrainStep, is_asking, is_busy, next},
+        protocol::{DrainStep, has_drain_request, is_draining_or_drained, next},
     },
     k8s::call::found,
     names::check_dns_subdomain,
@@ -148,9 +148,9 @@ impl MachinePools {
             return true;
         };
         let asking: HashMap<Box<str>, _> = self.caches.nodes.read(|nodes| {
-            let asking = nodes
-                .iter()
-                .filter(|(_, node)| is_asking(node.wanted()) && is_selected(&selector, node));
+            let asking = nodes.iter().filter(|(_, node)| {
+                has_drain_request(node.drain_request()) && is_selected(&selector, node)
+            });
             asking
                 .map(|(key, node)| (key.name.clone(), Arc::clone(node)))
                 .collect()
@@ -164,7 +164,7 @@ impl MachinePools {
                         matches!(next(node.view(), Some(state.view())), DrainStep::Begin(_));
                     let is_postponed =
                         postponed.contains(&key.name) || state.drain_given_up().is_some();
-                    is_busy(state.current()) || is_next && !is_postponed
+                    is_draining_or_drained(state.drain_progress()) || is_next && !is_postponed
                 })
             })
         })

@@ -38,7 +38,7 @@ use self::{
     conditions::changed_conditions,
     events::DrainEvents,
     evictions::{EvictionProgress, Evictions, PodCalls},
-    key::GATHER,
+    key::BATCH_DELAY,
     machine_pools::{MachinePools, PoolPause},
     stalled::StalledNodeFinder,
     writer::DrainWriter,
@@ -149,7 +149,9 @@ impl Drains {
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
             DrainStep::Idle => {
                 self.stop(name);
-                if state.drain_given_up().is_some() && !protocol::is_asking(node.wanted()) {
+                if state.drain_given_up().is_some()
+                    && !protocol::has_drain_request(node.drain_request())
+                {
                     self.writer.forget_given_up(name, state).await?;
                 }
             }
@@ -223,11 +225,11 @@ impl Drains {
         self.evictions.lock().remove(name);
         let left = LEADER_SETTLE.saturating_sub(self.started.elapsed());
         if !left.is_zero() {
-            return Ok(Outcome::Again(left));
+            return Ok(Outcome::RequeueAfter(left));
         }
         if let Some(left) = self.retry_in(name, state) {
             self.caches.give_back(name);
-            return Ok(Outcome::Again(left));
+            return Ok(Outcome::RequeueAfter(left));
         }
         let now = Timestamp::now();
         if let Some((hold, until)) = self.caches.hold(name, now) {
@@ -236,7 +238,7 @@ impl Drains {
                 .record_cause(name, state, Reason::DrainWaiting, &hold.text);
             return Ok(until.map_or(Outcome::Done, |until| {
                 let pause = span(now, until);
-                Outcome::Again(pause.max(GATHER))
+                Outcome::RequeueAfter(pause.max(BATCH_DELAY))
             }));
         }
         if self.delays.get(name).has_outdated_request() {
@@ -244,12 +246,12 @@ impl Drains {
             let note = "the policies have changed, so the drain waits until the node state has the new settings; see: sriov-operator status";
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, note);
-            return Ok(Outcome::Again(OUTDATED_CHECK));
+            return Ok(Outcome::RequeueAfter(OUTDATED_CHECK));
         }
         self.caches.held.lock().remove(name);
         if let Err(denial) = self.caches.budget(|budget| budget.claim(name)) {
             let reason = if denial.is_lasting() {
-                self.queue.add_after(DrainKey::PausedPools, GATHER);
+                self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
                 Reason::DrainBlocked
             } else {
                 Reason::DrainWaiting
@@ -257,7 +259,7 @@ impl Drains {
             self.events
                 .record_cause(name, state, reason, &denial.to_string());
             // The conditions say how many nodes wait for a stalled node.
-            self.queue.add_after(DrainKey::Conditions, GATHER);
+            self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             return Ok(Outcome::Done);
         }
         match self.writer.start_drain(name, state).await {
@@ -296,7 +298,7 @@ impl Drains {
         let can_evict = pause == PoolPause::Paused;
         if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;
-            return Ok(Outcome::Again(Duration::ZERO));
+            return Ok(Outcome::RequeueAfter(Duration::ZERO));
         }
         match pause {
             PoolPause::Paused => {}
@@ -341,7 +343,7 @@ impl Drains {
             .await;
         self.evictions.lock().insert(name.into(), evictions);
         match progress {
-            EvictionProgress::Listing => Ok(Outcome::Again(evictions::RETRY_PAUSE)),
+            EvictionProgress::Listing => Ok(Outcome::RequeueAfter(evictions::RETRY_PAUSE)),
             EvictionProgress::Done => self.complete(name, state, "the node is drained").await,
             EvictionProgress::Waiting { reason, again } => {
                 let reason = match exceeded {
@@ -362,7 +364,9 @@ impl Drains {
                     None => self.events.unblock(name),
                 }
                 let left = left.filter(|left| !left.is_zero());
-                Ok(Outcome::Again(left.map_or(again, |left| again.min(left))))
+                Ok(Outcome::RequeueAfter(
+                    left.map_or(again, |left| again.min(left)),
+                ))
             }
         }
     }
@@ -395,9 +399,9 @@ impl Drains {
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
     async fn reconcile_conditions(&self) -> Result<Outcome, Error> {
         // Only after this time, a new leader knows which nodes cannot drain.
-        let left = (LEADER_SETTLE + GATHER).saturating_sub(self.started.elapsed());
+        let left = (LEADER_SETTLE + BATCH_DELAY).saturating_sub(self.started.elapsed());
         if !left.is_zero() {
-            return Ok(Outcome::Again(left));
+            return Ok(Outcome::RequeueAfter(left));
         }
         let now = Timestamp::now();
         let stalled = self.stalled_nodes.find(now).await;
@@ -406,14 +410,16 @@ impl Drains {
             self.events
                 .record_cause(&node.name, state, Reason::NodeStalled, note);
         }
-        let outcome = stalled.check_in.map_or(Outcome::Done, Outcome::Again);
+        let outcome = stalled
+            .check_in
+            .map_or(Outcome::Done, Outcome::RequeueAfter);
         let config = self.caches.config.get(&self.namespace, DEFAULT_CONFIG_NAME);
         let Some(config) = config else {
             return Ok(outcome);
         };
         let is_draining = self.caches.states.read(|states| {
             let mut states = states.values();
-            states.any(|state| protocol::is_busy(state.current()))
+            states.any(|state| protocol::is_draining_or_drained(state.drain_progress()))
         });
         let blocked = self.delays.blocked_drains();
         let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);

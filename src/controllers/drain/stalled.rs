@@ -16,7 +16,7 @@ use tracing::debug;
 use super::caches::DrainCaches;
 use crate::{
     controllers::{Context, Error},
-    drain::protocol::is_busy,
+    drain::protocol::is_draining_or_drained,
     k8s::{
         call::CallSlots,
         pod::{is_for_node, why_not_running},
@@ -104,7 +104,7 @@ impl StalledNodeFinder {
             }
         }
         // Other nodes wait for the drained ones.
-        stalled.sort_by_key(|(_, state, _)| !is_busy(state.current()));
+        stalled.sort_by_key(|(_, state, _)| !is_draining_or_drained(state.drain_progress()));
         let names: Vec<&str> = stalled.iter().map(|(name, ..)| &**name).collect();
         let waiting = self.find_waiting(&names).len();
         self.record_metrics(stalled.len(), waiting);
@@ -149,7 +149,7 @@ impl StalledNodeFinder {
         });
         let working = unfinished.into_iter().filter_map(|(name, state)| {
             let node = self.caches.nodes.get("", &name)?;
-            let since = state.idle_since(node.wanted())?;
+            let since = state.idle_since(node.drain_request())?;
             Some((name, state, since))
         });
         working.collect()
@@ -180,7 +180,7 @@ impl StalledNodeFinder {
             Ok(Some(pod)) => reason_of(&pod),
             Ok(None) => "the node has no pod of the config daemon".to_owned(),
             Err(error) => {
-                debug!(node, %error, "a stalled node stays without an explanation");
+                debug!(node, %error, "failed to read the pod of a stalled config daemon");
                 "see the log of the config daemon".to_owned()
             }
         };

@@ -67,7 +67,9 @@ impl Drains {
     pub(super) fn reconcile_pool(&self, name: &str) {
         self.caches.states.read(|states| {
             for (key, state) in states {
-                if protocol::is_busy(state.current()) || state.drain_given_up().is_some() {
+                if protocol::is_draining_or_drained(state.drain_progress())
+                    || state.drain_given_up().is_some()
+                {
                     self.queue.add(DrainKey::Node(key.name.clone()));
                 }
             }

@@ -17,7 +17,7 @@ use crate::{
         object::Key,
     },
     network_definition::{NetworkKind, NetworkRef},
-    stores::{Caches, NamespaceSummary, StoredDefinition},
+    stores::{Caches, NamespaceSummary, StoredNad},
 };
 
 /// The namespaces of the `NetworkAttachmentDefinition`s whose annotation names the network of the same name.
@@ -26,7 +26,7 @@ type Marked = Arc<Mutex<BTreeMap<NetworkRef, BTreeSet<String>>>>;
 /// The caches of the controller.
 pub(crate) struct NetworkCaches {
     networks: [Cache<StoredNetwork>; 3],
-    pub(crate) definitions: Cache<StoredDefinition>,
+    pub(crate) nads: Cache<StoredNad>,
     pub(crate) namespaces: Cache<NamespaceSummary>,
     pub(crate) config: Cache<SriovOperatorConfig>,
     marked: Marked,
@@ -43,7 +43,7 @@ impl NetworkCaches {
             })
         });
         let marked = Marked::default();
-        let definitions = inputs.watch(caches.definitions(), {
+        let nads = inputs.watch(caches.nads(), {
             let (networks, marked) = (networks.clone(), Arc::clone(&marked));
             let operator_namespace = caches.namespace().to_owned();
             move |change, queue| {
@@ -78,7 +78,7 @@ impl NetworkCaches {
         });
         Self {
             networks,
-            definitions,
+            nads,
             namespaces,
             config,
             marked,
@@ -134,15 +134,15 @@ fn related_to(networks: &[Cache<StoredNetwork>; 3], namespace: &str) -> Vec<Netw
 /// Updates the index of marked `NetworkAttachmentDefinition`s. Returns the networks that the old and the new annotation name.
 fn update_marked(
     marked: &mut BTreeMap<NetworkRef, BTreeSet<String>>,
-    change: &Change<'_, StoredDefinition>,
+    change: &Change<'_, StoredNad>,
 ) -> BTreeSet<NetworkRef> {
     let Key { namespace, name } = change.key;
-    let owner = |definition: &StoredDefinition| {
-        let owner = definition.marked_network();
+    let owner = |nad: &StoredNad| {
+        let owner = nad.marked_network();
         owner.filter(|network| *network.name == **name).cloned()
     };
-    let before = change.before.and_then(|definition| owner(definition));
-    let after = change.after.and_then(|definition| owner(definition));
+    let before = change.before.and_then(|nad| owner(nad));
+    let after = change.after.and_then(|nad| owner(nad));
     if let Some(network) = &before
         && let Some(namespaces) = marked.get_mut(network)
     {

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Only networks in the operator's namespace can have a `NetworkAttachmentDefinition` in another namespace. The controller
-//! changes and deletes a `NetworkAttachmentDefinition` only if it belongs to the network, see `StoredDefinition::owner`.
+//! changes and deletes a `NetworkAttachmentDefinition` only if it belongs to the network, see `StoredNad::owner`.
 //! It does not write an object that has the wanted content already.
 
 mod caches;
@@ -22,8 +22,8 @@ use self::{
     caches::NetworkCaches,
     objects::StoredNetwork,
     plan::{
-        DefinitionWrite, FinalizerChange, LastNamespaceChange, NetworkPlan, NetworkReady,
-        NetworkView, plan,
+        FinalizerChange, LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView,
+        plan,
     },
     turns::NamespaceTurns,
     writer::NetworkWriter,
@@ -42,7 +42,7 @@ use crate::{
         cache::Cached,
         events::{Events, Reason},
     },
-    network_definition::{NetworkDefinition, NetworkRef, NetworkSettings, fingerprint},
+    network_definition::{NetworkRef, NetworkSettings, WantedNad, fingerprint},
 };
 
 /// The label of the metrics about `NetworkAttachmentDefinition`s.
@@ -97,7 +97,7 @@ impl Networks {
             network,
             object: object.as_deref(),
             settings: &self.settings,
-            definition: &|namespace| self.caches.definitions.get(namespace, &network.name),
+            nad: &|namespace| self.caches.nads.get(namespace, &network.name),
             marked: &marked,
             is_installed: self.caches.config.installed().is_some(),
             namespace: &|namespace| self.caches.namespaces.get("", namespace),
@@ -137,7 +137,7 @@ impl Networks {
             return Ok(Outcome::Done);
         };
         if let (Some(wanted), Some(write)) = (&plan.wanted, &plan.write) {
-            match self.write_definition(network, object, wanted, write).await {
+            match self.write_nad(network, object, wanted, write).await {
                 Ok(None) => {}
                 Ok(Some((conflict, outcome))) => {
                     self.write_ready(network, object, &conflict).await?;
@@ -182,12 +182,12 @@ impl Networks {
 
     /// Creates or changes the `NetworkAttachmentDefinition`. If another field manager keeps changing it, returns the condition
     /// that says so, and when to repair it.
-    async fn write_definition(
+    async fn write_nad(
         &self,
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
-        wanted: &NetworkDefinition,
-        write: &DefinitionWrite,
+        wanted: &WantedNad,
+        write: &NadWrite,
     ) -> Result<Option<(NetworkReady, Outcome)>, Error> {
         let (namespace, name) = (&wanted.namespace, &network.name);
         let fingerprint = fingerprint(wanted);
@@ -198,18 +198,18 @@ impl Networks {
                     "field manager {} keeps changing NetworkAttachmentDefinition {namespace}/{name}",
                     conflict.manager
                 ));
-                return Ok(Some((ready, Outcome::Again(conflict.retry_in))));
+                return Ok(Some((ready, Outcome::RequeueAfter(conflict.retry_in))));
             }
         };
         let (answer, manager, repair) = match write {
-            DefinitionWrite::Create => (self.writer.create(wanted).await?, None, Repair::Deleted),
-            DefinitionWrite::Change(stored) => {
+            NadWrite::Create => (self.writer.create(wanted).await?, None, Repair::Deleted),
+            NadWrite::Change(stored) => {
                 let manager = stored.last_other_manager().map(str::to_owned);
                 let answer = self.writer.change(wanted, stored).await?;
                 (answer, manager.clone(), Repair::Changed(manager))
             }
         };
-        self.caches.definitions.record_write(&answer);
+        self.caches.nads.record_write(&answer);
         self.drift
             .record_write(network, fingerprint, cause, manager);
         if cause == WriteCause::Drifted {

@@ -7,7 +7,7 @@ use kube::{
 };
 use serde_json::{Value, json};
 
-use super::{objects::StoredNetwork, plan::StaleDefinition};
+use super::{objects::StoredNetwork, plan::StaleNad};
 use crate::{
     api::{API_VERSION, Condition, GROUP, NETWORK_FINALIZER},
     controllers::{Error, calls::undecodable},
@@ -18,8 +18,8 @@ use crate::{
         cache::Cached,
         call::{call, found, with_uid},
     },
-    network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkDefinition, NetworkRef},
-    stores::StoredDefinition,
+    network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkRef, WantedNad},
+    stores::StoredNad,
 };
 
 /// Sends the requests of the controller.
@@ -34,11 +34,11 @@ impl NetworkWriter {
     }
 
     /// Creates the `NetworkAttachmentDefinition`. Fails if another network has just created one with this name.
-    pub(crate) async fn create(&self, wanted: &NetworkDefinition) -> Result<DynamicObject, Error> {
+    pub(crate) async fn create(&self, wanted: &WantedNad) -> Result<DynamicObject, Error> {
         let object = described(&wanted.namespace, &wanted.network.name);
         let body: DynamicObject =
             serde_json::from_value(wanted.object()).map_err(|error| undecodable(&object, error))?;
-        let api = self.definitions(&wanted.namespace);
+        let api = self.nads(&wanted.namespace);
         call("create", &object, api.create(&post_params(), &body)).await
     }
 
@@ -46,12 +46,12 @@ impl NetworkWriter {
     /// those that are not wanted.
     pub(crate) async fn change(
         &self,
-        wanted: &NetworkDefinition,
-        live: &Cached<StoredDefinition>,
+        wanted: &WantedNad,
+        live: &Cached<StoredNad>,
     ) -> Result<DynamicObject, Error> {
         let name = &wanted.network.name;
         let object = described(&wanted.namespace, name);
-        let api = self.definitions(&wanted.namespace);
+        let api = self.nads(&wanted.namespace);
         let mut version = live.version.to_string();
         if live.has_fields_to_adopt(wanted) {
             version = self.adopt(&api, wanted, &version).await?;
@@ -68,7 +68,7 @@ impl NetworkWriter {
     async fn adopt(
         &self,
         api: &Api<DynamicObject>,
-        wanted: &NetworkDefinition,
+        wanted: &WantedNad,
         version: &str,
     ) -> Result<String, Error> {
         let name = &wanted.network.name;
@@ -86,8 +86,8 @@ impl NetworkWriter {
     }
 
     /// Deletes the `NetworkAttachmentDefinition`, unless it is deleted already.
-    pub(crate) async fn delete(&self, name: &str, stale: &StaleDefinition) -> Result<(), Error> {
-        let api = self.definitions(&stale.namespace);
+    pub(crate) async fn delete(&self, name: &str, stale: &StaleNad) -> Result<(), Error> {
+        let api = self.nads(&stale.namespace);
         let object = described(&stale.namespace, name);
         let params = with_uid(&stale.uid);
         found(call("delete", &object, api.delete(name, &params)).await).map(drop)
@@ -174,7 +174,7 @@ impl NetworkWriter {
         kind.api(&self.client, &network.namespace)
     }
 
-    fn definitions(&self, namespace: &str) -> Api<DynamicObject> {
+    fn nads(&self, namespace: &str) -> Api<DynamicObject> {
         Kind::NETWORK_ATTACHMENT_DEFINITION.api(&self.client, namespace)
     }
 }

@@ -82,7 +82,7 @@ impl RolloutGate {
     }
 
     /// Records the nodes that exist at the start.
-    pub(crate) fn expect(&self, nodes: &[Box<str>]) {
+    pub(crate) fn record_initial_nodes(&self, nodes: &[Box<str>]) {
         let unchecked = &mut self.nodes.lock().unchecked;
         unchecked.get_or_insert_with(|| nodes.iter().cloned().collect());
     }
@@ -94,16 +94,21 @@ impl RolloutGate {
     }
 
     /// Records that a node has no change that can wait. Returns whether it had one.
-    pub(crate) fn settle(&self, node: &str) -> bool {
+    pub(crate) fn forget_change(&self, node: &str) -> bool {
         let mut nodes = self.nodes.lock();
-        nodes.check(node);
+        nodes.mark_reconciled(node);
         nodes.waiting.remove(node).is_some()
     }
 
     /// Records the change of a node. Returns the permission to apply it, if there is one already.
-    pub(crate) fn ask(&self, node: &str, spec_hash: u64, change: PendingChange) -> Option<Release> {
+    pub(crate) fn request_release(
+        &self,
+        node: &str,
+        spec_hash: u64,
+        change: PendingChange,
+    ) -> Option<Release> {
         let mut nodes = self.nodes.lock();
-        nodes.check(node);
+        nodes.mark_reconciled(node);
         let known = nodes.waiting.get(node);
         let known = known.filter(|known| {
             known.spec_hash == spec_hash && known.change.has_new_spec == change.has_new_spec
@@ -219,7 +224,7 @@ impl RolloutGate {
 }
 
 impl GateNodes {
-    fn check(&mut self, node: &str) {
+    fn mark_reconciled(&mut self, node: &str) {
         if let Some(unchecked) = &mut self.unchecked {
             unchecked.remove(node);
         }
@@ -238,26 +243,30 @@ mod tests {
     #[test]
     fn a_permission_is_for_one_change() {
         let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
-        assert_eq!(gate.ask("a", 1, CHANGE), None);
+        assert_eq!(gate.request_release("a", 1, CHANGE), None);
         assert!(gate.set_release("a", Some(Release::Canary)));
-        assert_eq!(gate.ask("a", 1, CHANGE), Some(Release::Canary));
-        assert_eq!(gate.ask("a", 2, CHANGE), None, "the policy has changed");
+        assert_eq!(gate.request_release("a", 1, CHANGE), Some(Release::Canary));
+        assert_eq!(
+            gate.request_release("a", 2, CHANGE),
+            None,
+            "the policy has changed"
+        );
         gate.set_needs_drain("a", 1, false);
         assert_eq!(gate.get("a").unwrap().change.needs_drain, None);
-        assert!(gate.settle("a") && !gate.settle("a"));
+        assert!(gate.forget_change("a") && !gate.forget_change("a"));
         assert!(!gate.set_release("a", Some(Release::Normal)));
     }
 
     #[test]
     fn a_new_leader_knows_all_changes_after_it_has_reconciled_all_nodes() {
         let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
-        gate.settle("a");
+        gate.forget_change("a");
         assert!(!gate.is_complete());
-        gate.expect(&["a".into(), "b".into()]);
-        gate.ask("a", 1, CHANGE);
+        gate.record_initial_nodes(&["a".into(), "b".into()]);
+        gate.request_release("a", 1, CHANGE);
         assert!(!gate.is_complete());
-        gate.settle("b");
-        gate.expect(&["c".into()]);
+        gate.forget_change("b");
+        gate.record_initial_nodes(&["c".into()]);
         assert!(gate.is_complete());
     }
 
@@ -289,7 +298,7 @@ mod tests {
     fn a_node_with_a_change_is_undecided_until_the_decision() {
         let delays = NodeDelays::default();
         let gate = RolloutGate::new(&delays, &Arc::default());
-        gate.ask("a", 1, CHANGE);
+        gate.request_release("a", 1, CHANGE);
         assert!(delays.get("a").is_undecided && gate.has_nodes());
         gate.set_held(&BTreeMap::new());
         assert!(!delays.get("a").is_undecided);

@@ -71,7 +71,7 @@ use crate::{
 };
 
 /// How long the controller collects changes before it decides.
-const GATHER: Duration = Duration::from_secs(1);
+const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The objects whose annotations hold nodes: a pool, or `None` for the config.
 type Holder = Option<Arc<str>>;
 
@@ -136,7 +136,7 @@ impl Controller for NodePolicies {
         let pools = inputs.watch(caches.pools(), |change, queue| {
             if change.has_changed(|pool| &pool.nodes) {
                 queue.add(PolicyKey::All);
-                queue.add_after(PolicyKey::Rollout, GATHER);
+                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
             }
         });
         inputs.watch(caches.supported_nics(), |change, queue| {
@@ -149,8 +149,8 @@ impl Controller for NodePolicies {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             // With other labels, one of the first nodes of a pool can leave the pool.
-            if change.has_changed(|node| (&node.labels, node.wanted(), node.is_down)) {
-                queue.add_after(PolicyKey::Rollout, GATHER);
+            if change.has_changed(|node| (&node.labels, node.drain_request(), node.is_down)) {
+                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
             }
         });
         let deleted_states = DeletedStates::default();
@@ -162,8 +162,8 @@ impl Controller for NodePolicies {
             }
             let mut versions = change.before.into_iter().chain(change.after);
             let is_canary = versions.any(|state| state.written.canary.is_some());
-            if is_canary || change.has_changed(NodeStateSummary::current) {
-                queue.add_after(PolicyKey::Rollout, GATHER);
+            if is_canary || change.has_changed(NodeStateSummary::drain_progress) {
+                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
             }
         });
         let cluster = Arc::clone(&context.cluster);
@@ -254,7 +254,7 @@ fn nodes_of<'a>(
     cluster: &ClusterStores,
     versions: impl Iterator<Item = &'a Arc<Cached<StoredPolicy>>>,
 ) -> Vec<Box<str>> {
-    cluster.look(|cluster| {
+    cluster.read(|cluster| {
         let mut nodes: Vec<Box<str>> = versions
             .filter_map(|policy| policy.parsed.as_ref().ok())
             .filter_map(|policy| cluster.nodes().selection(policy.node_selector()))
@@ -291,13 +291,13 @@ impl NodePolicies {
     async fn reconcile_all(&self) -> Result<Outcome, NodeWriteError> {
         let mut nodes: Vec<Box<str>> = self
             .cluster
-            .look(|cluster| cluster.nodes().names().map(Box::from).collect());
+            .read(|cluster| cluster.nodes().names().map(Box::from).collect());
         nodes.extend(self.states.read(|states| {
             let names = states.keys().map(|key| key.name.clone());
             names.collect::<Vec<_>>()
         }));
         nodes.extend(self.plugin.nodes());
-        self.gate.expect(&nodes);
+        self.gate.record_initial_nodes(&nodes);
         for node in nodes {
             self.queue.add(PolicyKey::Node(node));
         }
@@ -357,7 +357,7 @@ impl NodePolicies {
         let (config, pools) = (self.config(), self.pools.node_pools());
         let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());
         let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
-        let mut placement = self.cluster.look(|cluster| {
+        let mut placement = self.cluster.read(|cluster| {
             find_placement(
                 name,
                 cluster,
@@ -380,7 +380,7 @@ impl NodePolicies {
         let known = state.clone().or_else(|| self.deleted_states.get(name));
         let placement = self.placement(name, known.as_ref().map(|state| &state.body));
         if !matches!(placement, DaemonPlacement::Selected(_)) {
-            self.settle(name);
+            self.forget_change(name);
             self.delays.update(name, |delay| {
                 delay.has_conflict = false;
                 delay.new_spec = None;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::{
-    GATHER, NodePolicies, Outcome, PolicyKey, gate::Release, plugin_map::PluginEdit,
+    BATCH_DELAY, NodePolicies, Outcome, PolicyKey, gate::Release, plugin_map::PluginEdit,
     writer::NodeWriteError,
 };
 use crate::{
@@ -14,12 +14,12 @@ use crate::{
         drift::WriteCause,
         node_delays::{NewSpec, NodeDelay},
     },
-    drain::protocol::is_asking,
+    drain::protocol::has_drain_request,
     k8s::{
         apply::{FieldManagerConflict, Repair},
         events::Reason,
     },
-    node_state::{Plan, hash_spec, placement::SelectedNode},
+    node_state::{NodePlan, hash_spec, placement::SelectedNode},
     rollout_hold::{CanaryMark, PendingChange},
     stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
 };
@@ -30,7 +30,7 @@ const ENABLED: &str = "Enabled";
 const DISABLED: &str = "Disabled";
 
 /// Returns the value of the Node's label that starts or stops the device plugin.
-pub(crate) fn plugin_label(plan: &Plan) -> &'static str {
+pub(crate) fn plugin_label(plan: &NodePlan) -> &'static str {
     if plan.enabled { ENABLED } else { DISABLED }
 }
 
@@ -98,7 +98,7 @@ impl NodePolicies {
                 None => return self.hold(name, state, selected).await,
             }
         } else {
-            self.settle(name);
+            self.forget_change(name);
             Release::Normal
         };
         let wanted_label = plugin_label(&plan);
@@ -154,14 +154,14 @@ impl NodePolicies {
             write_config().await?;
         }
         self.restart_plugin(name, owner).await?;
-        Ok(retry_in.map_or(Outcome::Done, Outcome::Again))
+        Ok(retry_in.map_or(Outcome::Done, Outcome::RequeueAfter))
     }
 
     /// Tells the controller of drains if a new spec waits.
     fn record_spec(&self, name: &str, is_new: bool) {
         if is_new {
             let node = self.nodes.get("", name);
-            let has_request = node.is_some_and(|node| is_asking(node.wanted()));
+            let has_request = node.is_some_and(|node| has_drain_request(node.drain_request()));
             let spec = Some(NewSpec::Unwritten { has_request });
             self.delays.update(name, |delay| delay.new_spec = spec);
         } else {
@@ -204,20 +204,20 @@ impl NodePolicies {
     /// Returns the permission for a change, or `None` if the change has to wait.
     fn release(&self, name: &str, spec_hash: u64, change: PendingChange) -> Option<Release> {
         if !self.can_be_held(name) {
-            self.settle(name);
+            self.forget_change(name);
             return Some(Release::Normal);
         }
-        let release = self.gate.ask(name, spec_hash, change);
+        let release = self.gate.request_release(name, spec_hash, change);
         if release.is_none() {
-            self.queue.add_after(PolicyKey::Rollout, GATHER);
+            self.queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
         }
         release
     }
 
     /// Records that no change of a node waits.
-    pub(super) fn settle(&self, name: &str) {
-        if self.gate.settle(name) {
-            self.queue.add_after(PolicyKey::Rollout, GATHER);
+    pub(super) fn forget_change(&self, name: &str) {
+        if self.gate.forget_change(name) {
+            self.queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
         }
     }
 
@@ -263,7 +263,7 @@ impl NodePolicies {
         &self,
         name: &str,
         state: Option<&Cached<NodeStateSummary>>,
-        plan: &Plan,
+        plan: &NodePlan,
         rdma_note: Option<&str>,
     ) {
         if let (Some(note), Some(state)) = (rdma_note, state) {
@@ -295,7 +295,7 @@ impl NodePolicies {
     fn plugin_edit(
         &self,
         name: &str,
-        plan: &Plan,
+        plan: &NodePlan,
         restarts: impl FnOnce(bool) -> bool,
     ) -> Option<PluginEdit> {
         let resources = plan.resources.as_ref()?;

@@ -11,7 +11,7 @@ use crate::{
     api::operator_config::owner_reference,
     node_state::{
         Resource, is_same_plugin_config,
-        plugin::{Spelling, text},
+        plugin::{PluginFormat, text},
     },
     render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
     stores::Cached,
@@ -118,11 +118,11 @@ impl PluginEdit {
         stored: Option<&str>,
         restart: bool,
     ) -> Option<Self> {
-        let full = text(resources, Spelling::Full);
+        let full = text(resources, PluginFormat::Full);
         if stored.is_some_and(|stored| is_same_plugin_config(stored, &full)) {
             return None;
         }
-        let terse = text(resources, Spelling::Terse);
+        let terse = text(resources, PluginFormat::Terse);
         Some(Self::put(node, full, terse, restart))
     }
 

@@ -6,14 +6,14 @@ use jiff::{Timestamp, Unit};
 use kube::{Resource, ResourceExt};
 
 use super::{
-    GATHER, Holder, NodePolicies, Outcome, PolicyKey, deleted_states::unknown_state, gate::Release,
-    writer::NodeWriteError,
+    BATCH_DELAY, Holder, NodePolicies, Outcome, PolicyKey, deleted_states::unknown_state,
+    gate::Release, writer::NodeWriteError,
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cluster::Cluster,
     controllers::{calls::reference, leader::LEADER_SETTLE},
-    drain::protocol::{is_asking, is_busy},
+    drain::protocol::{has_drain_request, is_draining_or_drained},
     k8s::events::Reason,
     node_state::{hash_spec, placement::DaemonPlacement},
     rollout_hold::{
@@ -39,7 +39,7 @@ impl NodePolicies {
         }
         let mut pools = self.pools.node_pools();
         pools.retain(|pool| pool.rollout().can_hold());
-        self.cluster.look(|cluster| {
+        self.cluster.read(|cluster| {
             let node = cluster.nodes().get(node);
             node.is_some_and(|node| pools.iter().any(|pool| pool.selects(|key| node.label(key))))
         })
@@ -49,7 +49,7 @@ impl NodePolicies {
     pub(super) async fn reconcile_rollout(&self) -> Result<Outcome, NodeWriteError> {
         let left = LEADER_SETTLE.saturating_sub(self.gate.started.elapsed());
         if !left.is_zero() {
-            return Ok(Outcome::Again(left));
+            return Ok(Outcome::RequeueAfter(left));
         }
         let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
@@ -73,7 +73,7 @@ impl NodePolicies {
             let unclear: Vec<Box<str>> = unclear.map(|node| Box::from(*node)).collect();
             self.compare(&unclear).await?;
             // Meanwhile, other nodes may have a change, and an annotation may hold them.
-            return Ok(Outcome::Again(Duration::ZERO));
+            return Ok(Outcome::RequeueAfter(Duration::ZERO));
         }
         self.apply(&decisions);
         // A node state that cannot be written must not stop the rollouts of other pools.
@@ -90,11 +90,11 @@ impl NodePolicies {
         marked?;
         if !is_complete {
             // The controller removes the marks after it has compared all nodes.
-            return Ok(Outcome::Again(LEADER_SETTLE));
+            return Ok(Outcome::RequeueAfter(LEADER_SETTLE));
         }
         Ok(decisions.next.map_or(Outcome::Done, |next| {
             let pause = span(now, next);
-            Outcome::Again(pause.max(GATHER))
+            Outcome::RequeueAfter(pause.max(BATCH_DELAY))
         }))
     }
 
@@ -108,7 +108,9 @@ impl NodePolicies {
         });
         if can_hold {
             self.nodes.read(|nodes| {
-                let asking = nodes.iter().filter(|(_, node)| is_asking(node.wanted()));
+                let asking = nodes
+                    .iter()
+                    .filter(|(_, node)| has_drain_request(node.drain_request()));
                 names.extend(asking.map(|(key, _)| key.name.clone()));
             });
         }
@@ -124,7 +126,7 @@ impl NodePolicies {
         now: Timestamp,
     ) -> Vec<HeldNodeView<'a>> {
         let view = |name: &'a str| {
-            let pools = self.cluster.look(|cluster| {
+            let pools = self.cluster.read(|cluster| {
                 let node = cluster.nodes().get(name)?;
                 Some(holds.pools_of(|key| node.label(key)))
             })?;
@@ -149,7 +151,7 @@ impl NodePolicies {
                 });
             }
             let node = self.nodes.get("", name);
-            let asks = node.is_some_and(|node| is_asking(node.wanted()));
+            let asks = node.is_some_and(|node| has_drain_request(node.drain_request()));
             let mut progress = self.progress(name, &state, now);
             if let Some(mark) = mark {
                 let is_working = matches!(state.report, DaemonReport::InProgress(_));
@@ -160,8 +162,8 @@ impl NodePolicies {
                 name,
                 pools,
                 change,
-                waits_for_drain: asks && !is_busy(state.current()),
-                is_busy: is_busy(state.current()),
+                waits_for_drain: asks && !is_draining_or_drained(state.drain_progress()),
+                is_draining_or_drained: is_draining_or_drained(state.drain_progress()),
                 canary: mark.or_else(|| is_canary.then(CanaryMark::default)),
                 progress,
             })
@@ -198,15 +200,17 @@ impl NodePolicies {
             return CanaryProgress::Failed { reason };
         }
         let node = self.nodes.get("", node);
-        if state.report == DaemonReport::Applied && !is_busy(state.current()) {
+        if state.report == DaemonReport::Applied && !is_draining_or_drained(state.drain_progress())
+        {
             return CanaryProgress::of_configured(node.is_some_and(|node| node.is_down));
         }
-        let wanted = node.as_ref().and_then(|node| node.wanted());
+        let wanted = node.as_ref().and_then(|node| node.drain_request());
         let has_begun = !matches!(state.report, DaemonReport::Differing(_));
         let since = state.idle_since(wanted).filter(|_| has_begun);
         let since = since.or_else(|| {
             // The config daemon has not begun, for example because the node is down.
-            let is_idle = !is_asking(wanted) && !is_busy(state.current());
+            let is_idle =
+                !has_drain_request(wanted) && !is_draining_or_drained(state.drain_progress());
             let mark = state.written.canary.filter(|_| is_idle);
             mark.map(|mark| mark.since)
         });
@@ -253,7 +257,7 @@ impl NodePolicies {
         let new = state.and_then(|state| self.new_spec(&name, &state));
         if let (Some((new, spec_hash)), Some(status)) = (new, &read.status) {
             let (reported, stored) = (ReportedNode::from(status), &read.spec);
-            let settings = self.cluster.look(Cluster::daemon_settings);
+            let settings = self.cluster.read(Cluster::daemon_settings);
             let needs_drain = needs_drain(&reported, stored, &new, settings);
             self.gate.set_needs_drain(&name, spec_hash, needs_drain);
         }

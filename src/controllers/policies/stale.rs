@@ -65,10 +65,10 @@ impl NodePolicies {
                         .record_deletion(&self.namespace, name, &state.uid);
                 }
             }
-            StaleStep::Wait(left) => return Ok(Outcome::Again(left)),
+            StaleStep::Wait(left) => return Ok(Outcome::RequeueAfter(left)),
             StaleStep::Keep(until) => {
                 self.writer.keep_state_until(name, state, until).await?;
-                return Ok(Outcome::Again(self.stale_after));
+                return Ok(Outcome::RequeueAfter(self.stale_after));
             }
         }
         Ok(Outcome::Done)

@@ -224,7 +224,7 @@ impl Pools {
             self.events
                 .record_new(&about, Reason::OffloadBlocked, problem.as_slice());
         }
-        Ok(next_repair.map_or(Outcome::Done, Outcome::Again))
+        Ok(next_repair.map_or(Outcome::Done, Outcome::RequeueAfter))
     }
 
     /// Applies the MachineConfig of a MachineConfigPool. The inner error says why the operator leaves it as it is.

@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// How long the controller collects the changes of an object before it writes the status.
-const GATHER: Duration = Duration::from_secs(1);
+const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// A new leader changes no conditions for this time, because it does not know yet which nodes are held and which drains are blocked.
 const SETTLE: Duration = LEADER_SETTLE.saturating_add(Duration::from_secs(2));
 
@@ -91,7 +91,7 @@ impl Controller for RolloutStatus {
                 if nodes.record_state(change) {
                     selecting.add_of(&change.key.name, queue);
                 }
-                queue.add_after(StatusKey::NodeState(change.key.name.clone()), GATHER);
+                queue.add_after(StatusKey::NodeState(change.key.name.clone()), BATCH_DELAY);
             }
         });
         inputs.watch(caches.nodes(), {
@@ -105,16 +105,16 @@ impl Controller for RolloutStatus {
                 } else if is_changed {
                     selecting.add_of(name, queue);
                 }
-                if change.has_changed(NodeSummary::wanted) {
-                    queue.add_after(StatusKey::NodeState(name.clone()), GATHER);
+                if change.has_changed(NodeSummary::drain_request) {
+                    queue.add_after(StatusKey::NodeState(name.clone()), BATCH_DELAY);
                 }
             }
         });
         inputs.watch(caches.policies(), |change, queue| {
-            queue.add_after(StatusKey::Policy(change.key.name.clone()), GATHER);
+            queue.add_after(StatusKey::Policy(change.key.name.clone()), BATCH_DELAY);
         });
         inputs.watch(caches.pools(), |change, queue| {
-            queue.add_after(StatusKey::Pool(change.key.name.clone()), GATHER);
+            queue.add_after(StatusKey::Pool(change.key.name.clone()), BATCH_DELAY);
         });
         let config = inputs.watch(caches.config(), {
             let selecting = selecting.clone();
@@ -141,7 +141,8 @@ impl Controller for RolloutStatus {
         loop {
             for node in self.delays.changed().await {
                 self.selecting.add_of(&node, &self.queue);
-                self.queue.add_after(StatusKey::NodeState(node), GATHER);
+                self.queue
+                    .add_after(StatusKey::NodeState(node), BATCH_DELAY);
             }
         }
     }
@@ -162,11 +163,11 @@ impl RolloutStatus {
             return Ok(Outcome::Done);
         };
         if let Some(left) = self.settles_in(&node.state.conditions) {
-            return Ok(Outcome::Again(left));
+            return Ok(Outcome::RequeueAfter(left));
         }
         let (delay, is_pending) = self.delays.get_with_pending(name);
         if delay.is_undecided || self.is_starting() && is_pending {
-            return Ok(Outcome::Again(GATHER));
+            return Ok(Outcome::RequeueAfter(BATCH_DELAY));
         }
         // Time has passed, so that the node can be stalled now.
         if self.nodes.refresh(name) {
@@ -181,7 +182,7 @@ impl RolloutStatus {
         if !stored.is_equal_to(&conditions) && pause.is_none() {
             // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
             if self.delays.has_backlog() {
-                return Ok(Outcome::Again(GATHER));
+                return Ok(Outcome::RequeueAfter(BATCH_DELAY));
             }
             let status = json!({ "conditions": conditions });
             let version = self.writer.apply(&NODE_STATE, name, &node.state, &status);
@@ -192,7 +193,7 @@ impl RolloutStatus {
             }
         }
         let again = [node.check_in, pause].into_iter().flatten();
-        Ok(again.min().map_or(Outcome::Done, Outcome::Again))
+        Ok(again.min().map_or(Outcome::Done, Outcome::RequeueAfter))
     }
 
     /// Returns how long an object keeps its conditions, because this replica is a new leader.
@@ -226,7 +227,7 @@ impl SelectingObjects {
     /// Adds the policies and pools that select a node.
     fn add_of(&self, node: &str, queue: &Queue<StatusKey>) {
         let pools = self.pools.node_pools();
-        let keys = self.cluster.look(|cluster| {
+        let keys = self.cluster.read(|cluster| {
             let Some(node) = cluster.nodes().get(node) else {
                 return Vec::new();
             };
@@ -239,7 +240,7 @@ impl SelectingObjects {
             policies.chain(pools).collect()
         });
         for key in keys {
-            queue.add_after(key, GATHER);
+            queue.add_after(key, BATCH_DELAY);
         }
     }
 
@@ -247,12 +248,12 @@ impl SelectingObjects {
     fn add_all(&self, queue: &Queue<StatusKey>) {
         self.policies.read(|policies| {
             for key in policies.keys() {
-                queue.add_after(StatusKey::Policy(key.name.clone()), GATHER);
+                queue.add_after(StatusKey::Policy(key.name.clone()), BATCH_DELAY);
             }
         });
         self.pools.read(|pools| {
             for key in pools.keys() {
-                queue.add_after(StatusKey::Pool(key.name.clone()), GATHER);
+                queue.add_after(StatusKey::Pool(key.name.clone()), BATCH_DELAY);
             }
         });
     }

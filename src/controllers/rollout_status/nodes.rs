@@ -121,10 +121,10 @@ impl NodeTable {
             DaemonReport::Applied if unread_for.is_some() => DaemonReport::Outdated,
             report => report.clone(),
         };
-        let idle_since = state.idle_since(node.wanted());
+        let idle_since = state.idle_since(node.drain_request());
         let left = idle_since.and_then(|since| self.timeout.time_left(since, Timestamp::now()));
         Some(CurrentNode {
-            drain: DrainPhase::new(node.wanted(), state.current()),
+            drain: DrainPhase::new(node.drain_request(), state.drain_progress()),
             check_in: [unread_for, left].into_iter().flatten().min(),
             report,
             stalled_since: idle_since.filter(|_| left.is_none()),

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{Error, GATHER, Outcome, RolloutStatus, StatusKey, node_hold};
+use super::{BATCH_DELAY, Error, Outcome, RolloutStatus, StatusKey, node_hold};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
     cluster::{Cluster, Node, ParsedPolicy},
@@ -61,7 +61,7 @@ impl RolloutStatus {
             Ok(parsed) => self
                 .selecting
                 .cluster
-                .look(|cluster| self.selected_by_policy(parsed, cluster)),
+                .read(|cluster| self.selected_by_policy(parsed, cluster)),
         };
         let written = self.write(key, &POLICY, name, &policy, &policy.status, &selection);
         let (outcome, written) = written.await?;
@@ -93,7 +93,7 @@ impl RolloutStatus {
             return Ok(Outcome::Done);
         };
         pools.wait_for_subscribers();
-        let selection = self.selecting.cluster.look(|cluster| {
+        let selection = self.selecting.cluster.read(|cluster| {
             let selected = nodes.selected_nodes(cluster.nodes());
             self.selection(selected.map(Node::name))
         });
@@ -178,13 +178,13 @@ impl RolloutStatus {
         selection: &StatusSelection,
     ) -> Result<(Outcome, Option<(u64, StoredStatus)>), Error> {
         if let Some(left) = self.settles_in(&stored.conditions) {
-            return Ok((Outcome::Again(left), None));
+            return Ok((Outcome::RequeueAfter(left), None));
         }
         if self.is_waiting(key, selection.has_pending) {
-            return Ok((Outcome::Again(PENDING_CHECK), None));
+            return Ok((Outcome::RequeueAfter(PENDING_CHECK), None));
         }
         let outcome = if selection.has_pending {
-            Outcome::Again(GATHER)
+            Outcome::RequeueAfter(BATCH_DELAY)
         } else {
             Outcome::Done
         };

@@ -188,8 +188,8 @@ fn the_end_of_a_drain_triggers_a_reconcile_of_the_next_node() {
     let mut budget = budget(&[("p", of("bm", json!(2)))], 5);
     assert_eq!(granted(&mut budget, "bm", 5), 2);
     assert_eq!(budget.set_busy("bm-0", true), Vec::<Name>::new());
-    let woken = budget.set_busy("bm-0", false);
-    assert_eq!(woken, [Name::from("bm-2")]);
+    let enqueued = budget.set_busy("bm-0", false);
+    assert_eq!(enqueued, [Name::from("bm-2")]);
     assert_eq!(budget.claim("bm-2"), Ok(()));
     assert_eq!(
         budget.give_back("bm-1"),
@@ -232,8 +232,8 @@ fn a_node_that_cannot_drain_is_not_reconciled_after_the_end_of_a_drain() {
 fn a_changed_pool_triggers_a_reconcile_of_the_waiting_nodes() {
     let mut budget = budget(&[("p", of("bm", json!(0)))], 3);
     assert_eq!(granted(&mut budget, "bm", 3), 0);
-    let woken = budget.set_pools(pools(&[("p", of("bm", json!(1)))]));
-    assert_eq!(woken.len(), 3);
+    let enqueued = budget.set_pools(pools(&[("p", of("bm", json!(1)))]));
+    assert_eq!(enqueued.len(), 3);
     assert_eq!(granted(&mut budget, "bm", 3), 1);
     let other = Arc::default();
     assert_eq!(

@@ -25,9 +25,9 @@ fn world() -> World {
                 );
             }
             "ConfigMap" if metadata["name"] == "nri-control-switches" => {
-                let loaded = LoadedSwitches::parse(
+                let loaded = LoadedControlSwitches::parse(
                     object["data"][CONFIG_KEY].as_str(),
-                    &Switches::default(),
+                    &ControlSwitches::default(),
                 );
                 assert_eq!(loaded.ignored.len(), 4, "{:?}", loaded.ignored);
                 switches = Some(loaded.switches);

@@ -18,7 +18,7 @@ use crate::field_error::join_errors;
 /// The NADs and switches of a small cluster, and the namespace of new pods.
 struct World {
     nads: Nads,
-    switches: Switches,
+    switches: ControlSwitches,
     namespace: &'static str,
 }
 
@@ -28,9 +28,9 @@ impl World {
     fn new() -> Self {
         let mut world = Self {
             nads: Nads::default(),
-            switches: Switches {
+            switches: ControlSwitches {
                 hugepages: true,
-                ..Switches::default()
+                ..ControlSwitches::default()
             },
             namespace: "default",
         };

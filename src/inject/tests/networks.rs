@@ -187,9 +187,9 @@ fn the_default_network_needs_a_device_as_well() {
 #[test]
 fn a_denial_contains_all_errors() {
     let world = World::new();
-    let mut faulty = pod("a/b/c,foo,Net_A");
-    faulty["metadata"]["annotations"][DEFAULT_NETWORK] = json!("{\"name\":\"foo\"}");
-    let message = world.denied(&faulty);
+    let mut invalid = pod("a/b/c,foo,Net_A");
+    invalid["metadata"]["annotations"][DEFAULT_NETWORK] = json!("{\"name\":\"foo\"}");
+    let message = world.denied(&invalid);
     for part in [
         "metadata.annotations[k8s.v1.cni.cncf.io/networks]: Invalid value: \"a/b/c\": element 1: more than one '/'",
         "metadata.annotations[k8s.v1.cni.cncf.io/networks]: Invalid value: \"Net_A\": element 3: name \"Net_A\" must",

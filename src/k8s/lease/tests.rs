@@ -219,8 +219,8 @@ async fn an_idle_leader_writes_once_per_retry_period_and_a_follower_never() {
     sleep(Duration::from_secs(5)).await;
     let before = api.requests("").len();
     sleep(Duration::from_secs(100)).await;
-    let made = api.requests("").len() - before;
-    assert!((48..=54).contains(&made), "{made} requests in 100 s");
+    let sent = api.requests("").len() - before;
+    assert!((48..=54).contains(&sent), "{sent} requests in 100 s");
 }
 
 #[tokio::test(start_paused = true)]

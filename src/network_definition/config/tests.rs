@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::{
     field_error::FieldError,
-    network_definition::{NetworkDefinition, NetworkKind, NetworkRef, NetworkSettings},
+    network_definition::{NetworkKind, NetworkRef, NetworkSettings, WantedNad},
 };
 
 const NAMESPACE: &str = "sriov-network-operator";
@@ -22,7 +22,7 @@ fn of(kind: NetworkKind, namespace: &str, spec: &Value) -> Result<Value, Vec<Fie
         in_all_namespaces: true,
         resource_prefix: "openshift.io".into(),
     };
-    NetworkDefinition::new(&network, Some("u"), spec, &settings).map(|it| it.object())
+    WantedNad::new(&network, Some("u"), spec, &settings).map(|it| it.object())
 }
 
 fn config(kind: NetworkKind, mut spec: Value) -> String {
@@ -123,7 +123,7 @@ fn json_of_users_keeps_its_texts_and_its_order() {
 }
 
 #[test]
-fn the_definition_names_the_resource_and_the_owner() {
+fn the_nad_names_the_resource_and_the_owner() {
     let spec = json!({"resourceName": "nics"});
     let object = of(NetworkKind::Ovs, "tenant", &spec).unwrap();
     let metadata = json!({

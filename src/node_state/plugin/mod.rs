@@ -29,13 +29,13 @@ pub struct Resource {
     #[serde(skip_serializing_if = "is_false")]
     pub exclude_topology: bool,
     pub selectors: Selectors,
-    #[serde(rename = "SelectorObj", skip_serializing_if = "Spelling::is_terse")]
-    spelling: Spelling,
+    #[serde(rename = "SelectorObj", skip_serializing_if = "PluginFormat::is_terse")]
+    format: PluginFormat,
 }
 
 /// The format of a configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Spelling {
+pub enum PluginFormat {
     /// With fields that have no effect, as the upstream operator writes it.
     #[default]
     Full,
@@ -43,7 +43,7 @@ pub enum Spelling {
     Terse,
 }
 
-impl Spelling {
+impl PluginFormat {
     #[allow(
         clippy::trivially_copy_pass_by_ref,
         reason = "serde passes a reference"
@@ -53,7 +53,7 @@ impl Spelling {
     }
 }
 
-impl Serialize for Spelling {
+impl Serialize for PluginFormat {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.serialize_unit()
     }
@@ -68,15 +68,15 @@ fn is_false(value: &bool) -> bool {
 }
 
 /// Returns the configuration of a node, which is the value of its key in the `ConfigMap`.
-pub fn text(resources: &[Resource], spelling: Spelling) -> String {
+pub fn text(resources: &[Resource], format: PluginFormat) -> String {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct PluginResourceList<'a> {
         resource_list: Option<Vec<std::borrow::Cow<'a, Resource>>>,
     }
-    let spelled = |resource| match spelling {
-        Spelling::Full => std::borrow::Cow::Borrowed(resource),
-        Spelling::Terse => std::borrow::Cow::Owned(terse(resource)),
+    let spelled = |resource| match format {
+        PluginFormat::Full => std::borrow::Cow::Borrowed(resource),
+        PluginFormat::Terse => std::borrow::Cow::Owned(terse(resource)),
     };
     let list = (!resources.is_empty()).then(|| resources.iter().map(spelled).collect());
     let config = PluginResourceList {
@@ -87,7 +87,7 @@ pub fn text(resources: &[Resource], spelling: Spelling) -> String {
 
 fn terse(resource: &Resource) -> Resource {
     let mut resource = resource.clone();
-    resource.spelling = Spelling::Terse;
+    resource.format = PluginFormat::Terse;
     let selectors = &mut resource.selectors;
     selectors.is_rdma = selectors.is_rdma.filter(|is| *is);
     selectors.need_vhost_net = selectors.need_vhost_net.filter(|is| *is);
@@ -172,7 +172,7 @@ impl<'a> ResourceVfs<'a> {
                     .unwrap_or_default(),
                 ..selectors
             },
-            spelling: Spelling::Full,
+            format: PluginFormat::Full,
         }
     }
 
@@ -315,7 +315,7 @@ fn with_current_name(entry: &str, nics: &[Nic]) -> String {
 fn link_type(policy: &ParsedPolicy) -> Option<&'static str> {
     let spec = policy.spec();
     let link = spec.link_type.as_deref().filter(|link| !link.is_empty())?;
-    (spec.device_type.as_deref() != Some("vfio-pci")).then_some(selection::link_word(link))
+    (spec.device_type.as_deref() != Some("vfio-pci")).then_some(selection::plugin_link_type(link))
 }
 
 /// Adds the entries that are not in the list. A policy can name one NIC by several names, which [`with_current_name`] makes equal.

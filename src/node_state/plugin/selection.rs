@@ -138,7 +138,9 @@ impl NodeDevices<'_> {
             && any(&selectors.pci_addresses, &|address| {
                 nic.net_filter.is_some() && address == &*nic.pci_address
             })
-            && any(&selectors.link_types, &|word| word == link_word(link));
+            && any(&selectors.link_types, &|word| {
+                word == plugin_link_type(link)
+            });
         if !holds {
             return Vec::new();
         }
@@ -163,7 +165,7 @@ impl NodeDevices<'_> {
 }
 
 /// Returns the name of a link type in the configuration of the device plugin.
-pub(crate) fn link_word(link: &str) -> &'static str {
+pub(crate) fn plugin_link_type(link: &str) -> &'static str {
     if link.eq_ignore_ascii_case("ib") {
         "infiniband"
     } else {

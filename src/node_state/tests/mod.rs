@@ -15,7 +15,7 @@ mod properties;
 
 use serde_json::{Value, json};
 
-use super::{NodeView, Plan, plan};
+use super::{NodePlan, NodeView, plan};
 use crate::{
     cluster::ParsedPolicy,
     cluster::{Cluster, supported_nics::NicIds},
@@ -75,7 +75,7 @@ fn parsed(policies: &[Value]) -> Vec<ParsedPolicy> {
         .collect()
 }
 
-fn planned_on(cluster: &Cluster, node: &str, policies: &[Value], bridges: bool) -> Plan {
+fn planned_on(cluster: &Cluster, node: &str, policies: &[Value], bridges: bool) -> NodePlan {
     let policies = parsed(policies);
     let policies: Vec<&ParsedPolicy> = policies.iter().collect();
     plan(&NodeView {
@@ -88,12 +88,12 @@ fn planned_on(cluster: &Cluster, node: &str, policies: &[Value], bridges: bool) 
     })
 }
 
-fn planned(policies: &[Value]) -> Plan {
+fn planned(policies: &[Value]) -> NodePlan {
     planned_on(&world(), "bm-0", policies, false)
 }
 
 /// Returns each interface in one line: `ens1f0 numVfs 4 mtu 9000; r1 0-1 a; r2 2-3 b mtu 9000`.
-fn summary(plan: &Plan) -> Vec<String> {
+fn summary(plan: &NodePlan) -> Vec<String> {
     let interfaces = plan.spec.interfaces.as_deref().unwrap_or_default();
     interfaces
         .iter()

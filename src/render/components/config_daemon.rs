@@ -3,8 +3,8 @@
 use crate::{
     api::RESERVED_VARIABLES,
     render::{
-        ComponentError, RenderInput, Warning,
-        catalogue::{APPS, object},
+        ComponentError, RenderInput, RenderWarning,
+        catalog::{APPS, object},
         context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -18,17 +18,17 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     values,
 };
 
-fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let images = &facts.settings.components.images;
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+    let images = &input.settings.components.images;
     require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
     require_image(&images.sriov_cni, "SRIOV_CNI_IMAGE")?;
     require_image(&images.infiniband_cni, "SRIOV_INFINIBAND_CNI_IMAGE")?;
-    let variables = facts.config.config_daemon_env_vars.iter().flatten();
+    let variables = input.config.config_daemon_env_vars.iter().flatten();
     let (reserved, variables): (Vec<_>, Vec<_>) =
         variables.partition(|(name, _)| RESERVED_VARIABLES.contains(&name.as_str()));
     let warnings = reserved.into_iter().map(|(name, _)| name.clone());
     let values = ComponentValues {
-        warnings: warnings.map(Warning::ReservedVariable).collect(),
+        warnings: warnings.map(RenderWarning::ReservedVariable).collect(),
         ..ComponentValues::default()
     };
     Ok(Some(values.with("variables", variables)?))

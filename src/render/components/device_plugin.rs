@@ -6,7 +6,7 @@ use crate::{
     api::{DEVICE_PLUGIN_LABEL, features::Feature},
     render::{
         ComponentError, RenderInput,
-        catalogue::{APPS, CORE, RBAC, object},
+        catalog::{APPS, CORE, RBAC, object},
         context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -29,14 +29,14 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     values,
 };
 
-fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let images = &facts.settings.components.images;
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+    let images = &input.settings.components.images;
     let gate = Feature::BlockDevicePluginUntilConfigured;
-    if facts.features.is_enabled(gate) {
+    if input.features.is_enabled(gate) {
         require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
     }
     require_image(&images.device_plugin, "SRIOV_DEVICE_PLUGIN_IMAGE")?;
-    let mut node_selector = facts
+    let mut node_selector = input
         .node_selector()
         .cloned()
         .unwrap_or_else(|| BTreeMap::from([("kubernetes.io/os".to_owned(), "linux".to_owned())]));

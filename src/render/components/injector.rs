@@ -7,7 +7,7 @@ use crate::{
     api::features::Feature,
     render::{
         ComponentError, RenderInput,
-        catalogue::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
+        catalog::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
         conditions::MatchCondition,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -47,16 +47,16 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     values,
 };
 
-fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let settings = &facts.settings.components;
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+    let settings = &input.settings.components;
     let webhook = Webhook {
-        secret_name: &facts.settings.admission.secret_names.injector,
+        secret_name: &input.settings.admission.secret_names.injector,
         image: &settings.images.injector,
         image_variable: "NETWORK_RESOURCES_INJECTOR_IMAGE",
-        arguments: arguments(&facts.settings.admission.injector),
+        arguments: arguments(&input.settings.admission.injector),
     };
     let gate = Feature::ResourceInjectorMatchCondition;
-    let has_condition = facts.features.is_enabled(gate);
+    let has_condition = input.features.is_enabled(gate);
     let failure_policy = match settings.injector_webhook.failure_policy {
         Some(policy) => policy,
         None if has_condition => FailurePolicy::Fail,
@@ -65,17 +65,17 @@ fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
     let condition = has_condition.then(|| {
         [MatchCondition {
             name: "include-networks-annotation",
-            expression: facts.injector_condition.to_owned(),
+            expression: input.injector_condition.to_owned(),
         }]
     });
     let exempt = settings.injector_webhook.exempt_namespaces.iter();
     let exempt: BTreeSet<&str> = exempt
         .map(String::as_str)
-        .chain(["kube-system", &facts.settings.process.namespace])
+        .chain(["kube-system", &input.settings.process.namespace])
         .collect();
-    let registration = facts.injector_registration.context(failure_policy);
+    let registration = input.injector_registration.context(failure_policy);
     let values = webhook
-        .values(facts)?
+        .values(input)?
         .with("mutating", registration)?
         .with("match_conditions", condition)?
         .with("exempt_namespaces", exempt)?;

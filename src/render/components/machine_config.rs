@@ -2,7 +2,7 @@
 
 use crate::render::{
     ComponentError, RenderInput,
-    catalogue::{MACHINE_CONFIGURATION, object},
+    catalog::{MACHINE_CONFIGURATION, object},
     definition::{ComponentDefinition, ComponentValues},
 };
 
@@ -18,18 +18,18 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     values,
 };
 
-fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    if !facts.is_openshift() {
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+    if !input.is_openshift() {
         return Ok(None);
     }
-    if facts.hypershift {
+    if input.hypershift {
         return Err(ComponentError::Unsupported(
             "spec.configurationMode is systemd, which a hosted control plane (Hypershift) does not support: \
              it must be daemon",
         ));
     }
     // Without the role, no MachineConfigPool selects the object.
-    let mut labels = facts.node_selector().cloned().unwrap_or_default();
+    let mut labels = input.node_selector().cloned().unwrap_or_default();
     labels.insert(
         "machineconfiguration.openshift.io/role".to_owned(),
         "worker".to_owned(),

@@ -3,8 +3,8 @@
 use crate::{
     api::features::{Feature, Features},
     render::{
-        ComponentError, RenderInput, Warning,
-        catalogue::{APPS, CORE, MONITORING, RBAC, object},
+        ComponentError, RenderInput, RenderWarning,
+        catalog::{APPS, CORE, MONITORING, RBAC, object},
         context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -49,16 +49,16 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     values,
 };
 
-fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let images = &facts.settings.components.images;
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+    let images = &input.settings.components.images;
     require_image(&images.metrics_exporter, "METRICS_EXPORTER_IMAGE")?;
     require_image(
         &images.kube_rbac_proxy,
         "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE",
     )?;
-    let (arguments, warnings) = facts.tls().proxy_arguments();
+    let (arguments, warnings) = input.tls().proxy_arguments();
     let values = ComponentValues {
-        warnings: warnings.into_iter().map(Warning::ProxyTls).collect(),
+        warnings: warnings.into_iter().map(RenderWarning::ProxyTls).collect(),
         ..ComponentValues::default()
     };
     Ok(Some(values.with("proxy_tls_arguments", arguments)?))

@@ -4,7 +4,7 @@ use super::webhook::Webhook;
 use crate::{
     render::{
         ComponentError, RenderInput,
-        catalogue::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
+        catalog::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
         conditions,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -45,16 +45,16 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     values,
 };
 
-fn values(facts: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let webhook = Webhook {
-        secret_name: &facts.settings.admission.secret_names.operator,
-        image: &facts.settings.components.images.operator_webhook,
+        secret_name: &input.settings.admission.secret_names.operator,
+        image: &input.settings.components.images.operator_webhook,
         image_variable: "SRIOV_NETWORK_WEBHOOK_IMAGE",
         arguments: Vec::new(),
     };
-    let (mutating, validating) = (facts.operator_registration, facts.validating_registration);
+    let (mutating, validating) = (input.operator_registration, input.validating_registration);
     let values = webhook
-        .values(facts)?
+        .values(input)?
         .with("mutating", mutating.context(FailurePolicy::Fail))?
         .with("validating", validating.context(FailurePolicy::Fail))?
         .with("match_conditions", conditions::custom_resources())?;

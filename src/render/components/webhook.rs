@@ -24,9 +24,9 @@ pub(super) struct Webhook<'a> {
 }
 
 impl Webhook<'_> {
-    pub(super) fn values(self, facts: &RenderInput<'_>) -> Result<ComponentValues, ComponentError> {
-        let settings = facts.settings;
-        if facts.is_dedicated() {
+    pub(super) fn values(self, input: &RenderInput<'_>) -> Result<ComponentValues, ComponentError> {
+        let settings = input.settings;
+        if input.is_dedicated() {
             require_image(self.image, self.image_variable)?;
         }
         let process = &settings.process;
@@ -41,7 +41,7 @@ impl Webhook<'_> {
             ),
             format!("--log-format={log_format}"),
         ];
-        arguments.extend(facts.tls().webhook_arguments());
+        arguments.extend(input.tls().webhook_arguments());
         arguments.extend(self.arguments);
         let secret_name = self.secret_name;
         // The component that issues the certificate and the one that sets `caBundle` look for these annotations.

@@ -61,7 +61,7 @@ fn the_catalogue_lists_exactly_the_rendered_objects() {
                     .collect();
                 assert!(
                     places.is_sorted(),
-                    "{component} in the order of the catalogue"
+                    "{component} in the order of the catalog"
                 );
             }
         }

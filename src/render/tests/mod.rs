@@ -16,7 +16,7 @@ use super::*;
 use crate::{
     api::{SriovOperatorConfigSpec, features::Features},
     cluster::daemon_nodes::linux_workers,
-    inject::{Switches, match_condition},
+    inject::{ControlSwitches, match_condition},
     settings::{Settings, tls::TlsOptions},
 };
 
@@ -111,7 +111,7 @@ impl World {
         let spec: SriovOperatorConfigSpec = serde_json::from_value(self.config.clone()).unwrap();
         let settings = Settings::from_variables(self.environment.clone()).unwrap();
         let features = Features::new(spec.feature_gates.iter().flatten());
-        let facts = RenderInput {
+        let input = RenderInput {
             config: &spec,
             settings: &settings,
             features: &features,
@@ -122,9 +122,9 @@ impl World {
             operator_registration: &self.operator,
             validating_registration: &self.operator,
             injector_registration: &self.injector,
-            injector_condition: &match_condition(&Switches::default()),
+            injector_condition: &match_condition(&ControlSwitches::default()),
         };
-        all(&Renderer::embedded().unwrap(), &facts, &self.owners)
+        all(&Renderer::embedded().unwrap(), &input, &self.owners)
     }
 
     fn outcome(&self, component: Component) -> Result<DesiredComponent, ComponentError> {

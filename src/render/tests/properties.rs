@@ -92,7 +92,7 @@ fn contexts() -> Vec<(Component, Value)> {
     let spec: SriovOperatorConfigSpec = serde_json::from_value(world.config.clone()).unwrap();
     let settings = Settings::from_variables(world.environment.clone()).unwrap();
     let registration = Registration::default();
-    let facts = RenderInput {
+    let input = RenderInput {
         config: &spec,
         settings: &settings,
         features: &Features::new(spec.feature_gates.iter().flatten()),
@@ -106,8 +106,8 @@ fn contexts() -> Vec<(Component, Value)> {
         injector_condition: "true",
     };
     let context = |component: Component| {
-        let mut context = facts.context().unwrap();
-        let enabled = (component.definition().values)(&facts).unwrap().unwrap();
+        let mut context = input.context().unwrap();
+        let enabled = (component.definition().values)(&input).unwrap().unwrap();
         context.extend(enabled.values);
         (component, Value::Object(context))
     };

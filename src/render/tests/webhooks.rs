@@ -7,7 +7,7 @@ use super::{
     World,
 };
 use crate::{
-    inject::{Switches, match_condition},
+    inject::{ControlSwitches, match_condition},
     settings::FailurePolicy,
 };
 
@@ -138,7 +138,7 @@ fn the_match_conditions_gate_adds_a_condition() {
     assert_eq!(conditions(&gated)[0]["name"], "include-networks-annotation");
     assert_eq!(
         conditions(&gated)[0]["expression"],
-        match_condition(&Switches::default())
+        match_condition(&ControlSwitches::default())
     );
 }
 

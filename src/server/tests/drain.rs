@@ -90,7 +90,7 @@ async fn the_server_waits_for_the_rest_of_a_header() {
 #[tokio::test]
 async fn after_the_drain_timeout_handlers_must_respond() {
     let options = ServerOptions {
-        drain_timeout: Duration::from_millis(100),
+        shutdown_timeout: Duration::from_millis(100),
         ..ServerOptions::default()
     };
     let server = start(options);
@@ -105,7 +105,7 @@ async fn after_the_drain_timeout_handlers_must_respond() {
 #[tokio::test]
 async fn requests_without_a_response_are_dropped_at_the_end() {
     let options = ServerOptions {
-        drain_timeout: Duration::from_millis(100),
+        shutdown_timeout: Duration::from_millis(100),
         ..ServerOptions::default()
     };
     let server = start(options);

@@ -25,7 +25,7 @@ use crate::{
         cache::{Cache, Subscription},
         shared_call::SharedCall,
     },
-    validate::{self, ResourceKind, Rules, Subject, Validation},
+    validate::{self, ResourceKind, Subject, Validation, ValidationSettings},
 };
 
 /// How long a review waits for a list of the policies.
@@ -100,7 +100,7 @@ impl ClusterStores {
     pub fn validate(
         &self,
         subject: &Subject<'_>,
-        rules: &Rules,
+        rules: &ValidationSettings,
         dry_run: bool,
         is_listed: bool,
     ) -> Result<Option<Validation>, Unavailable> {
@@ -136,7 +136,7 @@ impl ClusterStores {
     fn compare(
         &self,
         subject: &Subject<'_>,
-        rules: &Rules,
+        rules: &ValidationSettings,
         admitted: &[Arc<ParsedPolicy>],
     ) -> Validation {
         let cluster = &self.cluster.read();
@@ -153,7 +153,7 @@ impl ClusterStores {
     }
 
     /// Looks at the cluster, which does not change meanwhile.
-    pub fn look<R>(&self, look: impl FnOnce(&Cluster) -> R) -> R {
+    pub fn read<R>(&self, look: impl FnOnce(&Cluster) -> R) -> R {
         look(&self.cluster.read())
     }
 

@@ -18,8 +18,8 @@ fn states() -> String {
     format!("{GROUP}/sriovnetworknodestates")
 }
 
-fn rules() -> Rules {
-    Rules {
+fn rules() -> ValidationSettings {
+    ValidationSettings {
         namespace: NS.to_owned(),
         dev_mode: false,
     }

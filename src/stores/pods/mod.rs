@@ -9,32 +9,32 @@ use tokio::sync::watch;
 
 use super::{
     caches::Caches,
-    definitions::StoredDefinition,
-    nads::{NadListError, NadLister},
+    nad_list::{NadListError, NadLister},
+    stored_nad::StoredNad,
 };
 use crate::{
-    inject::{LoadedSwitches, Nads, Switches},
+    inject::{ControlSwitches, LoadedControlSwitches, Nads},
     k8s::cache::{Cache, Subscription},
 };
 
 /// The networks and settings that the injector uses.
 pub struct PodStores {
-    definitions: Cache<StoredDefinition>,
-    config_map: Cache<LoadedSwitches>,
+    cache: Cache<StoredNad>,
+    config_map: Cache<LoadedControlSwitches>,
     /// An index of the cache, because a review looks up each network of its pod.
     nads: Arc<RwLock<Nads>>,
     lister: NadLister,
-    switches: watch::Receiver<Arc<LoadedSwitches>>,
+    switches: watch::Receiver<Arc<LoadedControlSwitches>>,
     _subscriptions: [Subscription; 2],
 }
 
 impl PodStores {
     /// Follows the caches. Requests that a review waits for use `review_client`. `start_up` applies to what the `ConfigMap`
     /// does not set.
-    pub fn new(caches: &Caches, review_client: &Client, start_up: &Switches) -> Arc<Self> {
+    pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
         let nads: Arc<RwLock<Nads>> = Arc::default();
-        let definitions = caches.definitions();
-        let follow_nads = definitions.subscribe({
+        let cache = caches.nads();
+        let follow_nads = cache.subscribe({
             let nads = Arc::clone(&nads);
             move |change| {
                 let (namespace, name) = (&change.key.namespace, &change.key.name);
@@ -47,7 +47,7 @@ impl PodStores {
             }
         });
 
-        let defaults = Arc::new(LoadedSwitches::parse(None, start_up));
+        let defaults = Arc::new(LoadedControlSwitches::parse(None, start_up));
         let (sender, switches) = watch::channel(Arc::clone(&defaults));
         let config_map = caches.switches(start_up.clone());
         let follow_switches = config_map.subscribe({
@@ -67,7 +67,7 @@ impl PodStores {
         });
         Arc::new(Self {
             lister: NadLister::new(review_client, caches, &nads),
-            definitions,
+            cache,
             config_map,
             nads,
             switches,
@@ -76,7 +76,7 @@ impl PodStores {
     }
 
     /// Looks at the NADs that the watch has shown. They do not change meanwhile.
-    pub fn look<R>(&self, look: impl FnOnce(&Nads) -> R) -> Result<R, String> {
+    pub fn read<R>(&self, look: impl FnOnce(&Nads) -> R) -> Result<R, String> {
         self.check_filled()?;
         Ok(look(&self.nads.read()))
     }
@@ -89,19 +89,19 @@ impl PodStores {
         self.lister.unwatched().await
     }
 
-    /// The switches that apply.
-    pub fn switches(&self) -> Arc<LoadedSwitches> {
+    /// Returns the current settings from the ConfigMap `nri-control-switches`.
+    pub fn switches(&self) -> Arc<LoadedControlSwitches> {
         Arc::clone(&self.switches.borrow())
     }
 
-    /// Follows the switches that apply.
-    pub fn watch_switches(&self) -> watch::Receiver<Arc<LoadedSwitches>> {
+    /// Follows the settings from the ConfigMap `nri-control-switches`.
+    pub fn watch_switches(&self) -> watch::Receiver<Arc<LoadedControlSwitches>> {
         self.switches.clone()
     }
 
     /// Checks that every cache has ended its first list.
     pub fn check_filled(&self) -> Result<(), String> {
-        self.definitions.check_filled()?;
+        self.cache.check_filled()?;
         self.config_map.check_filled()
     }
 }

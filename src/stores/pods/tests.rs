@@ -16,7 +16,7 @@ const ALL: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
 const RESOURCE: &str = "k8s.v1.cni.cncf.io/resourceName";
 const CONFIG_MAPS: &str = "/api/v1/namespaces/sriov/configmaps";
 
-const START_UP: Switches = Switches {
+const START_UP: ControlSwitches = ControlSwitches {
     hugepages: true,
     honor_existing: false,
     injections: BTreeMap::new(),
@@ -58,7 +58,7 @@ async fn started(api: &FakeApi) -> Arc<PodStores> {
 
 fn is_known(stores: &PodStores, namespace: &str, name: &str) -> bool {
     stores
-        .look(|nads| nads.contains(namespace, name))
+        .read(|nads| nads.contains(namespace, name))
         .expect("filled")
 }
 
@@ -68,7 +68,7 @@ async fn nads_of_all_namespaces_are_known_by_their_metadata() {
     api.put(ALL, nad("a", "net", "vendor/r"));
     let stores = started(&api).await;
     let resources: Vec<String> = stores
-        .look(|nads| {
+        .read(|nads| {
             let nad = nads.get("a", "net").unwrap();
             nad.resources().map(str::to_owned).collect()
         })
@@ -121,7 +121,7 @@ async fn a_cluster_without_the_kind_has_no_nads() {
 async fn nothing_is_looked_up_before_the_first_list() {
     let api = FakeApi::default();
     let (stores, _run) = stores(&api);
-    let error = stores.look(Nads::len).unwrap_err();
+    let error = stores.read(Nads::len).unwrap_err();
     assert_eq!(error, "network-attachment-definitions: not listed yet");
 }
 
@@ -141,9 +141,9 @@ async fn without_their_config_map_the_switches_have_their_defaults() {
     assert!(!loaded.switches.hugepages);
     assert_eq!(loaded.ignored.len(), 1);
 
-    let mut relabelled = switches(off);
-    relabelled["metadata"]["labels"] = json!({ "a": "b" });
-    api.put(CONFIG_MAPS, relabelled);
+    let mut relabeled = switches(off);
+    relabeled["metadata"]["labels"] = json!({ "a": "b" });
+    api.put(CONFIG_MAPS, relabeled);
     sleep(Duration::from_secs(1)).await;
     assert!(!watch.has_changed().unwrap(), "the switches did not change");
 

@@ -3,7 +3,7 @@
 use super::matching::selected_nodes;
 use crate::{
     cluster::{ClusterView, ParsedPolicy, vf_range::VfRange},
-    validate::Rules,
+    validate::ValidationSettings,
 };
 
 /// The virtual functions that a policy claims on a NIC.
@@ -25,7 +25,11 @@ fn as_texts<S: serde::Serializer>(ranges: &[VfRange], to: S) -> Result<S::Ok, S:
 }
 
 /// Returns the claims of a policy on all supported NICs that it selects, sorted by node and PCI address.
-pub fn claims(policy: &ParsedPolicy, view: ClusterView<'_>, rules: &Rules) -> Vec<NicClaim> {
+pub fn claims(
+    policy: &ParsedPolicy,
+    view: ClusterView<'_>,
+    rules: &ValidationSettings,
+) -> Vec<NicClaim> {
     let (cluster, selector) = (view.cluster, policy.nics());
     let mut claims = Vec::new();
     for node in selected_nodes(policy, view) {

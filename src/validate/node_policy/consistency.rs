@@ -14,7 +14,7 @@ use crate::{
     field_error::{FieldError, label_errors},
     names::{MAX_LABEL, check_resource_name},
     text::{ShortList, non_empty, quote},
-    validate::{Rules, Validation},
+    validate::{Validation, ValidationSettings},
 };
 
 /// The description of `spec.resourceName`.
@@ -31,7 +31,7 @@ pub(crate) fn check(
     policy: &ParsedPolicy,
     errors: &[FieldError],
     ids: &NicIds,
-    rules: &Rules,
+    rules: &ValidationSettings,
     validation: &mut Validation,
 ) {
     check_resource(&spec.resource_name, validation);
@@ -81,7 +81,12 @@ fn check_selector(
 }
 
 /// Checks that the vendor and the device are PCI ids, and that the NIC is supported unless the operator is in development mode.
-fn check_ids(selector: &NicSelector, ids: &NicIds, rules: &Rules, validation: &mut Validation) {
+fn check_ids(
+    selector: &NicSelector,
+    ids: &NicIds,
+    rules: &ValidationSettings,
+    validation: &mut Validation,
+) {
     let vendor_field = "spec.nicSelector.vendor";
     let device_field = "spec.nicSelector.deviceID";
     let mut valid_id = |field: &str, id: &Option<String>| {

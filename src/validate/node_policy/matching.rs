@@ -17,7 +17,7 @@ use crate::{
     },
     field_error::FieldError,
     text::{ShortList, non_empty, quote},
-    validate::{Rules, Validation},
+    validate::{Validation, ValidationSettings},
 };
 
 /// The most searches for a name on a node. They only cause warnings, and a hostile policy could need a second for them.
@@ -27,7 +27,7 @@ pub(crate) fn check<'a>(
     spec: &SriovNetworkNodePolicySpec,
     policy: &'a ParsedPolicy,
     view: ClusterView<'a>,
-    rules: &Rules,
+    rules: &ValidationSettings,
     rollout: &mut PolicyRollout<'a>,
     validation: &mut Validation,
 ) {

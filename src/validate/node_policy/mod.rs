@@ -18,7 +18,7 @@ use serde::Deserialize;
 pub use self::claims::{NicClaim, claims};
 use self::rollout::PolicyRollout;
 use super::{
-    subject::{Rules, Subject},
+    subject::{Subject, ValidationSettings},
     validation::Validation,
 };
 use crate::{
@@ -40,7 +40,7 @@ const REQUIRED: [(&str, &str); 4] = [
 pub(crate) fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &Rules,
+    rules: &ValidationSettings,
     validation: &mut Validation,
 ) {
     let has_effect = subject.namespace == rules.namespace;

@@ -50,7 +50,7 @@ fn invalid_objects_are_denied_on_create_and_update() {
 }
 
 #[test]
-fn invalid_objects_can_be_relabelled_and_stripped_of_finalizers() {
+fn invalid_objects_can_be_relabeled_and_stripped_of_finalizers() {
     for kind in ResourceKind::ALL {
         let mut object = invalid_object(kind);
         object.old = Some(object.object.clone());

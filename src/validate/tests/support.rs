@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::{
     cluster::{Cluster, ClusterView},
-    validate::{ResourceKind, Rules, Subject, Validation, validate},
+    validate::{ResourceKind, Subject, Validation, ValidationSettings, validate},
 };
 
 pub(crate) const NAMESPACE: &str = "sriov-network-operator";
@@ -41,8 +41,8 @@ pub(crate) fn world() -> Cluster {
     cluster_of(&world_objects())
 }
 
-pub(crate) fn rules() -> Rules {
-    Rules {
+pub(crate) fn rules() -> ValidationSettings {
+    ValidationSettings {
         namespace: NAMESPACE.into(),
         dev_mode: false,
     }
@@ -90,7 +90,7 @@ impl TestObject {
     pub(crate) fn validation<'a>(
         &self,
         view: impl Into<ClusterView<'a>>,
-        rules: &Rules,
+        rules: &ValidationSettings,
     ) -> Validation {
         validate(&self.subject(), view.into(), rules)
     }

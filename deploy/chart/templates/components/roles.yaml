@@ -113,7 +113,7 @@ rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources: [sriovoperatorconfigs]
     verbs: [list, watch]
-  # Its serving certificate and its switches, and no other Secret or ConfigMap.
+  # Its serving certificate and nri-control-switches, and no other Secret or ConfigMap.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [{{ $secrets.injector }}]

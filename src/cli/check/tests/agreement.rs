@@ -79,7 +79,7 @@ proptest! {
             cluster.insert_object(object, NAMESPACE);
         }
         let subject = Subject::new(ResourceKind::NodePolicy, &object, None);
-        let validation = validate::validate(&subject, (&cluster).into(), &Rules {
+        let validation = validate::validate(&subject, (&cluster).into(), &ValidationSettings {
             namespace: NAMESPACE.to_owned(),
             dev_mode: false,
         });

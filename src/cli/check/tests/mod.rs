@@ -10,7 +10,7 @@ use super::{checker::CheckedObject, *};
 use crate::{
     cluster::Cluster,
     settings::{GivenSettings, Settings},
-    validate::{self, ResourceKind, Rules, Subject},
+    validate::{self, ResourceKind, Subject, ValidationSettings},
 };
 
 mod agreement;

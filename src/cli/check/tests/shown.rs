@@ -79,7 +79,7 @@ fn the_node_states_for_policies_and_pools_are_shown() {
 }
 
 #[test]
-fn the_definition_of_a_network_is_shown() {
+fn the_nad_of_a_network_is_shown() {
     let network = json!({
         "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetwork",
         "metadata": {"name": "net"},

@@ -8,7 +8,7 @@ use crate::{
     },
     drain::{
         CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAINING, EXTERNAL_DRAINER,
-        protocol::{is_asking, is_daemon_next},
+        protocol::{has_drain_request, is_daemon_next},
     },
     field_error::annotation_path,
 };
@@ -29,7 +29,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let annotations = facts.state()?.metadata.annotations.as_ref()?;
     let annotation = |key: &str| annotations.get(key).map(String::as_str);
     let (asked, current) = (annotation(DESIRED_STATE), annotation(CURRENT_STATE));
-    if !is_asking(asked) || is_daemon_next(asked, current) {
+    if !has_drain_request(asked) || is_daemon_next(asked, current) {
         return None;
     }
     let object = facts.state_name();

@@ -31,12 +31,12 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
                 facts.kubectl("get network-attachment-definitions"),
             )]
         }
-        Ok(_) => explain_definitions(facts),
+        Ok(_) => explain_nads(facts),
     }
 }
 
 /// Explains the networks that do not exist, and those that need no virtual function.
-fn explain_definitions(facts: &PodFacts) -> Vec<Explanation> {
+fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
     let explanations = facts.networks.iter().filter_map(|network| {
         let (namespace, name) = (&network.namespace, &network.name);
         let object = format!("NetworkAttachmentDefinition {namespace}/{name}");

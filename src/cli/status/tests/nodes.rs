@@ -58,7 +58,7 @@ fn nodes_have_wanted_and_reported_vfs_and_drains() {
 }
 
 #[test]
-fn networks_have_their_definitions_and_problems() {
+fn networks_have_their_nads_and_problems() {
     let mut world = world();
     let ready = json!([{"type": "Ready", "status": "True", "message": "fine"}]);
     let missing =

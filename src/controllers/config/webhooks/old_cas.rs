@@ -35,7 +35,7 @@ impl Webhooks {
         }
         for (configuration, live) in webhook.registered() {
             if let Err(error) = self.remove_cas_of_others(configuration, live, cas).await {
-                warn!(%error, "an old CA stays in the bundle");
+                warn!(%error, "failed to remove an old CA from caBundle");
                 plan.requeue_within(REMOVAL_INTERVAL);
                 return false;
             }

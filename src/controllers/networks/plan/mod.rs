@@ -5,8 +5,8 @@ use std::{collections::BTreeSet, sync::Arc};
 use super::objects::StoredNetwork;
 use crate::{
     k8s::cache::Cached,
-    network_definition::{NetworkDefinition, NetworkRef, NetworkSettings},
-    stores::{DefinitionOwner, NamespaceSummary, StoredDefinition},
+    network_definition::{NetworkRef, NetworkSettings, WantedNad},
+    stores::{NadOwner, NamespaceSummary, StoredNad},
 };
 
 /// The objects on which the plan depends.
@@ -16,7 +16,7 @@ pub(crate) struct NetworkView<'a> {
     pub(crate) object: Option<&'a Cached<StoredNetwork>>,
     pub(crate) settings: &'a NetworkSettings,
     /// Returns the `NetworkAttachmentDefinition` with the network's name in a namespace.
-    pub(crate) definition: &'a dyn Fn(&str) -> Option<Arc<Cached<StoredDefinition>>>,
+    pub(crate) nad: &'a dyn Fn(&str) -> Option<Arc<Cached<StoredNad>>>,
     /// The namespaces where the annotation of that `NetworkAttachmentDefinition` names the network.
     pub(crate) marked: &'a [String],
     /// The operator's config exists and is not being deleted.
@@ -27,7 +27,7 @@ pub(crate) struct NetworkView<'a> {
 
 /// A `NetworkAttachmentDefinition` to delete. The uid protects one that was created since.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct StaleDefinition {
+pub(crate) struct StaleNad {
     pub(crate) namespace: String,
     pub(crate) uid: String,
 }
@@ -43,10 +43,10 @@ pub(crate) enum FinalizerChange {
 
 /// How to write the `NetworkAttachmentDefinition`.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum DefinitionWrite {
+pub(crate) enum NadWrite {
     Create,
     /// Change this version of it.
-    Change(Arc<Cached<StoredDefinition>>),
+    Change(Arc<Cached<StoredNad>>),
 }
 
 /// A change of the annotation that names the namespace of the `NetworkAttachmentDefinition`.
@@ -69,9 +69,9 @@ pub(crate) struct NetworkReady {
 #[derive(Debug, PartialEq)]
 pub(crate) struct NetworkPlan {
     pub(crate) finalizer: FinalizerChange,
-    pub(crate) delete: Vec<StaleDefinition>,
-    pub(crate) wanted: Option<NetworkDefinition>,
-    pub(crate) write: Option<DefinitionWrite>,
+    pub(crate) delete: Vec<StaleNad>,
+    pub(crate) wanted: Option<WantedNad>,
+    pub(crate) write: Option<NadWrite>,
     pub(crate) last_namespace: LastNamespaceChange,
     /// `None` for a network that is being deleted.
     pub(crate) ready: Option<NetworkReady>,
@@ -117,7 +117,7 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
     let Some(object) = view.object else {
         // The finalizer was removed while no operator ran.
         return NetworkPlan {
-            delete: view.own_definitions(None),
+            delete: view.own_nads(None),
             ..NetworkPlan::nothing()
         };
     };
@@ -129,7 +129,7 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
         }
         return NetworkPlan {
             finalizer: FinalizerChange::Remove,
-            delete: view.own_definitions(None),
+            delete: view.own_nads(None),
             ..NetworkPlan::nothing()
         };
     }
@@ -141,7 +141,7 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
         FinalizerChange::None
     };
     let uid = Some(&*object.uid);
-    match NetworkDefinition::new(view.network, uid, &object.spec, view.settings) {
+    match WantedNad::new(view.network, uid, &object.spec, view.settings) {
         Ok(wanted) => {
             let metadata = object.metadata.passed.clone();
             NetworkPlan {
@@ -171,13 +171,13 @@ impl NetworkView<'_> {
         (self.namespace)(namespace).is_some_and(|namespace| namespace.is_terminating())
     }
 
-    fn owner(&self, definition: &StoredDefinition) -> DefinitionOwner {
+    fn owner(&self, nad: &StoredNad) -> NadOwner {
         let uid = self.object.map_or("", |object| &*object.uid);
-        definition.owner(self.network, uid, &self.settings.operator_namespace)
+        nad.owner(self.network, uid, &self.settings.operator_namespace)
     }
 
     /// Returns the `NetworkAttachmentDefinition`s that belong to the network, except the one in namespace `kept`.
-    fn own_definitions(&self, kept: Option<&str>) -> Vec<StaleDefinition> {
+    fn own_nads(&self, kept: Option<&str>) -> Vec<StaleNad> {
         // Annotations only say where to look. The owner decides.
         let mut namespaces: BTreeSet<&str> = self.marked.iter().map(String::as_str).collect();
         if let Some(object) = self.object {
@@ -190,21 +190,20 @@ impl NetworkView<'_> {
                 && (self.can_reach_others() || *namespace == self.network.namespace)
         });
         let own = namespaces.into_iter().filter_map(|namespace| {
-            let definition = (self.definition)(namespace)?;
-            let is_stale = !definition.is_terminating
-                && self.owner(&definition) == DefinitionOwner::ThisNetwork;
-            is_stale.then(|| StaleDefinition {
+            let nad = (self.nad)(namespace)?;
+            let is_stale = !nad.is_terminating && self.owner(&nad) == NadOwner::ThisNetwork;
+            is_stale.then(|| StaleNad {
                 namespace: namespace.to_owned(),
-                uid: definition.uid.to_string(),
+                uid: nad.uid.to_string(),
             })
         });
         own.collect()
     }
 
-    fn provision(&self, object: &StoredNetwork, wanted: NetworkDefinition) -> NetworkPlan {
+    fn provision(&self, object: &StoredNetwork, wanted: WantedNad) -> NetworkPlan {
         let target = wanted.namespace.as_str();
         let name = &self.network.name;
-        let (write, ready) = match (self.definition)(target) {
+        let (write, ready) = match (self.nad)(target) {
             None => match (self.namespace)(target) {
                 None => {
                     let message = format!("namespace {target} does not exist");
@@ -214,41 +213,38 @@ impl NetworkView<'_> {
                     let message = format!("namespace {target} is being deleted");
                     (None, NetworkReady::failed("NamespaceNotFound", message))
                 }
-                Some(_) => (
-                    Some(DefinitionWrite::Create),
-                    NetworkReady::provisioned(target),
-                ),
+                Some(_) => (Some(NadWrite::Create), NetworkReady::provisioned(target)),
             },
             Some(stored) => match self.owner(&stored) {
-                DefinitionOwner::Other(other) => {
+                NadOwner::Other(other) => {
                     let message = format!(
                         "NetworkAttachmentDefinition {target}/{name} belongs to {other}: rename this network or delete the other"
                     );
                     (None, NetworkReady::invalid(message))
                 }
-                DefinitionOwner::User => {
+                NadOwner::User => {
                     let message = format!(
                         "NetworkAttachmentDefinition {target}/{name} exists, and the operator did not create it: rename this network or delete the NetworkAttachmentDefinition"
                     );
                     (None, NetworkReady::invalid(message))
                 }
-                DefinitionOwner::ThisNetwork if stored.is_terminating => {
+                NadOwner::ThisNetwork if stored.is_terminating => {
                     let message = format!(
                         "NetworkAttachmentDefinition {target}/{name} is being deleted, and the operator creates it again afterwards"
                     );
                     let reason = "NetworkAttachmentDefinitionNotFound";
                     (None, NetworkReady::failed(reason, message))
                 }
-                DefinitionOwner::ThisNetwork => {
+                NadOwner::ThisNetwork => {
                     let is_as_wanted = stored.is_as_wanted(&wanted);
-                    let write = (!is_as_wanted).then_some(DefinitionWrite::Change(stored));
+                    let write = (!is_as_wanted).then_some(NadWrite::Change(stored));
                     (write, NetworkReady::provisioned(target))
                 }
             },
         };
         NetworkPlan {
             finalizer: FinalizerChange::None,
-            delete: self.own_definitions(Some(target)),
+            delete: self.own_nads(Some(target)),
             write,
             last_namespace: self.last_namespace(object, target, ready.status),
             ready: Some(ready),

@@ -15,7 +15,7 @@ const MARK: &str = "SriovNetwork.sriovnetwork.openshift.io/sriov-network-operato
 #[derive(Default)]
 struct World {
     network: Option<Cached<StoredNetwork>>,
-    definitions: BTreeMap<String, Arc<Cached<StoredDefinition>>>,
+    nads: BTreeMap<String, Arc<Cached<StoredNad>>>,
     namespaces: BTreeMap<String, Arc<Cached<NamespaceSummary>>>,
     leaves: bool,
 }
@@ -68,21 +68,20 @@ impl World {
         self
     }
 
-    /// Adds the definition that the operator creates for the network, after a merge patch with `change`.
-    fn definition(mut self, namespace: &str, uid: &str, change: &Value) -> Self {
+    /// Adds the NetworkAttachmentDefinition that the operator creates for the network, after a merge patch with `change`.
+    fn nad(mut self, namespace: &str, uid: &str, change: &Value) -> Self {
         let spec = json!({"resourceName": "r", "networkNamespace": namespace});
-        let wanted = NetworkDefinition::new(&network(NS), Some("n"), &spec, &settings()).unwrap();
+        let wanted = WantedNad::new(&network(NS), Some("n"), &spec, &settings()).unwrap();
         let mut object = wanted.object();
         object["metadata"]["uid"] = uid.into();
         json_patch::merge(&mut object, &by("sriov-operator"));
         json_patch::merge(&mut object, change);
-        let definition = Cached {
+        let nad = Cached {
             uid: uid.into(),
             version: 1,
-            body: StoredDefinition::decode(&object.to_string(), &[]).unwrap(),
+            body: StoredNad::decode(&object.to_string(), &[]).unwrap(),
         };
-        self.definitions
-            .insert(namespace.into(), Arc::new(definition));
+        self.nads.insert(namespace.into(), Arc::new(nad));
         self
     }
 
@@ -93,16 +92,16 @@ impl World {
     fn plan_in(&self, namespace: &str) -> NetworkPlan {
         let network = network(namespace);
         let marked: Vec<String> = self
-            .definitions
+            .nads
             .iter()
-            .filter(|(_, definition)| definition.marked_network() == Some(&network))
+            .filter(|(_, nad)| nad.marked_network() == Some(&network))
             .map(|(namespace, _)| namespace.clone())
             .collect();
         plan(&NetworkView {
             network: &network,
             object: self.network.as_ref(),
             settings: &settings(),
-            definition: &|namespace| self.definitions.get(namespace).cloned(),
+            nad: &|namespace| self.nads.get(namespace).cloned(),
             marked: &marked,
             is_installed: !self.leaves,
             namespace: &|name| self.namespaces.get(name).cloned(),
@@ -119,8 +118,8 @@ fn settings() -> NetworkSettings {
     }
 }
 
-fn stale(namespace: &str, uid: &str) -> StaleDefinition {
-    StaleDefinition {
+fn stale(namespace: &str, uid: &str) -> StaleNad {
+    StaleNad {
         namespace: namespace.into(),
         uid: uid.into(),
     }
@@ -148,11 +147,11 @@ fn assert_ready(plan: &NetworkPlan, reason: &str, part: &str) {
 }
 
 #[test]
-fn a_new_network_gets_a_finalizer_a_definition_and_an_annotation() {
+fn a_new_network_gets_a_finalizer_a_nad_and_an_annotation() {
     let world = World::new(&["a"]).network("a", &json!({"finalizers": null}));
     let plan = world.plan();
     assert_eq!(plan.finalizer, FinalizerChange::Add);
-    assert_eq!(plan.write, Some(DefinitionWrite::Create));
+    assert_eq!(plan.write, Some(NadWrite::Create));
     assert_eq!(plan.last_namespace, LastNamespaceChange::Set("a".into()));
     assert_ready(
         &plan,
@@ -168,14 +167,14 @@ fn an_operator_whose_config_is_being_deleted_adds_no_finalizer() {
     world.leaves = true;
     let plan = world.plan();
     assert_eq!(plan.finalizer, FinalizerChange::None);
-    assert_eq!(plan.write, Some(DefinitionWrite::Create));
+    assert_eq!(plan.write, Some(NadWrite::Create));
 }
 
 #[test]
-fn a_definition_with_the_wanted_content_does_not_change() {
+fn a_nad_with_the_wanted_content_does_not_change() {
     let world = World::new(&["a"])
         .network("a", &last("a"))
-        .definition("a", "d", &json!({"metadata": {
+        .nad("a", "d", &json!({"metadata": {
             "labels": {"user": "x"}, "annotations": {"k8s.v1.cni.cncf.io/nodeSelector": "a=b"},
             "finalizers": ["x/y"], "managedFields": [{"manager": "sriov-network-operator", "operation": "Update"}],
         }}));
@@ -188,7 +187,7 @@ fn a_definition_with_the_wanted_content_does_not_change() {
 }
 
 #[test]
-fn a_definition_with_other_content_is_changed() {
+fn a_nad_with_other_content_is_changed() {
     for change in [
         json!({"spec": {"config": "{}"}}),
         json!({"spec": null}),
@@ -199,22 +198,19 @@ fn a_definition_with_other_content_is_changed() {
     ] {
         let world = World::new(&["a"])
             .network("a", &last("a"))
-            .definition("a", "d", &change);
+            .nad("a", "d", &change);
         let plan = world.plan();
-        assert!(
-            matches!(plan.write, Some(DefinitionWrite::Change(_))),
-            "{change}"
-        );
+        assert!(matches!(plan.write, Some(NadWrite::Change(_))), "{change}");
         assert_ready(&plan, "NetworkReady", "");
     }
-    // In the namespace of the network, the definition also has an owner reference.
+    // In the namespace of the network, the NetworkAttachmentDefinition also has an owner reference.
     let world = World::new(&[]).network("", &last(NS));
-    let own = world.definition(NS, "d", &json!({"metadata": {"ownerReferences": null}}));
-    assert!(matches!(own.plan().write, Some(DefinitionWrite::Change(_))));
+    let own = world.nad(NS, "d", &json!({"metadata": {"ownerReferences": null}}));
+    assert!(matches!(own.plan().write, Some(NadWrite::Change(_))));
 }
 
 #[test]
-fn a_definition_of_others_does_not_change() {
+fn a_nad_of_others_does_not_change() {
     let others = [
         (
             json!({"metadata": {"annotations": {"sriovnetwork.openshift.io/owner-ref": "SriovIBNetwork.sriovnetwork.openshift.io/x/net"}}}),
@@ -228,14 +224,14 @@ fn a_definition_of_others_does_not_change() {
     for (change, owner) in others {
         let world = World::new(&["a"])
             .network("a", &json!({}))
-            .definition("a", "d", &change);
+            .nad("a", "d", &change);
         let plan = world.plan();
         assert_eq!(
             (plan.write.as_ref(), &plan.last_namespace),
             (None, &LastNamespaceChange::None)
         );
         assert_ready(&plan, "NetworkAttachmentDefinitionInvalid", owner);
-        // If the network is deleted, the definition stays.
+        // If the network is deleted, the NetworkAttachmentDefinition stays.
         let world = world.network("a", &terminating(last("a")));
         let plan = world.plan();
         assert_eq!(
@@ -263,25 +259,25 @@ fn a_network_waits_for_its_namespace() {
 }
 
 #[test]
-fn a_change_of_the_namespace_deletes_the_old_definition() {
+fn a_change_of_the_namespace_deletes_the_old_nad() {
     // The annotation names the old namespace.
     let world = World::new(&["a", "b"])
         .network("b", &last("a"))
-        .definition("a", "d", &json!({}));
+        .nad("a", "d", &json!({}));
     let plan = world.plan();
     assert_eq!(plan.delete, [stale("a", "d")]);
     assert_eq!(
         (plan.write.as_ref(), &plan.last_namespace),
         (
-            Some(&DefinitionWrite::Create),
+            Some(&NadWrite::Create),
             &LastNamespaceChange::Set("b".into())
         )
     );
 
-    // The new namespace does not exist yet. The annotation is removed, because the old namespace contains no definition any more.
+    // The new namespace does not exist yet. The annotation is removed, because the old namespace contains no NetworkAttachmentDefinition any more.
     let world = World::new(&["a"])
         .network("b", &last("a"))
-        .definition("a", "d", &json!({}));
+        .nad("a", "d", &json!({}));
     let plan = world.plan();
     assert_eq!(plan.delete, [stale("a", "d")]);
     assert_eq!(
@@ -289,16 +285,15 @@ fn a_change_of_the_namespace_deletes_the_old_definition() {
         (None, &LastNamespaceChange::Remove)
     );
 
-    // The annotation does not name the old namespace. The operator deletes a definition of an operator, but not the copy of a user.
+    // The annotation does not name the old namespace. The operator deletes a NetworkAttachmentDefinition of an operator, but not the copy of a user.
     for (manager, delete) in [
         ("sriov-operator", vec![stale("c", "d")]),
         ("sriov-network-operator", vec![stale("c", "d")]),
         ("kubectl", vec![]),
     ] {
-        let world =
-            World::new(&["a", "c"])
-                .network("a", &last(""))
-                .definition("c", "d", &by(manager));
+        let world = World::new(&["a", "c"])
+            .network("a", &last(""))
+            .nad("c", "d", &by(manager));
         assert_eq!(world.plan().delete, delete, "{manager}");
     }
 
@@ -311,27 +306,27 @@ fn a_change_of_the_namespace_deletes_the_old_definition() {
         unmarked["metadata"]["annotations"] = Value::Null;
         let world = World::new(&["a", "b"])
             .network("b", &last("a"))
-            .definition("a", "d", &unmarked);
+            .nad("a", "d", &unmarked);
         assert_eq!(world.plan().delete, delete, "{manager}");
     }
 }
 
 #[test]
-fn a_deleted_network_deletes_all_its_definitions() {
+fn a_deleted_network_deletes_all_its_nads() {
     let world = World::new(&["a", "b"])
         .network("b", &terminating(last("a")))
-        .definition("a", "d1", &json!({}))
-        .definition("b", "d2", &json!({}));
+        .nad("a", "d1", &json!({}))
+        .nad("b", "d2", &json!({}));
     let plan = world.plan();
     assert_eq!(plan.finalizer, FinalizerChange::Remove);
     assert_eq!(plan.delete, [stale("a", "d1"), stale("b", "d2")]);
     assert_eq!((plan.write, plan.ready), (None, None));
 
-    // A definition that is being deleted is not deleted again.
-    let world = world.definition("b", "d2", &json!({"metadata": {"deletionTimestamp": "x"}}));
+    // A NetworkAttachmentDefinition that is being deleted is not deleted again.
+    let world = world.nad("b", "d2", &json!({"metadata": {"deletionTimestamp": "x"}}));
     assert_eq!(world.plan().delete, [stale("a", "d1")]);
 
-    // Without the finalizer of the operator, the garbage collector deletes the definitions.
+    // Without the finalizer of the operator, the garbage collector deletes the NetworkAttachmentDefinitions.
     let world = world.network("b", &terminating(json!({"finalizers": null})));
     assert_eq!(world.plan(), NetworkPlan::nothing());
 }
@@ -343,8 +338,8 @@ fn a_network_outside_the_operators_namespace_does_not_affect_other_namespaces() 
         json!({"metadata": {"annotations": {"sriovnetwork.openshift.io/owner-ref": owner}}});
     let mut unmarked = by("sriov-network-operator");
     unmarked["metadata"]["annotations"] = Value::Null;
-    for definition in [marked, unmarked] {
-        let world = World::new(&["team", "victim"]).definition("victim", "d", &definition);
+    for nad in [marked, unmarked] {
+        let world = World::new(&["team", "victim"]).nad("victim", "d", &nad);
         assert_eq!(world.plan_in("team"), NetworkPlan::nothing(), "no network");
         // This is also true for a network with the finalizer of an older operator.
         let world = world.network("victim", &terminating(last("victim")));
@@ -355,20 +350,19 @@ fn a_network_outside_the_operators_namespace_does_not_affect_other_namespaces() 
         );
         let plan = world.network("", &last("victim")).plan_in("team");
         assert_eq!(plan.delete, []);
-        assert_eq!(plan.write, Some(DefinitionWrite::Create));
+        assert_eq!(plan.write, Some(NadWrite::Create));
         assert_eq!(plan.last_namespace, LastNamespaceChange::None);
     }
 }
 
 #[test]
-fn a_definition_of_a_user_is_neither_changed_nor_deleted() {
+fn a_nad_of_a_user_is_neither_changed_nor_deleted() {
     for (namespace, target) in [(NS, "a"), ("a", "")] {
-        // The second definition is a copy with the annotation of the original.
+        // The second NetworkAttachmentDefinition is a copy with the annotation of the original.
         for mark in [None, Some(network(namespace).to_string())] {
-            let mut definition = by("kubectl");
-            definition["metadata"]["annotations"] =
-                json!({"sriovnetwork.openshift.io/owner-ref": mark});
-            let world = World::new(&["a"]).definition("a", "d", &definition);
+            let mut nad = by("kubectl");
+            nad["metadata"]["annotations"] = json!({"sriovnetwork.openshift.io/owner-ref": mark});
+            let world = World::new(&["a"]).nad("a", "d", &nad);
             assert_eq!(world.plan_in(namespace).delete, []);
             let world = world.network(target, &terminating(last("a")));
             assert_eq!(world.plan_in(namespace).delete, []);
@@ -390,15 +384,15 @@ fn a_definition_of_a_user_is_neither_changed_nor_deleted() {
 #[test]
 fn a_reference_with_the_uid_of_the_network_proves_the_owner() {
     let owned = |uid: &str| {
-        let mut definition = by("kubectl");
-        definition["metadata"]["annotations"] = Value::Null;
-        definition["metadata"]["ownerReferences"] = json!([{
+        let mut nad = by("kubectl");
+        nad["metadata"]["annotations"] = Value::Null;
+        nad["metadata"]["ownerReferences"] = json!([{
             "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetwork", "name": "net", "uid": uid,
         }]);
         let world = World::new(&["team"]).network("", &json!({"finalizers": null}));
-        world.definition("team", "d", &definition).plan_in("team")
+        world.nad("team", "d", &nad).plan_in("team")
     };
-    assert!(matches!(owned("n").write, Some(DefinitionWrite::Change(_))));
+    assert!(matches!(owned("n").write, Some(NadWrite::Change(_))));
     assert_eq!(owned("of an earlier network").write, None);
 }
 
@@ -406,7 +400,7 @@ fn a_reference_with_the_uid_of_the_network_proves_the_owner() {
 fn the_deletion_of_the_namespace_removes_the_finalizer() {
     let mut world = World::new(&["a"])
         .network("a", &last("a"))
-        .definition("a", "d", &json!({}));
+        .nad("a", "d", &json!({}));
     world.namespace(NS, &json!({"metadata": {"deletionTimestamp": "x"}}));
     let plan = world.plan();
     assert_eq!(plan.finalizer, FinalizerChange::Remove);
@@ -418,19 +412,19 @@ fn the_deletion_of_the_namespace_removes_the_finalizer() {
 }
 
 #[test]
-fn the_definition_of_a_missing_network_is_deleted() {
+fn the_nad_of_a_missing_network_is_deleted() {
     let world = World::new(&["a", "b"])
-        .definition("a", "d", &json!({}))
-        .definition("b", "copy", &by("kubectl"));
+        .nad("a", "d", &json!({}))
+        .nad("b", "copy", &by("kubectl"));
     assert_eq!(world.plan().delete, [stale("a", "d")]);
 }
 
 #[test]
-fn a_network_outside_the_operators_namespace_has_its_own_definition_and_no_finalizer() {
+fn a_network_outside_the_operators_namespace_has_its_own_nad_and_no_finalizer() {
     let world = World::new(&["team"]).network("", &json!({"finalizers": null}));
     let plan = world.plan_in("team");
     assert_eq!(plan.finalizer, FinalizerChange::None);
-    assert_eq!(plan.write, Some(DefinitionWrite::Create));
+    assert_eq!(plan.write, Some(NadWrite::Create));
     let wanted = plan.wanted.unwrap();
     assert_eq!(
         (wanted.namespace.as_str(), wanted.owner_uid.as_deref()),
@@ -453,10 +447,9 @@ fn a_network_outside_the_operators_namespace_has_its_own_definition_and_no_final
 
 #[test]
 fn a_malformed_field_changes_nothing_and_is_in_the_condition() {
-    let mut world =
-        World::new(&["a", "b"])
-            .network("b", &last("a"))
-            .definition("a", "d", &json!({}));
+    let mut world = World::new(&["a", "b"])
+        .network("b", &last("a"))
+        .nad("a", "d", &json!({}));
     if let Some(network) = &mut world.network {
         network.body.spec["ipam"] = "{".into();
     }
@@ -474,11 +467,8 @@ fn a_malformed_field_changes_nothing_and_is_in_the_condition() {
 
 #[test]
 fn the_expected_annotation_equals_that_of_the_operator() {
-    let world = World::new(&["a"]).definition("a", "d", &json!({}));
-    assert_eq!(
-        world.definitions["a"].marked_network().unwrap().to_string(),
-        MARK
-    );
+    let world = World::new(&["a"]).nad("a", "d", &json!({}));
+    assert_eq!(world.nads["a"].marked_network().unwrap().to_string(), MARK);
 }
 
 /// Returns any `NetworkAttachmentDefinition`.
@@ -502,18 +492,18 @@ proptest! {
     fn a_plan_converges_in_one_step(
         target in prop_oneof![Just(""), Just("a"), Just("b")],
         noted in prop_oneof![Just(""), Just("a"), Just("b"), Just(NS)],
-        goes in any::<bool>(),
+        is_terminating in any::<bool>(),
         there in proptest::collection::btree_map(prop_oneof![Just("a"), Just("b"), Just(NS)], changes(), 0..3),
         namespaces in proptest::sample::subsequence(vec!["a", "b"], 0..=2),
     ) {
-        let metadata = if goes { terminating(last(noted)) } else { last(noted) };
+        let metadata = if is_terminating { terminating(last(noted)) } else { last(noted) };
         let mut world = World::new(&namespaces).network(target, &metadata);
         for (namespace, change) in &there {
-            world = world.definition(namespace, "d", change);
+            world = world.nad(namespace, "d", change);
         }
         let plan = world.plan();
         for doomed in &plan.delete {
-            let deleted = world.definitions.remove(&doomed.namespace).unwrap();
+            let deleted = world.nads.remove(&doomed.namespace).unwrap();
             prop_assert!(deleted.marked_network().is_none_or(|owner| *owner == network(NS)), "the definition belongs to others");
         }
         if plan.finalizer == FinalizerChange::Remove {
@@ -521,7 +511,7 @@ proptest! {
         }
         if plan.write.is_some() {
             let namespace = plan.wanted.unwrap().namespace;
-            world = world.definition(&namespace, "made", &by("sriov-operator"));
+            world = world.nad(&namespace, "made", &by("sriov-operator"));
         }
         let noted = match plan.last_namespace {
             LastNamespaceChange::None => noted.to_owned(),

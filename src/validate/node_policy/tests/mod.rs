@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use crate::{
     cluster::{Cluster, ReportedState},
     validate::{
-        ResourceKind, Rules, Validation,
+        ResourceKind, Validation, ValidationSettings,
         tests::support::{NAMESPACE, TestObject, rules, world},
     },
 };
@@ -64,7 +64,7 @@ fn validated_in(cluster: &Cluster, change: Value) -> Validation {
 }
 
 fn validated_in_dev_mode(change: Value) -> Validation {
-    let rules = Rules {
+    let rules = ValidationSettings {
         dev_mode: true,
         ..rules()
     };

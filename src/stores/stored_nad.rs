@@ -16,7 +16,7 @@ use crate::{
     inject::Nad,
     k8s::{apply::FIELD_MANAGER, cache::from_json, collection::Collection},
     network_definition::{
-        NetworkDefinition, NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION,
+        NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION, WantedNad,
         config_fingerprint, fingerprint,
     },
     text::shorten,
@@ -32,7 +32,7 @@ pub(super) fn collection() -> Collection {
 
 /// A `NetworkAttachmentDefinition`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct StoredDefinition {
+pub struct StoredNad {
     /// The annotations that the injector needs.
     pub(super) nad: Nad,
     /// It is being deleted.
@@ -86,7 +86,7 @@ enum OwnerMark {
 
 /// The owner of a `NetworkAttachmentDefinition`, as a network of the same name sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum DefinitionOwner {
+pub(crate) enum NadOwner {
     /// The network: the operator can change and delete the `NetworkAttachmentDefinition`.
     ThisNetwork,
     /// Another object, with this name.
@@ -95,10 +95,10 @@ pub(crate) enum DefinitionOwner {
     User,
 }
 
-impl StoredDefinition {
+impl StoredNad {
     /// Decodes a `NetworkAttachmentDefinition`. `resource_keys` are the annotations that name resources for the injector.
     pub(crate) fn decode(text: &str, resource_keys: &[String]) -> Result<Self, String> {
-        let DefinitionObject { metadata, spec } = from_json(text)?;
+        let NadObject { metadata, spec } = from_json(text)?;
         let annotations = metadata.annotations.unwrap_or_default();
         let annotation = |key: &str| annotations.get(key).map(String::as_str);
         let short = |text: &str| shorten(text, MAX_TEXT_BYTES).into();
@@ -182,31 +182,31 @@ impl StoredDefinition {
         network: &NetworkRef,
         uid: &str,
         operator_namespace: &str,
-    ) -> DefinitionOwner {
+    ) -> NadOwner {
         if self.is_owned_by(network, uid) {
-            return DefinitionOwner::ThisNetwork;
+            return NadOwner::ThisNetwork;
         }
         match (self.marked.as_deref(), &self.controller) {
             (Some(OwnerMark::Network(marked)), _) if marked == network => {
                 if self.is_of_operator {
-                    DefinitionOwner::ThisNetwork
+                    NadOwner::ThisNetwork
                 } else {
-                    DefinitionOwner::User
+                    NadOwner::User
                 }
             }
-            (Some(OwnerMark::Network(other)), _) => DefinitionOwner::Other(other.to_string()),
+            (Some(OwnerMark::Network(other)), _) => NadOwner::Other(other.to_string()),
             (Some(OwnerMark::Other(other)), _) | (None, Some(other)) => {
-                DefinitionOwner::Other(other.to_string())
+                NadOwner::Other(other.to_string())
             }
             (None, None) if self.is_of_operator && network.namespace == operator_namespace => {
-                DefinitionOwner::ThisNetwork
+                NadOwner::ThisNetwork
             }
-            (None, None) => DefinitionOwner::User,
+            (None, None) => NadOwner::User,
         }
     }
 
     /// Returns whether the fields that the operator owns are as wanted. Users can add other fields.
-    pub(crate) fn is_as_wanted(&self, wanted: &NetworkDefinition) -> bool {
+    pub(crate) fn is_as_wanted(&self, wanted: &WantedNad) -> bool {
         let has_resource = match (&wanted.resource, self.resource) {
             (Some(wanted), ResourceName::Named { name, .. }) => {
                 name == fingerprint(wanted.as_str())
@@ -227,7 +227,7 @@ impl StoredDefinition {
     }
 
     /// Returns whether the operator has to adopt fields first, so that an apply can remove them.
-    pub(crate) fn has_fields_to_adopt(&self, wanted: &NetworkDefinition) -> bool {
+    pub(crate) fn has_fields_to_adopt(&self, wanted: &WantedNad) -> bool {
         match self.unapplied {
             UnappliedFields::None => false,
             UnappliedFields::Basic => wanted.resource.is_none(),
@@ -265,24 +265,24 @@ fn passed_metadata(
 
 /// A `NetworkAttachmentDefinition` as the API server sends it.
 #[derive(Deserialize)]
-struct DefinitionObject {
-    metadata: DefinitionMetadata,
-    spec: Option<DefinitionSpec>,
+struct NadObject {
+    metadata: NadMetadata,
+    spec: Option<NadSpec>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct DefinitionMetadata {
+struct NadMetadata {
     deletion_timestamp: Option<String>,
     labels: Option<HashMap<String, String>>,
     annotations: Option<HashMap<String, String>>,
-    owner_references: Option<Vec<DefinitionOwnerReference>>,
+    owner_references: Option<Vec<NadOwnerReference>>,
     managed_fields: Option<Vec<ManagedFields>>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct DefinitionOwnerReference {
+struct NadOwnerReference {
     api_version: String,
     kind: String,
     name: String,
@@ -331,7 +331,7 @@ struct MetadataFieldSet {
 type FieldNames = BTreeMap<String, IgnoredAny>;
 
 #[derive(Deserialize)]
-struct DefinitionSpec {
+struct NadSpec {
     config: Option<String>,
 }
 
@@ -349,8 +349,8 @@ mod tests {
             .collect()
     }
 
-    /// The definition of a network with these labels and annotations.
-    fn wanted(labels: &[(&str, &str)], annotations: &[(&str, &str)]) -> NetworkDefinition {
+    /// The NetworkAttachmentDefinition of a network with these labels and annotations.
+    fn wanted(labels: &[(&str, &str)], annotations: &[(&str, &str)]) -> WantedNad {
         let network = NetworkRef {
             kind: NetworkKind::Sriov,
             namespace: "team".into(),
@@ -364,12 +364,12 @@ mod tests {
         };
         let spec = json!({"resourceName": "nics"});
         let metadata = PassedMetadata::new(map(labels), map(annotations));
-        let wanted = NetworkDefinition::new(&network, Some("u"), &spec, &settings).unwrap();
+        let wanted = WantedNad::new(&network, Some("u"), &spec, &settings).unwrap();
         wanted.with_metadata(metadata, &settings)
     }
 
     /// Returns the object after the API server has stored it, with a label of a user.
-    fn stored(definition: &NetworkDefinition, operation: &str) -> StoredDefinition {
+    fn stored(definition: &WantedNad, operation: &str) -> StoredNad {
         let mut object = definition.object();
         let fields = |part: &str| {
             let keys = object["metadata"][part].as_object().into_iter().flatten();
@@ -382,7 +382,7 @@ mod tests {
             {"manager": "kubectl", "operation": "Update", "fieldsV1": {"f:metadata": {"f:labels": {"f:user": {}}}}},
             {"manager": FIELD_MANAGER, "operation": operation, "fieldsV1": fields},
         ]);
-        StoredDefinition::decode(&object.to_string(), &[]).unwrap()
+        StoredNad::decode(&object.to_string(), &[]).unwrap()
     }
 
     #[test]
@@ -434,9 +434,9 @@ mod tests {
             "spec": {"config": long},
         });
         let keys = [RESOURCE_ANNOTATION.to_owned()];
-        let stored = StoredDefinition::decode(&object.to_string(), &keys).unwrap();
+        let stored = StoredNad::decode(&object.to_string(), &keys).unwrap();
         let bytes = format!("{stored:?}").len();
         assert!(bytes < 8 * MAX_TEXT_BYTES, "it takes {bytes} bytes");
-        assert!(size_of::<StoredDefinition>() <= 144, "there can be many");
+        assert!(size_of::<StoredNad>() <= 144, "there can be many");
     }
 }

@@ -11,7 +11,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     caches::Caches,
-    definitions::{StoredDefinition, collection},
+    stored_nad::{StoredNad, collection},
 };
 use crate::{
     inject::Nads,
@@ -73,7 +73,7 @@ async fn list(client: &Client, resource_keys: &[String], watched: &RwLock<Nads>)
         let watched = watched.read();
         for RawObject { key, text, .. } in objects {
             if !watched.contains(&key.namespace, &key.name)
-                && let Ok(definition) = StoredDefinition::decode(&text, resource_keys)
+                && let Ok(definition) = StoredNad::decode(&text, resource_keys)
             {
                 unwatched.insert(&key.namespace, &key.name, definition.nad);
             }
