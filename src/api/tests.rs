@@ -64,14 +64,25 @@ const ADDITIONS: &[(&str, &str, &[&str])] = &[
 fn remove_additions(definition: &str, part: &str, schema: &mut Value) {
     for (resource, added_to, fields) in ADDITIONS {
         if definition.split('.').next() == Some(resource) && part == *added_to {
-            let properties = schema["properties"].as_object_mut().unwrap();
             for field in *fields {
-                properties.remove(*field).unwrap();
-            }
-            if properties.is_empty() {
-                schema.as_object_mut().unwrap().remove("properties");
+                remove_field(schema, field);
             }
         }
+    }
+}
+
+/// Removes a field from a schema. Dots separate the parts of a path, such as `interfaces.mtu`.
+fn remove_field(schema: &mut Value, path: &str) {
+    if let Some(items) = schema.get_mut("items") {
+        return remove_field(items, path);
+    }
+    let properties = schema["properties"].as_object_mut().unwrap();
+    if let Some((parent, rest)) = path.split_once('.') {
+        return remove_field(&mut properties[parent], rest);
+    }
+    properties.remove(path).unwrap();
+    if properties.is_empty() {
+        schema.as_object_mut().unwrap().remove("properties");
     }
 }
 

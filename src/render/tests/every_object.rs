@@ -20,11 +20,17 @@ fn a_new_cluster_gets_webhooks_daemon_and_device_plugin() {
         .filter(|(_, outcome)| matches!(outcome, Ok(DesiredComponent::On(_))))
         .map(|(component, _)| component)
         .collect();
-    assert_eq!(on, &Component::ALL[..4]);
+    let expected = [
+        Component::OperatorWebhook,
+        Component::Injector,
+        Component::ConfigDaemon,
+        Component::DevicePlugin,
+    ];
+    assert_eq!(on, expected);
 }
 
 #[test]
-fn the_catalogue_lists_exactly_the_rendered_objects() {
+fn the_catalog_lists_exactly_the_rendered_objects() {
     let mut seen: BTreeMap<Component, BTreeSet<(String, String, String)>> = BTreeMap::new();
     let mut switches = BTreeSet::new();
     let key = |object: &Value| {
