@@ -57,8 +57,7 @@ impl NodePolicies {
         // If the node reports no NICs, the plan keeps a part of the stored spec, which the cache does not contain.
         let stored = match state {
             Some(state) if state.written.configures && state.nics.is_empty() => {
-                let stored = self.writer.read_state(name).await?;
-                stored.map(|stored| stored.spec)
+                self.writer.read_spec(name).await?
             }
             _ => None,
         };

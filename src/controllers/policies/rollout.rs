@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use jiff::{Timestamp, Unit};
 use kube::{Resource, ResourceExt};
+use tracing::warn;
 
 use super::{
     BATCH_DELAY, Holder, NodePolicies, Outcome, PolicyKey, deleted_states::unknown_state,
@@ -27,6 +28,8 @@ use crate::{
     time::span,
 };
 
+/// The pause after the API server has denied the mark of a canary.
+const MARK_RETRY: Duration = Duration::from_secs(10);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
 
@@ -76,26 +79,38 @@ impl NodePolicies {
             return Ok(Outcome::RequeueAfter(Duration::ZERO));
         }
         self.apply(&decisions);
-        // A node state that cannot be written must not stop the rollouts of other pools.
-        let mut marked = Ok(());
-        for (node, change) in &decisions.marks {
-            // The reconcile of a released node writes the node state at the same time, with a new mark.
-            if !matches!(
-                decisions.nodes.get(node),
-                Some(HoldDecision::Release { .. })
-            ) {
-                marked = marked.and(self.change_mark(node, *change, now).await);
-            }
-        }
-        marked?;
+        let are_marked = self.change_marks(&decisions, now).await?;
         if !is_complete {
             // The controller removes the marks after it has compared all nodes.
             return Ok(Outcome::RequeueAfter(LEADER_SETTLE));
         }
-        Ok(decisions.next.map_or(Outcome::Done, |next| {
-            let pause = span(now, next);
-            Outcome::RequeueAfter(pause.max(BATCH_DELAY))
-        }))
+        let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
+        let retry = (!are_marked).then_some(MARK_RETRY);
+        let pause = next.into_iter().chain(retry).min();
+        Ok(pause.map_or(Outcome::Done, Outcome::RequeueAfter))
+    }
+
+    /// Writes the marks of the canaries. Returns false if the API server has denied one, which must not stop other pools.
+    async fn change_marks(
+        &self,
+        decisions: &RolloutDecisions<'_>,
+        now: Timestamp,
+    ) -> Result<bool, NodeWriteError> {
+        let mut are_marked = true;
+        for (node, change) in &decisions.marks {
+            // The reconcile of a released node writes the node state at the same time, with a new mark.
+            if let Some(HoldDecision::Release { .. }) = decisions.nodes.get(node) {
+                continue;
+            }
+            match self.change_mark(node, *change, now).await {
+                Err(NodeWriteError::Call(error)) if !error.is_result_unknown() => {
+                    warn!(node, %error, "failed to mark a canary");
+                    are_marked = false;
+                }
+                other => other?,
+            }
+        }
+        Ok(are_marked)
     }
 
     /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can be held.

@@ -4,8 +4,10 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{
     Api, Client, ResourceExt,
-    api::{DeleteParams, ListParams, ObjectMeta, Patch, Preconditions},
+    api::{DeleteParams, GetParams, ListParams, ObjectMeta, Patch, Preconditions},
+    core::Request,
 };
+use serde::Deserialize;
 use serde_json::{Value, json};
 use tracing::{debug, info};
 
@@ -36,6 +38,7 @@ pub(crate) enum NodeWriteError {
 
 /// Sends the requests about single nodes.
 pub(crate) struct NodeWriter {
+    client: Client,
     states: Api<SriovNetworkNodeState>,
     nodes: Api<Node>,
     pods: Api<Pod>,
@@ -45,6 +48,7 @@ pub(crate) struct NodeWriter {
 impl NodeWriter {
     pub(crate) fn new(client: &Client, slots: &CallSlots, namespace: &str) -> Self {
         Self {
+            client: client.clone(),
             states: Api::namespaced(client.clone(), namespace),
             nodes: Api::all(client.clone()),
             pods: Api::namespaced(client.clone(), namespace),
@@ -52,13 +56,23 @@ impl NodeWriter {
         }
     }
 
-    /// Reads a node state from the API server.
-    pub(crate) async fn read_state(
+    /// Reads the spec of a node state from the API server. Does not decode the status, which the node writes.
+    pub(crate) async fn read_spec(
         &self,
         node: &str,
-    ) -> Result<Option<SriovNetworkNodeState>, Error> {
-        let state = self.states.get_opt(node);
-        self.slots.call("read", &state_of(node), state).await
+    ) -> Result<Option<SriovNetworkNodeStateSpec>, Error> {
+        #[derive(Deserialize)]
+        struct SpecOnly {
+            #[serde(default)]
+            spec: SriovNetworkNodeStateSpec,
+        }
+        let state = async {
+            let request = Request::new(self.states.resource_url()).get(node, &GetParams::default());
+            let request = request.map_err(kube::Error::BuildRequest)?;
+            self.client.request::<SpecOnly>(request).await
+        };
+        let state = found(self.slots.call("read", &state_of(node), state).await)?;
+        Ok(state.map(|state| state.spec))
     }
 
     /// Passes the node state of one node, or all node states, to `read`. Skips those that cannot be decoded, because each node writes
@@ -73,8 +87,7 @@ impl NodeWriter {
             Some(node) => all.named(node),
             None => all,
         };
-        let client = self.states.clone().into_client();
-        let listed = states.list(&client, |page| {
+        let listed = states.list(&self.client, |page| {
             for state in page {
                 match serde_json::from_str(&state.text) {
                     Ok(state) => read(&state),
