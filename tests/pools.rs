@@ -115,6 +115,13 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
         has_offload(&admin).await
     })
     .await?;
+    eventually(PATIENCE, "an Event about the deletion", async || {
+        let events = admin.list(EVENT).await?;
+        let mut notes = events.iter().map(|event| text(event, "/message"));
+        ensure!(notes.any(|note| note.ends_with("was deleted and is repaired")));
+        Ok(())
+    })
+    .await?;
 
     // Two pools name the MachineConfigPool. The MachineConfig exists until no pool names it. Then the finalizer is removed.
     admin.create(&pool("second", "workers")).await?;

@@ -190,10 +190,10 @@ impl Pools {
                 .iter()
                 .filter(|(_, pool)| pool.offload.as_deref() == Some(machine_pool.as_str()));
             match self.enable_offload(machine_pool, openshift).await? {
-                Ok(WriteCause::Wanted) => {}
-                Ok(WriteCause::Drifted) => {
+                Ok(None) => {}
+                Ok(Some(repair)) => {
                     let name = machine_config_name(machine_pool);
-                    let note = Repair::Changed(None).describe(format!("MachineConfig {name}"));
+                    let note = repair.describe(format!("MachineConfig {name}"));
                     for (pool, stored) in naming {
                         let about = self.reference(pool, stored);
                         self.events.publish(&about, Reason::DriftRepaired, &note);
@@ -227,15 +227,15 @@ impl Pools {
         Ok(next_repair.map_or(Outcome::Done, Outcome::RequeueAfter))
     }
 
-    /// Applies the MachineConfig of a MachineConfigPool. The inner error says why the operator leaves it as it is.
+    /// Applies the MachineConfig of a MachineConfigPool, and returns if this was a repair. The inner error says why the operator leaves it as it is.
     async fn enable_offload(
         &self,
         machine_pool: &String,
         openshift: Option<&OpenShift>,
-    ) -> Result<Result<WriteCause, OffloadProblem>, Error> {
+    ) -> Result<Result<Option<Repair>, OffloadProblem>, Error> {
         let name = machine_config_name(machine_pool);
         let live = openshift.and_then(|openshift| openshift.machine_configs.get("", &name));
-        if live.is_some_and(|live| !live.is_managed) {
+        if live.as_ref().is_some_and(|live| !live.is_managed) {
             return Ok(Err(OffloadProblem {
                 text: format!(
                     "MachineConfig {name} exists and is not managed by this operator: delete or rename it"
@@ -259,7 +259,8 @@ impl Pools {
         }
         self.drift.record_write(machine_pool, (), cause, None);
         info!(machine_config = name, ?cause, "enabled hardware offload");
-        Ok(Ok(cause))
+        let repair = live.map_or(Repair::Deleted, |_| Repair::Changed(None));
+        Ok(Ok((cause == WriteCause::Drifted).then_some(repair)))
     }
 
     /// Returns the MachineConfigs for hardware offload that the operator manages, and whether each of them is current.
