@@ -78,7 +78,9 @@ async fn config(kubeconfig: &[PathBuf], context: Option<&str>) -> Result<Config>
         return config.map(limit_silence);
     }
     let mut merged = Kubeconfig::default();
-    for path in kubeconfig {
+    // Like kubectl, skips the missing files of a list.
+    let has_file = kubeconfig.iter().any(|path| path.exists());
+    for path in kubeconfig.iter().filter(|path| path.exists() || !has_file) {
         let next = Kubeconfig::read_from(path);
         merged = next
             .and_then(|next| merged.merge(next))
@@ -198,10 +200,6 @@ impl ClusterArgs {
         let mut paths: Vec<PathBuf> = env::split_paths(given)
             .filter(|path| !path.as_os_str().is_empty())
             .collect();
-        // Like kubectl, skips the missing files of a list.
-        if paths.iter().any(|path| path.exists()) {
-            paths.retain(|path| path.exists());
-        }
         if paths.is_empty() {
             let usual = env::home_dir().map(|home| home.join(".kube/config"));
             paths.extend(usual.filter(|path| path.is_file()));
@@ -245,23 +243,16 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn missing_files_in_a_list_of_kubeconfigs_are_skipped() {
-        #[derive(clap::Parser)]
-        struct Line {
-            #[command(flatten)]
-            cluster: ClusterArgs,
-        }
-        let paths = |list: String| {
-            let line = <Line as clap::Parser>::parse_from(["status", "--kubeconfig", &list]);
-            line.cluster.paths()
-        };
+    #[tokio::test]
+    async fn missing_files_in_a_list_of_kubeconfigs_are_skipped() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        assert_eq!(
-            paths(format!("/missing:{}", file.path().display())),
-            [file.path()]
-        );
-        assert_eq!(paths("/missing".to_owned()), [PathBuf::from("/missing")]);
+        let text = "{current-context: a, contexts: [{name: a, context: {cluster: a}}], \
+                    clusters: [{name: a, cluster: {server: 'http://127.0.0.1:1'}}]}";
+        std::fs::write(&file, text).unwrap();
+        let paths = ["/missing".into(), file.path().to_owned()];
+        config(&paths, None).await.unwrap();
+        let error = config(&paths[..1], None).await.unwrap_err();
+        assert_eq!(error.to_string(), "failed to read --kubeconfig /missing");
     }
 
     #[tokio::test(start_paused = true)]
