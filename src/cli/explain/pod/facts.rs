@@ -23,6 +23,8 @@ pub(crate) struct PodFacts {
     /// The namespace of the operator.
     pub(super) operator_namespace: String,
     pub(super) multus_namespace: String,
+    /// The annotations in which the injector looks for the resource of a network.
+    pub(super) resource_name_keys: Vec<String>,
     pub(super) namespace: String,
     pub(super) name: String,
     pub(super) pod: Pod,

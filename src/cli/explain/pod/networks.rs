@@ -11,7 +11,6 @@ use crate::{
     },
     field_error::annotation_path,
     inject::NETWORKS,
-    network_definition::RESOURCE_ANNOTATION,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -51,11 +50,7 @@ fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
                     "The network {namespace}/{name} names no resource, so the pod gets no virtual function for it. A network for the CNI \
                      plugin sriov needs this annotation."
                 ),
-                vec![Evidence::new(
-                    &object,
-                    &annotation_path(RESOURCE_ANNOTATION),
-                    "missing",
-                )],
+                facts.resource_name_keys.iter().map(|key| Evidence::new(&object, &annotation_path(key), "missing")).collect(),
                 format!("kubectl -n {namespace} get network-attachment-definition {name} -o yaml"),
             )),
             Part::Read(Some(_)) | Part::Unreadable { .. } => None,
@@ -82,6 +77,7 @@ mod tests {
         let answers = explain(&facts);
         assert!(!answers[0].is_problem, "{answers:?}");
         assert!(answers[0].text.contains("default/fast names no resource"));
+        assert!(format!("{answers:?}").contains("example.com/resource"));
     }
 
     #[test]

@@ -60,6 +60,7 @@ impl PodFacts {
             namespace: namespace.to_owned(),
             name: name.to_owned(),
             multus_namespace: settings.multus_namespace,
+            resource_name_keys: settings.resource_name_keys,
             pod,
             events,
             config,

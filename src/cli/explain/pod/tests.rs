@@ -24,6 +24,7 @@ pub(super) fn facts() -> PodFacts {
     });
     PodFacts {
         multus_namespace: "kube-system".into(),
+        resource_name_keys: vec!["example.com/resource".into()],
         operator_namespace: "sriov".to_owned(),
         namespace: "default".to_owned(),
         name: "app".to_owned(),
