@@ -21,7 +21,7 @@ const TRY_PAUSE: Duration = Duration::from_millis(500);
 /// The pause between two lists if the CRD does not change. Another API server may know the kind.
 const UNKNOWN_KIND_PAUSE: Duration = Duration::from_secs(300);
 /// The same pause if the operator cannot read the CRD.
-const UNKNOWN_DEFINITION_PAUSE: Duration = Duration::from_secs(60);
+const UNREADABLE_CRD_PAUSE: Duration = Duration::from_secs(60);
 /// The period in which the cache of a missing kind reports that it is current.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(20);
 
@@ -52,12 +52,12 @@ impl MissingKind {
             return sleep(TRY_PAUSE).await;
         }
         let changed = async {
-            match timeout(UNKNOWN_KIND_PAUSE, self.definition_changed()).await {
+            match timeout(UNKNOWN_KIND_PAUSE, self.wait_for_crd()).await {
                 Ok(Ok(())) => self.tries = TRIES,
                 Ok(Err(error)) => {
-                    debug!(%error, "failed to watch the definition of a missing kind");
+                    debug!(%error, "failed to watch the CRD of a missing kind");
                     self.version = None;
-                    sleep(UNKNOWN_DEFINITION_PAUSE).await;
+                    sleep(UNREADABLE_CRD_PAUSE).await;
                 }
                 Err(_) => {}
             }
@@ -74,7 +74,7 @@ impl MissingKind {
         }
     }
 
-    async fn definition_changed(&mut self) -> Result<(), CallError> {
+    async fn wait_for_crd(&mut self) -> Result<(), CallError> {
         let what = self.crd.name().to_owned();
         let mut version = if let Some(version) = self.version {
             version

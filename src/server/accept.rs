@@ -55,7 +55,7 @@ pub struct ServerOptions {
     pub idle_timeout: Duration,
     /// The time for requests in progress after the listener has closed.
     pub shutdown_timeout: Duration,
-    /// Cancelled after the drain timeout. The handlers must respond within one second then.
+    /// Cancelled after `shutdown_timeout`. The handlers must respond within one second then.
     pub give_up: CancellationToken,
 }
 

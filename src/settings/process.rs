@@ -9,6 +9,7 @@ use super::{
 
 /// An address that may be turned off. The alias keeps clap from reading the `Option` as "not required".
 type OptionalAddress = Option<BindAddress>;
+
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Process")]
 pub struct ProcessSettings {

@@ -34,6 +34,7 @@ use crate::{
 
 /// The `ConfigMap` that changes how the injector works, in the operator's namespace.
 pub const SWITCHES: &str = "nri-control-switches";
+
 impl Cache<SriovOperatorConfig> {
     /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing that `cleanup` removes.
     pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {

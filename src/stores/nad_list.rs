@@ -73,9 +73,9 @@ async fn list(client: &Client, resource_keys: &[String], watched: &RwLock<Nads>)
         let watched = watched.read();
         for RawObject { key, text, .. } in objects {
             if !watched.contains(&key.namespace, &key.name)
-                && let Ok(definition) = StoredNad::decode(&text, resource_keys)
+                && let Ok(stored) = StoredNad::decode(&text, resource_keys)
             {
-                unwatched.insert(&key.namespace, &key.name, definition.nad);
+                unwatched.insert(&key.namespace, &key.name, stored.nad);
             }
         }
     });

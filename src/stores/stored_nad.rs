@@ -369,8 +369,8 @@ mod tests {
     }
 
     /// Returns the object after the API server has stored it, with a label of a user.
-    fn stored(definition: &WantedNad, operation: &str) -> StoredNad {
-        let mut object = definition.object();
+    fn stored(wanted: &WantedNad, operation: &str) -> StoredNad {
+        let mut object = wanted.object();
         let fields = |part: &str| {
             let keys = object["metadata"][part].as_object().into_iter().flatten();
             let keys = keys.map(|(key, _)| (format!("f:{key}"), json!({})));

@@ -24,10 +24,10 @@ use crate::{
     validate::ResourceKind,
 };
 
-const DEFINITION: &str = "NetworkAttachmentDefinition";
+const NAD_KIND: &str = "NetworkAttachmentDefinition";
 
 /// The `NetworkAttachmentDefinition`s by namespace and name.
-type Definitions<'a> = BTreeMap<(&'a str, &'a str), Arc<Cached<StoredNad>>>;
+type StoredNads<'a> = BTreeMap<(&'a str, &'a str), Arc<Cached<StoredNad>>>;
 
 /// Compares the objects of all networks with their specs.
 pub(super) fn compare(
@@ -36,9 +36,9 @@ pub(super) fn compare(
     report: &mut DiffReport,
 ) -> Result<()> {
     let network_settings = NetworkSettings::new(settings, &cluster.namespace);
-    let mut nads = Definitions::new();
+    let mut nads = StoredNads::new();
     let mut marked: BTreeMap<NetworkRef, Vec<String>> = BTreeMap::new();
-    for (namespace, name, live) in cluster.all_live(DEFINITION) {
+    for (namespace, name, live) in cluster.all_live(NAD_KIND) {
         let keys = &network_settings.resource_name_keys;
         let Ok(nad) = StoredNad::decode(&live.to_string(), keys) else {
             continue;
@@ -130,7 +130,7 @@ fn add_nads(
     plan: &NetworkPlan,
     report: &mut DiffReport,
 ) -> Result<()> {
-    let live = |namespace: &str| cluster.live(DEFINITION, namespace, &network.name);
+    let live = |namespace: &str| cluster.live(NAD_KIND, namespace, &network.name);
     for stale in &plan.delete {
         report.add(Preview {
             before: live(&stale.namespace).cloned(),

@@ -36,7 +36,7 @@ use super::{
 };
 use crate::settings::LeaderElection;
 
-/// How long the process waits for its ServiceAccount. Without it, failed to read the ServiceAccount, so the Lease gets no owner reference.
+/// How long the process waits for its ServiceAccount. Without it, the Lease has no owner reference.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the Lease in the operator's namespace.
 pub const LEASE_NAME: &str = "sriov-operator";
@@ -320,7 +320,8 @@ pub async fn service_account(client: Client, namespace: &str) -> Option<OwnerRef
     let (params, review) = (PostParams::default(), SelfSubjectReview::default());
     let answer = reviews.create(&params, &review);
     let answer = call_within(ACCOUNT_TIMEOUT, "look up", "the ServiceAccount", answer).await;
-    let answer = answer.inspect_err(|error| warn!(%error, "the Lease has no owner"));
+    let answer =
+        answer.inspect_err(|error| warn!(%error, "creating the Lease without an owner reference"));
     let user = answer.ok()?.status?.user_info?;
     let username = user.username?;
     let name = username.strip_prefix(&format!("system:serviceaccount:{namespace}:"))?;

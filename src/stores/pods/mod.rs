@@ -39,8 +39,8 @@ impl PodStores {
             move |change| {
                 let (namespace, name) = (&change.key.namespace, &change.key.name);
                 match change.after {
-                    Some(definition) => {
-                        nads.write().insert(namespace, name, definition.nad.clone());
+                    Some(stored) => {
+                        nads.write().insert(namespace, name, stored.nad.clone());
                     }
                     None => nads.write().remove(namespace, name),
                 }
