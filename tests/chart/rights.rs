@@ -482,6 +482,14 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     let answer = daemon.merge_status(NODE_STATE, "other", &status).await;
     is_denied(answer, own_node)?;
 
+    // On OpenShift, a kubelet can read a token that belongs to no pod from the pull secret of the ServiceAccount.
+    let without_pod = account_kubeconfig(admin, &kubeconfig, "sriov-network-config-daemon").await?;
+    let without_pod = User::new(client(&without_pod).await?);
+    for kind in [NODE, POD, NODE_STATE] {
+        let answer = without_pod.merge(kind, "other", &annotation).await;
+        is_denied(answer, "only with the token of a pod")?;
+    }
+
     // Another image runs with the rights of the pod. Labels and owners can make a pod replace a replica of the operator, and the
     // labels of a node attract pods with other Secrets.
     let pod = admin.must_get(POD, "own").await?;

@@ -35,7 +35,8 @@ spec:
         request.userInfo.username in ['system:serviceaccount:{{ .Release.Namespace }}:sriov-network-config-daemon',
         'system:serviceaccount:{{ .Release.Namespace }}:sriov-device-plugin']
   variables:
-    # The API server adds the node to the token of a pod. A token without a pod has none.
+    # The API server adds the node to the token of a pod. A token without a pod has none, and can change nothing. On OpenShift,
+    # each kubelet can read such a token from the pull secret of the ServiceAccount.
     - name: ownNode
       expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'][?0].orValue('')
     - name: changedNode
@@ -49,7 +50,10 @@ spec:
     - name: oldAnnotations
       expression: oldObject.metadata.?annotations.orValue({})
   validations:
-    - expression: variables.ownNode == '' || variables.changedNode == variables.ownNode
+    - expression: variables.ownNode != ''
+      message: this ServiceAccount can change objects only with the token of a pod
+      reason: Forbidden
+    - expression: variables.changedNode == variables.ownNode
       messageExpression: "'a pod of node ' + variables.ownNode + ' can only change this node, its node state and its pods'"
       reason: Forbidden
     # Labels and owners decide which pods a node and a ReplicaSet get. The operator trusts its own annotations: it would uncordon a
