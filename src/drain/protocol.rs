@@ -24,6 +24,7 @@ pub struct DrainNodeView<'a> {
 
 /// The parts of a node state that the protocol uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct StateView<'a> {
     /// The progress of the operator.
     pub current: Option<&'a str>,
@@ -33,6 +34,8 @@ pub struct StateView<'a> {
     pub external: bool,
     /// True if this operator began the current drain.
     pub started_by_operator: bool,
+    /// True if the node no longer runs the config daemon.
+    pub is_stale: bool,
 }
 
 /// The next step for a node.
@@ -116,6 +119,8 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
             desired: !state.has_desired,
         };
     };
+    // The request of a config daemon that has left the node would never end.
+    let wanted = if state.is_stale { IDLE } else { wanted };
     let busy = is_draining_or_drained(Some(current));
     let request = match wanted {
         IDLE if !busy && node.cordoned_by_operator => {
@@ -210,6 +215,7 @@ mod tests {
             has_desired: true,
             external: false,
             started_by_operator: is_draining_or_drained(Some(current)),
+            is_stale: false,
         }
     }
 
@@ -382,6 +388,21 @@ mod tests {
             assert_eq!(next(lifted(wanted), None), end(Cordon::Forget, false));
             assert_eq!(next(cordoned_by_others(wanted), None), DrainStep::Idle);
             assert_eq!(next(node(wanted), None), DrainStep::Idle);
+        }
+    }
+
+    #[test]
+    fn the_request_of_a_config_daemon_that_has_left_the_node_is_ignored() {
+        let stale = |current| {
+            Some(StateView {
+                is_stale: true,
+                ..state(current)
+            })
+        };
+        assert_eq!(next(node(DRAIN_REQUIRED), stale(IDLE)), DrainStep::Idle);
+        for current in [DRAINING, DRAIN_COMPLETE] {
+            let step = next(cordoned_by_operator(DRAIN_REQUIRED), stale(current));
+            assert_eq!(step, end(Cordon::Lift, true));
         }
     }
 

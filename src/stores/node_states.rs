@@ -302,6 +302,7 @@ impl NodeStateSummary {
             has_desired: self.drain.has_desired,
             external: self.drain.external,
             started_by_operator: self.drain.started,
+            is_stale: self.written.keep_until.is_some(),
         }
     }
 }
@@ -391,6 +392,7 @@ mod tests {
             has_desired: true,
             external: false,
             started_by_operator: false,
+            is_stale: false,
         };
         assert_eq!(state.view(), expected);
     }
