@@ -48,6 +48,8 @@ pub const RESERVED_VARIABLES: [&str; 5] = [
 pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift.io";
 /// The node label that the DaemonSet of the device plugin selects: `Enabled` or `Disabled`.
 pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
+/// The annotation with which the config daemon keeps a device plugin from starting.
+pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
 /// The field manager of the upstream operator, which writes whole objects.

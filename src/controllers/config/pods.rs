@@ -7,13 +7,14 @@ use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Event, Pod};
-use kube::{Api, Client, api::ListParams};
+use kube::{Api, Client, ResourceExt, api::ListParams};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use tracing::debug;
 
 use super::ConfigKey;
 use crate::{
+    api::WAIT_FOR_CONFIG,
     controllers::Queue,
     k8s::{
         cache::Subscription,
@@ -72,13 +73,15 @@ struct PodCause {
 }
 
 impl PodHealth {
-    /// Returns `None` if the pod is being deleted, or if its node does not report.
+    /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node, or if its node does not report.
     fn new(pod: &Pod) -> Option<Self> {
         let app = pod.metadata.labels.as_ref()?.get("app")?;
         let mut components = Component::ALL.into_iter();
         let component = components.find(|component| component.daemon_set() == Some(app))?;
         let status = pod.status.as_ref()?;
-        if pod.metadata.deletion_timestamp.is_some() {
+        let waits_for_config =
+            pod.annotations().contains_key(WAIT_FOR_CONFIG) && waiting_cause(status).is_none();
+        if pod.metadata.deletion_timestamp.is_some() || waits_for_config {
             return None;
         }
         let condition = |type_: &str| {
@@ -421,6 +424,23 @@ mod tests {
             check(&[running, crashed_long_ago], false, 600),
             (None, None)
         );
+    }
+
+    #[test]
+    fn a_device_plugin_that_waits_for_the_configuration_of_its_node_does_not_count() {
+        let is_counted = |annotations: Value| {
+            let ready = json!({"type": "Ready", "status": "False", "reason": "ContainersNotReady"});
+            let pod = json!({
+                "metadata": {"creationTimestamp": CREATED, "labels": {"app": "sriov-device-plugin"}, "annotations": annotations},
+                "status": {"conditions": [ready]},
+            });
+            serde_json::from_value::<ComponentPod>(pod)
+                .unwrap()
+                .0
+                .is_some()
+        };
+        assert!(is_counted(json!({})));
+        assert!(!is_counted(json!({WAIT_FOR_CONFIG: "true"})));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::facts::{DEVICE_PLUGIN, NodeFacts, name_of};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState},
+    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, WAIT_FOR_CONFIG},
     cli::explain::{
         devices::devices,
         explanation::{Evidence, Explanation},
@@ -17,9 +17,6 @@ use crate::{
     render::DEVICE_PLUGIN_CONFIG,
     settings::DEFAULT_RESOURCE_PREFIX,
 };
-
-/// The annotation with which the config daemon keeps a device plugin from starting.
-const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 
 /// Why the device plugin does not offer the virtual functions: the reason, the field and the next command.
 type AllocatableCause = (&'static str, Evidence, String);
