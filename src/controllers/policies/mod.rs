@@ -377,7 +377,11 @@ impl NodePolicies {
 
     async fn reconcile_node(&self, name: &str) -> Result<Outcome, NodeWriteError> {
         let state = self.states.get(&self.namespace, name);
-        let known = state.clone().or_else(|| self.deleted_states.get(name));
+        let known = state.clone().or_else(|| {
+            // A subscriber records the deleted state. Without it, the node would get an empty spec.
+            self.states.wait_for_subscribers();
+            self.deleted_states.get(name)
+        });
         let placement = self.placement(name, known.as_ref().map(|state| &state.body));
         if !matches!(placement, DaemonPlacement::Selected(_)) {
             self.forget_change(name);
