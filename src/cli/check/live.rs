@@ -57,7 +57,7 @@ pub(crate) async fn read_each(
     for kind in ResourceKind::ALL {
         // The node states also depend on the config and the pools. The pools also limit the drains because of a change of the config.
         let has_effect = match kind {
-            ResourceKind::OperatorConfig => has(policy),
+            ResourceKind::OperatorConfig => has(policy) || has(ResourceKind::PoolConfig.as_str()),
             ResourceKind::PoolConfig => has(policy) || has(ResourceKind::OperatorConfig.as_str()),
             _ => false,
         };
