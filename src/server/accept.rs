@@ -66,7 +66,7 @@ impl Default for ServerOptions {
     /// timeout is therefore longer than 90 s, after which the API server closes idle connections. The limit allows all idle
     /// connections of the API servers, even if they have the same address.
     ///
-    /// A request takes at most 30 s, which is the longest timeout of a webhook. During a drain it is the default of 10 s.
+    /// A request takes at most 30 s, which is the longest timeout of a webhook. During a shutdown it is the default of 10 s.
     fn default() -> Self {
         Self {
             // One address can use three quarters of the connections.
@@ -136,6 +136,10 @@ impl ListenerMetrics {
         }
     }
 
+    fn record_end(&self, reason: CloseReason) {
+        self.ended.with([self.listener, reason.as_str()]).inc();
+    }
+
     /// Returns how many connections are open.
     #[cfg(test)]
     pub(super) fn open_now(&self) -> i64 {
@@ -149,7 +153,7 @@ impl ListenerMetrics {
     }
 }
 
-/// The time for the first request of a new connection during a drain.
+/// The time for the first request of a new connection during a shutdown.
 const LINGER: Duration = Duration::from_secs(1);
 /// The time for the last responses after `give_up`.
 const GIVE_UP_WITHIN: Duration = Duration::from_secs(1);
@@ -269,8 +273,9 @@ impl Server {
     /// Starts the task of a new connection.
     fn start(&self, stream: TcpStream, client: IpAddr, tasks: &TaskTracker) {
         // The NetworkPolicies of an IPv4 cluster do not cover the link-local IPv6 address, which the pods of the node can reach.
-        if stream.local_addr().is_ok_and(|own| is_link_local(own.ip())) {
-            return;
+        let is_forbidden = stream.local_addr().is_ok_and(|own| is_link_local(own.ip()));
+        if is_forbidden || self.limit.is_flooding(client) {
+            return self.metrics.record_end(CloseReason::Refused);
         }
         let permit = self.limit.admit(client);
         let server = self.clone();
@@ -279,11 +284,7 @@ impl Server {
             let connection = pin!(server.run(stream, &permit));
             let give_up = server.wait_for_end(&permit, EVICTED_ANSWER_WITHIN);
             let reason = permit.time_share.run(connection, give_up).await;
-            server
-                .metrics
-                .ended
-                .with([server.metrics.listener, reason.as_str()])
-                .inc();
+            server.metrics.record_end(reason);
         });
     }
 

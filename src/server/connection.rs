@@ -82,6 +82,8 @@ pub(super) enum CloseReason {
     SlowRequest,
     SlowAnswer,
     Evicted,
+    /// The server closed the connection at once, because of a flood or because of its link-local address.
+    Refused,
     Shutdown,
 }
 
@@ -97,6 +99,7 @@ impl CloseReason {
             Self::SlowRequest => "slow_request",
             Self::SlowAnswer => "slow_answer",
             Self::Evicted => "evicted",
+            Self::Refused => "refused",
             Self::Shutdown => "shutdown",
         }
     }

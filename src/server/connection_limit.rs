@@ -4,6 +4,9 @@
 //! that thousands of new connections never replace the connections of an API server. At the limit, the server closes the least
 //! recently used connection of the client address with the most connections. This also works if all clients share one address,
 //! for example behind a NAT, because working clients use their connections.
+//!
+//! An evicted connection stays open for a moment, so that it can finish a request. If too many are open, the server refuses the new
+//! connections of the addresses that they belong to.
 
 use std::{
     cmp::Reverse,
@@ -25,6 +28,11 @@ use super::time_share::TimeShare;
 /// The number of client addresses in the log. Administrators need the addresses of the API servers for a NetworkPolicy.
 const MAX_LOGGED_ADDRESSES: usize = 100;
 
+/// The number of evicted connections that can be open before the server refuses connections.
+const MAX_CLOSING: usize = 4096;
+/// The server never refuses an address with fewer evicted connections that are open.
+const FEW_CLOSING: usize = 16;
+
 #[derive(Clone)]
 pub(super) struct ConnectionLimit(Arc<LimitState>);
 
@@ -37,6 +45,8 @@ struct LimitState {
 struct Connections {
     /// The order of the next use of a connection.
     next: u64,
+    /// The number of open connections, including the evicted ones.
+    open: usize,
     new: ConnectionPool,
     served: ConnectionPool,
     logged_addresses: HashSet<IpAddr>,
@@ -70,12 +80,28 @@ impl ConnectionLimit {
             started: Instant::now(),
             connections: Mutex::new(Connections {
                 next: 0,
+                open: 0,
                 new: ConnectionPool::new(new),
                 served: ConnectionPool::new(served),
                 logged_addresses: HashSet::new(),
                 time_shares: HashMap::new(),
             }),
         }))
+    }
+
+    /// Returns true if an address opens connections faster than the server closes the evicted ones.
+    pub(super) fn is_flooding(&self, address: IpAddr) -> bool {
+        let connections = self.0.connections.lock();
+        let Connections { new, served, .. } = &*connections;
+        if connections.open - new.count - served.count < MAX_CLOSING {
+            return false;
+        }
+        let address = address.to_canonical();
+        let open = connections
+            .time_shares
+            .get(&address)
+            .map_or(0, |(_, open)| *open);
+        open - new.count_of(address) - served.count_of(address) >= FEW_CLOSING
     }
 
     /// Adds a new connection. At the limit, another new connection is evicted.
@@ -86,6 +112,7 @@ impl ConnectionLimit {
         let mut connections = self.0.connections.lock();
         let order = connections.next_order();
         connections.new.insert(address, order, eviction.clone());
+        connections.open += 1;
         let (time_share, open) = connections.time_shares.entry(address).or_default();
         *open += 1;
         ConnectionPermit {
@@ -125,9 +152,13 @@ impl ConnectionPool {
         }
     }
 
+    fn count_of(&self, address: IpAddr) -> usize {
+        self.by_address.get(&address).map_or(0, BTreeMap::len)
+    }
+
     /// Adds a connection, and evicts another one if the address or the pool has reached its limit.
     fn insert(&mut self, address: IpAddr, order: u64, eviction: CancellationToken) {
-        let of_address = self.by_address.get(&address).map_or(0, BTreeMap::len);
+        let of_address = self.count_of(address);
         if of_address > 0 && of_address >= self.limit - self.limit / 4 {
             self.evict_from(address);
         } else if self.count >= self.limit {
@@ -231,6 +262,7 @@ impl Drop for ConnectionPermit {
             &mut connections.served
         };
         pool.remove(self.address, *self.order.get_mut());
+        connections.open -= 1;
         match connections.time_shares.get_mut(&self.address) {
             Some((_, open)) if *open > 1 => *open -= 1,
             _ => drop(connections.time_shares.remove(&self.address)),
@@ -289,6 +321,20 @@ mod tests {
     }
 
     #[test]
+    fn an_address_is_refused_while_too_many_of_its_evicted_connections_are_open() {
+        let limit = ConnectionLimit::new("test", 8, 8);
+        let _other = limit.admit(address(2));
+        let mut flood = Vec::new();
+        while !limit.is_flooding(address(1)) && flood.len() < 2 * MAX_CLOSING {
+            flood.push(limit.admit(address(1)));
+        }
+        assert_eq!(flood.len(), MAX_CLOSING + 6);
+        assert!(!limit.is_flooding(address(2)) && !limit.is_flooding(address(3)));
+        flood.swap_remove(0);
+        assert!(!limit.is_flooding(address(1)));
+    }
+
+    #[test]
     fn without_file_descriptors_new_connections_are_evicted_first() {
         let limit = ConnectionLimit::new("test", 4, 4);
         let (served, new) = (limit.admit(address(1)), limit.admit(address(2)));
@@ -320,6 +366,7 @@ mod tests {
                     prop_assert!(pool.count <= pool.limit);
                 }
                 prop_assert_eq!(connections.new.count + connections.served.count, open);
+                prop_assert_eq!(connections.open, held.len());
             }
             drop(held);
             let connections = limit.0.connections.lock();
