@@ -21,7 +21,8 @@ use tokio::{sync::Notify, time::Instant};
 
 use crate::rollout_hold::Hold;
 
-/// The time in which a config daemon can withdraw its request after a new spec. It does not report which spec it has read.
+/// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not report which spec it has read. Newer
+/// config daemons keep their request.
 const WITHDRAW_WITHIN: Duration = Duration::from_secs(15);
 
 /// The delays of all nodes. Clones share them.
