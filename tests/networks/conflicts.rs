@@ -10,6 +10,8 @@ use super::{
 };
 use crate::support::NAMESPACE;
 use crate::support::kinds::{IB_NETWORK, NAD, NETWORK, text};
+use crate::support::scene::PATIENCE;
+use crate::support::wait::eventually;
 use crate::support::world::condition;
 
 const INVALID: &str = "NetworkAttachmentDefinitionInvalid";
@@ -172,4 +174,46 @@ async fn a_network_of_one_namespace_deletes_nothing_in_another() -> Result<()> {
         stays(admin, &format!("victim/{name}"), &definition).await?;
     }
     scene.was_allowed_everything()
+}
+
+/// A tenant can make a deletion fail, for example with an object that is too large for its `deletionTimestamp`.
+#[tokio::test]
+async fn an_object_that_cannot_be_deleted_does_not_block_a_network() -> Result<()> {
+    let scene = scene(&["tenant", "victim"]).await?;
+    let admin = scene.admin();
+    let (version, metadata) = ("admissionregistration.k8s.io/v1", json!({ "name": "keep" }));
+    let rule = json!({
+        "apiGroups": ["k8s.cni.cncf.io"], "apiVersions": ["*"], "operations": ["DELETE"], "resources": ["*"],
+    });
+    let policy = json!({
+        "apiVersion": version, "kind": "ValidatingAdmissionPolicy", "metadata": metadata,
+        "spec": {
+            "matchConstraints": { "resourceRules": [rule] },
+            "validations": [{ "expression": "request.namespace != 'tenant'" }],
+        },
+    });
+    let binding = json!({
+        "apiVersion": version, "kind": "ValidatingAdmissionPolicyBinding", "metadata": metadata,
+        "spec": { "policyName": "keep", "validationActions": ["Deny"] },
+    });
+    admin.create(&policy).await?;
+    admin.create(&binding).await?;
+    eventually(PATIENCE, "the denial of deletions", async || {
+        admin.ensure(&plain("probe", "tenant")).await?;
+        ensure!(admin.delete(NAD, "tenant/probe").await.is_err());
+        Ok(())
+    })
+    .await?;
+    let mine = owner(NETWORK, NAMESPACE, "prod");
+    let mut forged = plain("prod", "tenant");
+    forged["metadata"]["annotations"] = json!({ OWNER: mine });
+    create_as_upstream(admin, &forged).await?;
+
+    admin.create(&network(NETWORK, "prod", "victim")).await?;
+    has_own_definition(admin, "victim/prod", &mine).await?;
+    is_provisioned(admin, NETWORK, "prod").await?;
+    admin.delete(NETWORK, "prod").await?;
+    has_no_definition(admin, "victim/prod").await?;
+    is_deleted(admin, NETWORK, "prod").await?;
+    admin.must_get(NAD, "tenant/prod").await.map(drop)
 }

@@ -14,6 +14,8 @@ pub(crate) mod plan;
 mod turns;
 mod writer;
 
+use std::mem;
+
 use jiff::Timestamp;
 use kube::api::DynamicObject;
 use tracing::info;
@@ -23,7 +25,7 @@ use self::{
     objects::StoredNetwork,
     plan::{
         FinalizerChange, LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView,
-        plan,
+        StaleNad, plan,
     },
     turns::NamespaceTurns,
     writer::NetworkWriter,
@@ -112,7 +114,7 @@ impl Networks {
     async fn clean_up(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<Outcome, Error> {
         self.drift.forget(network);
         if !plan.delete.is_empty() && self.writer.is_deleted(network).await? {
-            self.delete(network, plan).await?;
+            self.delete(network, &plan.delete).await?;
         }
         Ok(Outcome::Done)
     }
@@ -121,13 +123,37 @@ impl Networks {
         &self,
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
-        plan: NetworkPlan,
+        mut plan: NetworkPlan,
     ) -> Result<Outcome, Error> {
         if plan.finalizer == FinalizerChange::Add {
             let answer = self.writer.change_finalizer(network, object, true).await?;
             self.record_network(network, answer);
         }
-        self.delete(network, &plan).await?;
+        // A user can give an object the marks of any network, and make its deletion fail. So no write waits for the namespaces that the
+        // network does not name.
+        let stale = mem::take(&mut plan.delete).into_iter();
+        let (named, others): (Vec<_>, Vec<_>) = stale.partition(|stale| {
+            let target = object.network_namespace().unwrap_or(&network.namespace);
+            [Some(target), object.last_namespace()].contains(&Some(&stale.namespace))
+        });
+        let deleted = self.delete(network, &named).await;
+        if deleted.is_err() {
+            // The next reconcile needs the finalizer and the annotation to delete these objects.
+            plan.finalizer = FinalizerChange::None;
+            plan.last_namespace = LastNamespaceChange::None;
+        }
+        let outcome = self.write(network, object, plan).await;
+        deleted.and(self.delete(network, &others).await)?;
+        outcome
+    }
+
+    /// Writes the `NetworkAttachmentDefinition` and the network.
+    async fn write(
+        &self,
+        network: &NetworkRef,
+        object: &Cached<StoredNetwork>,
+        plan: NetworkPlan,
+    ) -> Result<Outcome, Error> {
         if plan.finalizer == FinalizerChange::Remove {
             let answer = self.writer.change_finalizer(network, object, false).await?;
             self.record_network(network, answer);
@@ -170,14 +196,19 @@ impl Networks {
         Ok(Outcome::Done)
     }
 
-    async fn delete(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<(), Error> {
-        for stale in &plan.delete {
-            self.writer.delete(&network.name, stale).await?;
-            // If the network returns to this namespace, the missing object is no drift.
-            self.drift.forget(network);
-            info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
+    /// Tries to delete each object, and returns the first error.
+    async fn delete(&self, network: &NetworkRef, stale: &[StaleNad]) -> Result<(), Error> {
+        let mut result = Ok(());
+        for stale in stale {
+            let deleted = self.writer.delete(&network.name, stale).await;
+            if deleted.is_ok() {
+                // If the network returns to this namespace, the missing object is no drift.
+                self.drift.forget(network);
+                info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
+            }
+            result = result.and(deleted);
         }
-        Ok(())
+        result
     }
 
     /// Creates or changes the `NetworkAttachmentDefinition`. If another field manager keeps changing it, returns the condition
