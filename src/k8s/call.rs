@@ -175,6 +175,11 @@ impl CallError {
         self.status.as_ref().is_none_or(|status| status.code >= 500)
     }
 
+    /// The API server has not answered, so the next call will probably fail too.
+    pub fn is_unanswered(&self) -> bool {
+        self.status.is_none()
+    }
+
     fn has_status(&self, condition: impl FnOnce(&Status) -> bool) -> bool {
         self.status.as_deref().is_some_and(condition)
     }

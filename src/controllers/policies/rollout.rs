@@ -103,7 +103,7 @@ impl NodePolicies {
                 continue;
             }
             match self.change_mark(node, *change, now).await {
-                Err(NodeWriteError::Call(error)) if !error.is_result_unknown() => {
+                Err(NodeWriteError::Call(error)) if !error.is_unanswered() => {
                     warn!(node, %error, "failed to mark a canary");
                     are_marked = false;
                 }
