@@ -157,6 +157,26 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_node_without_the_config_daemon_does_not_keep_the_pool_paused() -> Result<()> {
+    let mut scene = installed().await?;
+    let admin = scene.admin().clone();
+    workers(&admin).await?;
+    scene.operator.start()?;
+    ask(&admin, "one", DRAIN).await?;
+    becomes(&admin, "one", COMPLETE, true).await?;
+    let stale = json!({ "sriovnetwork.openshift.io/keep-state-until": "2999-01-01T00:00:00Z" });
+    admin
+        .merge(
+            NODE_STATE,
+            "one",
+            &json!({ "metadata": { "annotations": stale } }),
+        )
+        .await?;
+    becomes(&admin, "one", IDLE, false).await?;
+    pool_is(&admin, IDLE, false).await
+}
+
+#[tokio::test]
 async fn a_held_drain_does_not_keep_the_pool_paused() -> Result<()> {
     let mut scene = installed().await?;
     let admin = scene.admin().clone();

@@ -197,7 +197,7 @@ fn on_state(
                 .lock()
                 .set_busy(&change.key.name, is_draining_or_drained),
         );
-        if change.has_changed(|state| state.view().external) {
+        if change.has_changed(|state| (state.view().external, state.view().is_stale)) {
             queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
         }
         queue.add(DrainKey::Node(change.key.name.clone()));

@@ -158,7 +158,8 @@ impl MachinePools {
         let mut postponed = self.caches.held.lock().clone();
         postponed.extend(self.delays.blocked_drains().into_keys());
         self.caches.states.read(|states| {
-            states.iter().any(|(key, state)| {
+            let mut states = states.iter().filter(|(_, state)| !state.view().is_stale);
+            states.any(|(key, state)| {
                 asking.get(&key.name).is_some_and(|node| {
                     let is_next =
                         matches!(next(node.view(), Some(state.view())), DrainStep::Begin(_));
