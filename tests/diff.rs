@@ -10,7 +10,9 @@ use sriov_operator::k8s::apply::{AdoptedFields, Preview};
 use crate::adoption::create_upstream_objects;
 use crate::migration::upstream_installation;
 use crate::support::cli::{self, Outcome};
-use crate::support::kinds::{DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, text};
+use crate::support::kinds::{
+    CONFIG, DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, text,
+};
 use crate::support::operator::account_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
@@ -268,6 +270,11 @@ async fn a_migration_does_what_the_command_has_shown() -> Result<()> {
 
     scene.operator.start()?;
     scene.is_ready().await?;
+    // A new leader reports the drain only after some seconds.
+    eventually(PATIENCE, "the condition Draining", async || {
+        world::condition(&admin.must_get(CONFIG, "default").await?, "Draining")
+    })
+    .await?;
     scene.is_quiet("after the migration").await?;
     shows_nothing(&reader).await?;
     let mut compared = 0;

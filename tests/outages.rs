@@ -8,7 +8,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustls::CipherSuite;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::TcpSocket;
 use tokio::task::JoinSet;
 
 use crate::support::NAMESPACE;
@@ -243,7 +243,10 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
     let mut silent = Vec::new();
     let mut noisy = JoinSet::new();
     for number in 0..UNTRUSTED_CLIENTS {
-        let mut stream = TcpStream::connect(address).await?;
+        // A pod has another address than the API server.
+        let socket = TcpSocket::new_v4()?;
+        socket.bind(([127, 0, 0, 2], 0).into())?;
+        let mut stream = socket.connect(address).await?;
         if number % 20 != 0 {
             silent.push(stream);
             continue;
