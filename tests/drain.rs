@@ -46,6 +46,9 @@ async fn scene() -> Result<Scene> {
 
 /// Creates a node with these labels and the idle state that the config daemon writes at its start.
 async fn join(admin: &User, name: &str, labels: &Value) -> Result<()> {
+    // Without this label, the node would not run the config daemon.
+    let mut labels = labels.clone();
+    labels["kubernetes.io/os"] = "linux".into();
     admin
         .create(&json!({
             "apiVersion": "v1",
@@ -53,8 +56,9 @@ async fn join(admin: &User, name: &str, labels: &Value) -> Result<()> {
             "metadata": { "name": name, "labels": labels },
         }))
         .await?;
+    // With a config, the operator can create the node state first.
     admin
-        .create(&json!({
+        .ensure(&json!({
             "apiVersion": NODE_STATE.api_version,
             "kind": NODE_STATE.name,
             "metadata": { "name": name, "namespace": NAMESPACE, "annotations": { CURRENT: IDLE } },
