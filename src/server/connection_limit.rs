@@ -6,7 +6,7 @@
 //! for example behind a NAT, because working clients use their connections.
 //!
 //! An evicted connection stays open for a moment, so that it can finish a request. If too many are open, the server refuses the new
-//! connections of the addresses that they belong to.
+//! connections of the addresses that they belong to. Behind a NAT, this can also refuse a new connection of an API server.
 
 use std::{
     cmp::Reverse,
