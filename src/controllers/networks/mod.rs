@@ -133,8 +133,8 @@ impl Networks {
         // network does not name.
         let stale = mem::take(&mut plan.delete).into_iter();
         let (named, others): (Vec<_>, Vec<_>) = stale.partition(|stale| {
-            let target = object.network_namespace().unwrap_or(&network.namespace);
-            [Some(target), object.last_namespace()].contains(&Some(&stale.namespace))
+            let mut named = object.named_namespaces(&network.namespace);
+            named.any(|namespace| namespace == stale.namespace)
         });
         let deleted = self.delete(network, &named).await;
         if deleted.is_err() {

@@ -92,6 +92,12 @@ impl StoredNetwork {
         let target = self.spec.get("networkNamespace").and_then(Value::as_str);
         target.filter(|namespace| !namespace.is_empty())
     }
+
+    /// Returns the namespace of the `NetworkAttachmentDefinition`, and its last one. `own` is the namespace of the network.
+    pub(crate) fn named_namespaces<'a>(&'a self, own: &'a str) -> impl Iterator<Item = &'a str> {
+        let target = self.network_namespace().unwrap_or(own);
+        [target].into_iter().chain(self.last_namespace())
+    }
 }
 
 /// Decodes null as the default.

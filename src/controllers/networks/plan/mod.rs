@@ -181,9 +181,7 @@ impl NetworkView<'_> {
         // Annotations only say where to look. The owner decides.
         let mut namespaces: BTreeSet<&str> = self.marked.iter().map(String::as_str).collect();
         if let Some(object) = self.object {
-            let target = object.network_namespace();
-            namespaces.insert(target.unwrap_or(&self.network.namespace));
-            namespaces.extend(object.last_namespace());
+            namespaces.extend(object.named_namespaces(&self.network.namespace));
         }
         namespaces.retain(|namespace| {
             Some(*namespace) != kept
