@@ -45,10 +45,12 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ServiceAccount sriov-network-operator-cleanup",
                 "ValidatingAdmissionPolicy bindings.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy config-daemon.sriovnetwork.openshift.io",
+                "ValidatingAdmissionPolicy mirror-pods.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy networks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy webhooks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding bindings.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding config-daemon.sriovnetwork.openshift.io",
+                "ValidatingAdmissionPolicyBinding mirror-pods.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding networks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding webhooks.sriovnetwork.openshift.io",
             ]

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use http::Method;
+use kube::Config;
+use kube::config::{KubeConfigOptions, Kubeconfig};
 use serde_json::{Value, json};
 use sriov_operator::k8s::apply::Kind;
 use sriov_operator::render::{Component, ObjectName, SWITCHES};
@@ -558,20 +560,61 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
     )?;
 
     // Another account with the role of the operator could register them.
-    let (group, name) = (
-        "rbac.authorization.k8s.io",
-        "sriov-operator-metrics-exporter",
-    );
-    let binding = json!({
-        "apiVersion": format!("{group}/v1"), "kind": "ClusterRoleBinding", "metadata": { "name": name },
-        "roleRef": { "apiGroup": group, "kind": "ClusterRole", "name": RELEASE },
-        "subjects": [{ "kind": "ServiceAccount", "name": "default", "namespace": "default" }],
-    });
-    let path = format!("/apis/{group}/v1/clusterrolebindings/{name}?fieldManager=thief");
-    let apply = "application/apply-patch+yaml";
-    let answer = operator.call(Method::PATCH, &path, apply, Some(&binding));
-    is_denied(
-        answer.await?.object(),
-        "only bind the roles of its components",
-    )
+    let group = "rbac.authorization.k8s.io";
+    let name = "sriov-operator-metrics-exporter";
+    for (role, path) in [
+        ("ClusterRole", "clusterrolebindings".to_owned()),
+        ("Role", format!("namespaces/{NAMESPACE}/rolebindings")),
+    ] {
+        let binding = json!({
+            "apiVersion": format!("{group}/v1"), "kind": format!("{role}Binding"), "metadata": { "name": name },
+            "roleRef": { "apiGroup": group, "kind": role, "name": RELEASE },
+            "subjects": [{ "kind": "ServiceAccount", "name": "default", "namespace": "default" }],
+        });
+        let path = format!("/apis/{group}/v1/{path}/{name}?fieldManager=thief");
+        let apply = "application/apply-patch+yaml";
+        let answer = operator.call(Method::PATCH, &path, apply, Some(&binding));
+        is_denied(
+            answer.await?.object(),
+            "only bind the roles of its components",
+        )?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    manifests::install(cluster.admin()).await?;
+    let kubeconfig = Kubeconfig::read_from(cluster.admin_kubeconfig())?;
+    let mut config =
+        Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    config.auth_info.impersonate = Some("system:node:a".into());
+    // The second group replaces the node authorizer.
+    config.auth_info.impersonate_groups =
+        Some(vec!["system:nodes".into(), "system:masters".into()]);
+    let node = User::new(config.try_into()?);
+    let create = async |label: &str, value: &str| {
+        let pod = json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": {
+                "generateName": "mirror-", "namespace": NAMESPACE, "labels": { label: value },
+                "annotations": { "kubernetes.io/config.mirror": "a" },
+            },
+            "spec": { "nodeName": "a", "containers": [{ "name": "main", "image": "example.com/main:1" }] },
+        });
+        node.create(&pod).await
+    };
+    for (label, value) in [
+        ("app.kubernetes.io/name", "sriov-operator"),
+        ("app", "operator-webhook"),
+        ("app", "network-resources-injector"),
+    ] {
+        // The policy applies a moment after the installation.
+        eventually(PATIENCE, "the denial", async || {
+            is_denied(create(label, value).await, "labels of the webhook servers")
+        })
+        .await?;
+    }
+    create("app", "other").await.map(drop)
 }

@@ -60,13 +60,15 @@ spec:
       - apiGroups: [rbac.authorization.k8s.io]
         apiVersions: ["*"]
         operations: [CREATE]
-        resources: [clusterrolebindings]
+        resources: [clusterrolebindings, rolebindings]
         scope: "*"
   matchConditions:
     - name: is-operator
       expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "sriov-operator.fullname" . }}'
   validations:
-    - expression: object.roleRef.name in ['system:auth-delegator', 'sriov-operator-webhook', 'sriov-operator-injector']
+    - expression: >-
+        object.roleRef.name in ['system:auth-delegator', 'sriov-operator-webhook', 'sriov-operator-injector',
+        'sriov-operator-device-plugin', 'sriov-operator-metrics-exporter', 'sriov-operator-prometheus']
       message: the operator can only bind the roles of its components
       reason: Forbidden
 ---
@@ -78,4 +80,44 @@ metadata:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
   policyName: bindings.sriovnetwork.openshift.io
+  validationActions: [Deny]
+---
+# A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
+# Services of the webhooks, where the calls of the API server would fail.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: mirror-pods.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ .Release.Namespace }}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [pods]
+        scope: "*"
+  matchConditions:
+    - name: is-node
+      expression: "'system:nodes' in request.userInfo.groups"
+  validations:
+    - expression: >-
+        object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
+        !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
+      message: a node cannot create pods with the labels of the webhook servers
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: mirror-pods.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  policyName: mirror-pods.sriovnetwork.openshift.io
   validationActions: [Deny]
