@@ -1,15 +1,17 @@
-//! Runs large or expensive reviews one at a time, and lets the client addresses take turns.
+//! Runs large or expensive reviews one at a time, and divides the time between the client addresses.
 //!
 //! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
-//! API server, a probe and the Lease would wait for all of them. With turns, a client waits for at most one review of each other client.
+//! API server, a probe and the Lease would wait for all of them. The next turn goes to the address that has used the least time
+//! (start-time fair queuing). So the short reviews of an API server do not wait for a long review of each other address.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, HashMap},
     mem,
     net::IpAddr,
     pin::pin,
     sync::Arc,
     task::Poll,
+    time::{Duration, Instant},
 };
 
 use futures::{FutureExt, future::poll_fn};
@@ -20,6 +22,9 @@ use tokio::{
     task::{block_in_place, yield_now},
 };
 
+/// The number of addresses above which the used time of idle addresses is forgotten.
+const MAX_CLIENTS: usize = 4096;
+
 /// The turns of reviews. Clones share the turns.
 #[derive(Clone, Default)]
 pub(super) struct Turns(Arc<Mutex<WaitingReviews>>);
@@ -28,13 +33,22 @@ pub(super) struct Turns(Arc<Mutex<WaitingReviews>>);
 struct WaitingReviews {
     /// True while a review has the turn. Otherwise, nobody waits.
     is_taken: bool,
-    /// The waiting reviews of each client address by number. The first address is next, with its first review.
-    clients: VecDeque<(IpAddr, BTreeMap<u64, oneshot::Sender<Turn>>)>,
-    /// The number of the last review that had to wait.
+    /// The addresses that wait, or that have used more than `least_used`.
+    clients: HashMap<IpAddr, ClientReviews>,
+    /// The used time of the address that got the last turn. An address begins with this time, so that it cannot save time while
+    /// it is idle.
+    least_used: Duration,
+    /// The number of the last review.
     last: u64,
 }
 
-/// The place of a waiting review, which leaves the queue when this is dropped. Everybody who reaches the port can give up thousands of
+struct ClientReviews {
+    used: Duration,
+    /// The waiting reviews by number.
+    waiting: BTreeMap<u64, oneshot::Sender<Turn>>,
+}
+
+/// A waiting review, which leaves the queue when this is dropped. Everybody who reaches the port can give up thousands of
 /// reviews in a second. In the queue, they would use memory, and the turns of the other reviews of their client.
 struct QueuedReview<'a> {
     turns: &'a Turns,
@@ -48,19 +62,19 @@ struct Turn(Option<Turns>);
 impl Turns {
     /// Waits for a turn.
     async fn next(&self, client: IpAddr) -> Turn {
-        let (number, turn) = {
+        let (number, turn, was_taken) = {
             let mut waiting = self.0.lock();
-            if !waiting.is_taken {
-                waiting.is_taken = true;
-                return Turn(Some(self.clone()));
-            }
-            waiting.add(client)
+            let (number, turn) = waiting.add(client);
+            (number, turn, mem::replace(&mut waiting.is_taken, true))
         };
-        let _place = QueuedReview {
+        let _queued = QueuedReview {
             turns: self,
             client,
             number,
         };
+        if !was_taken {
+            self.pass_on();
+        }
         // The queue drops no sender without a turn while its review waits.
         turn.await.unwrap_or(Turn(None))
     }
@@ -73,7 +87,9 @@ impl Turns {
             let turn = self.next(client).await;
             // Meanwhile, other tasks run, and the other reviews that are ready to run enter the queue.
             yield_now().await;
+            let started = Instant::now();
             let polled = poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await;
+            self.0.lock().client(client).used += started.elapsed();
             drop(turn);
             if let Poll::Ready(output) = polled {
                 return output;
@@ -118,45 +134,43 @@ pub(super) async fn run_beside_other_tasks<T>(
 }
 
 impl WaitingReviews {
+    fn client(&mut self, client: IpAddr) -> &mut ClientReviews {
+        self.clients.entry(client).or_insert(ClientReviews {
+            used: self.least_used,
+            waiting: BTreeMap::new(),
+        })
+    }
+
     /// Adds a review, and returns its number.
     fn add(&mut self, client: IpAddr) -> (u64, oneshot::Receiver<Turn>) {
         let (sender, receiver) = oneshot::channel();
         self.last += 1;
         let number = self.last;
-        let mut clients = self.clients.iter_mut();
-        if let Some((_, reviews)) = clients.find(|(address, _)| *address == client) {
-            reviews.insert(number, sender);
-        } else {
-            let reviews = BTreeMap::from([(number, sender)]);
-            self.clients.push_back((client, reviews));
-        }
+        self.client(client).waiting.insert(number, sender);
         (number, receiver)
     }
 
     /// Removes a review. Returns nothing if it has got its turn.
     fn remove(&mut self, client: IpAddr, number: u64) -> Option<oneshot::Sender<Turn>> {
-        let mut clients = self.clients.iter();
-        let index = clients.position(|(address, _)| *address == client)?;
-        let (_, reviews) = self.clients.get_mut(index)?;
-        let removed = reviews.remove(&number);
-        if reviews.is_empty() {
-            self.clients.remove(index);
-        }
-        removed
+        self.clients.get_mut(&client)?.waiting.remove(&number)
     }
 
+    /// Removes the first review of the address that has used the least time.
     fn take(&mut self) -> Option<oneshot::Sender<Turn>> {
-        while let Some((client, mut reviews)) = self.clients.pop_front() {
-            let next = reviews.pop_first();
-            if !reviews.is_empty() {
-                self.clients.push_back((client, reviews));
-            }
-            if let Some((_, next)) = next {
-                return Some(next);
-            }
-        }
-        self.is_taken = false;
-        None
+        let (least_used, is_full) = (self.least_used, self.clients.len() > MAX_CLIENTS);
+        self.clients.retain(|_, client| {
+            !client.waiting.is_empty() || (client.used > least_used && !is_full)
+        });
+        let waiting = self
+            .clients
+            .values_mut()
+            .filter(|client| !client.waiting.is_empty());
+        let next =
+            waiting.min_by_key(|client| (client.used, client.waiting.keys().next().copied()));
+        self.is_taken = next.is_some();
+        let next = next?;
+        self.least_used = next.used;
+        next.waiting.pop_first().map(|(_, sender)| sender)
     }
 }
 
@@ -178,7 +192,7 @@ impl Drop for Turn {
 
 #[cfg(test)]
 mod tests {
-    use std::{net::Ipv4Addr, time::Duration};
+    use std::net::Ipv4Addr;
 
     use tokio::time::{Instant, sleep};
 
@@ -188,25 +202,55 @@ mod tests {
         Ipv4Addr::new(10, 0, 0, last).into()
     }
 
+    fn use_time(turns: &Turns, last: u8, milliseconds: u64) {
+        turns.0.lock().client(client(last)).used += Duration::from_millis(milliseconds);
+    }
+
     #[tokio::test]
-    async fn client_addresses_take_turns() {
+    async fn the_address_that_has_used_the_least_time_is_next() {
         let turns = Turns::default();
         let first = turns.next(client(1)).await;
         let mut flood: Vec<_> = (0..3).map(|_| Box::pin(turns.next(client(1)))).collect();
         assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
         let mut other = Box::pin(turns.next(client(2)));
         assert!((&mut other).now_or_never().is_none());
+        use_time(&turns, 1, 100);
         drop(first);
-        let second = (&mut flood[0]).now_or_never().unwrap();
-        assert!((&mut other).now_or_never().is_none());
+        let second = (&mut other).now_or_never().unwrap();
+        assert!((&mut flood[0]).now_or_never().is_none());
         // A review that does not wait any more gets no turn.
-        drop(flood.remove(1));
+        drop(flood.remove(0));
         drop(second);
-        let third = (&mut other).now_or_never().unwrap();
-        assert!((&mut flood[1]).now_or_never().is_none());
-        drop(third);
+        drop((&mut flood[0]).now_or_never().unwrap());
         drop((&mut flood[1]).now_or_never().unwrap());
         assert!(turns.next(client(3)).now_or_never().is_some());
+    }
+
+    #[tokio::test]
+    async fn a_short_review_does_not_wait_for_a_long_review_of_each_address() {
+        let turns = Turns::default();
+        for last in 1..=32 {
+            let _turn = turns.next(client(last)).await;
+            use_time(&turns, last, 100);
+        }
+        let running = turns.next(client(33)).await;
+        let flood = (1..=32).map(|last| Box::pin(turns.next(client(last))));
+        let mut flood: Vec<_> = flood.collect();
+        assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
+        let mut api_server = Box::pin(turns.next(client(100)));
+        assert!((&mut api_server).now_or_never().is_none());
+        drop(running);
+        assert!(api_server.now_or_never().is_some());
+    }
+
+    #[tokio::test]
+    async fn an_idle_address_saves_no_time() {
+        let turns = Turns::default();
+        for _ in 0..3 {
+            let work = async { std::thread::sleep(Duration::from_millis(10)) };
+            turns.run(client(1), work).await;
+        }
+        assert!(turns.0.lock().client(client(2)).used >= Duration::from_millis(20));
     }
 
     #[tokio::test]
@@ -220,13 +264,13 @@ mod tests {
         }
         let count = || {
             let waiting = turns.0.lock();
-            let reviews = waiting.clients.iter().map(|(_, reviews)| reviews.len());
-            reviews.collect::<Vec<_>>()
+            let reviews = waiting.clients.values().map(|client| client.waiting.len());
+            reviews.sum::<usize>()
         };
-        assert_eq!(count(), [1]);
+        assert_eq!(count(), 1);
         drop(running);
         assert!(waiting.now_or_never().is_some());
-        assert!(count().is_empty());
+        assert_eq!(count(), 0);
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
