@@ -42,7 +42,7 @@ pub(super) const EVICTED_ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// The most received data that a connection keeps in memory, and thereby the longest header. With hyper's default of 400 KiB,
 /// thousands of unfinished headers would take gigabytes.
-const MAX_BUFFER: usize = 64 * 1024;
+const MAX_BUFFER: usize = 16 * 1024;
 
 /// The stages of a shutdown, in their order.
 #[derive(Clone, Debug)]

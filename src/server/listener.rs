@@ -13,6 +13,8 @@ use tokio::net::TcpListener;
 const BACKLOG: i32 = 4096;
 /// With this period, the kernel notices after about a minute that a client has disappeared.
 const KEEPALIVE: Duration = Duration::from_secs(30);
+/// The memory of the kernel for the unsent data of a connection. Without a limit, each client that does not read takes megabytes.
+const SEND_BUFFER: usize = 64 * 1024;
 
 /// Listens on `port` of `host`. Without a host, it listens on `[::]`, which includes IPv4, or on `0.0.0.0` if there is no
 /// IPv6. Port 0 selects a free port.
@@ -48,7 +50,8 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
         socket.set_only_v6(!address.ip().is_unspecified())?;
     }
     socket.set_reuse_address(true)?;
-    // Accepted sockets inherit this option.
+    // Accepted sockets inherit these options.
+    socket.set_send_buffer_size(SEND_BUFFER)?;
     let keepalive = TcpKeepalive::new()
         .with_time(KEEPALIVE)
         .with_interval(KEEPALIVE / 3);
@@ -77,6 +80,20 @@ mod tests {
                 .await
                 .unwrap();
         }
+    }
+
+    #[tokio::test]
+    async fn a_client_that_does_not_read_takes_little_memory() {
+        let listener = bind(Some(Ipv4Addr::LOCALHOST.into()), 0).unwrap();
+        let _client = TcpStream::connect(listener.local_addr().unwrap()).await;
+        let (server, _) = listener.accept().await.unwrap();
+        server.writable().await.unwrap();
+        let mut sent = 0;
+        while let Ok(bytes) = server.try_write(&[0; 4096]) {
+            sent += bytes;
+        }
+        // This includes the buffer of the client.
+        assert!(sent < 8 * SEND_BUFFER, "{sent}");
     }
 
     #[tokio::test]
