@@ -71,8 +71,49 @@ impl Cleaner {
             match self.patch(&api, &what, &name, &patch).await {
                 Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
+                // Otherwise, a user who keeps changing the finalizers of a network could make each uninstallation fail.
+                Err(error) if error.is_conflict() && namespace != self.namespace => {
+                    output::print_to_stderr(format_args!(
+                        "warning: {what} keeps finalizer {finalizer}, because somebody has just changed its finalizers"
+                    ));
+                }
                 Err(error) => self.problems.push(error.into()),
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::StatusCode;
+    use serde_json::json;
+
+    use super::*;
+    use crate::{k8s::fake_api::FakeApi, settings::SecretNames};
+
+    #[tokio::test]
+    async fn a_user_who_keeps_changing_finalizers_does_not_fail_the_cleanup() {
+        let api = FakeApi::default();
+        for namespace in ["sriov", "tenant"] {
+            let metadata = json!({"name": namespace, "namespace": namespace, "finalizers": [NETWORK_FINALIZER]});
+            api.put(
+                "/apis/sriovnetwork.openshift.io/v1/sriovnetworks",
+                json!({"metadata": metadata}),
+            );
+        }
+        api.fail("PATCH", Some(StatusCode::CONFLICT));
+        let secrets = SecretNames {
+            operator: "a".into(),
+            injector: "b".into(),
+        };
+        let mut cleaner = Cleaner::new(api.client(), "sriov".into(), secrets, false);
+        cleaner
+            .remove_finalizer::<SriovNetwork>(NETWORK_FINALIZER)
+            .await;
+        let problems = cleaner.problems;
+        assert!(
+            problems.len() == 1 && problems[0].text.contains("sriov/sriov"),
+            "{problems:?}"
+        );
     }
 }

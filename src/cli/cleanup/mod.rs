@@ -111,17 +111,7 @@ impl CleanupCommand {
         if self.cluster.namespace.is_none() {
             output::print_to_stderr(format_args!("the namespace of the operator is {namespace}"));
         }
-        let mut cleaner = Cleaner {
-            configs: Api::namespaced(client.clone(), &namespace),
-            applier: Applier::new(client.clone(), &namespace),
-            client,
-            namespace,
-            secrets: self.secrets.clone(),
-            dry_run: self.dry_run,
-            owner: OwnerReference::default(),
-            steps: BTreeSet::new(),
-            problems: Vec::new(),
-        };
+        let mut cleaner = Cleaner::new(client, namespace, self.secrets.clone(), self.dry_run);
         Box::pin(cleaner.clean(self.timeout)).await;
         if !cleaner.problems.is_empty() {
             for problem in &cleaner.problems {
@@ -153,6 +143,20 @@ struct Cleaner {
 }
 
 impl Cleaner {
+    fn new(client: Client, namespace: String, secrets: SecretNames, dry_run: bool) -> Self {
+        Self {
+            configs: Api::namespaced(client.clone(), &namespace),
+            applier: Applier::new(client.clone(), &namespace),
+            client,
+            namespace,
+            secrets,
+            dry_run,
+            owner: OwnerReference::default(),
+            steps: BTreeSet::new(),
+            problems: Vec::new(),
+        }
+    }
+
     async fn clean(&mut self, timeout: Duration) {
         self.delete_config().await;
         let (remaining, mut problems) = self.remaining_objects().await;
