@@ -1,10 +1,22 @@
-//! Kinds, references and errors that several controllers need for their requests.
+//! The requests that all controllers send about custom resources: write the status, and change a finalizer.
+
+use std::fmt;
 
 use k8s_openapi::api::core::v1::ObjectReference;
+use kube::{
+    Client,
+    api::{DynamicObject, Patch, PatchParams},
+    core::Request,
+};
+use serde_json::{Value, json};
 
 use crate::{
-    api::{API_VERSION, GROUP},
-    k8s::{apply::Kind, call::CallError},
+    api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
+    k8s::{
+        apply::{FinalizerChange, Finalizers, Kind, patch_params},
+        call::{CallError, call, found},
+    },
+    network_definition::NetworkRef,
 };
 
 pub(super) const CONFIG: Kind =
@@ -16,16 +28,138 @@ pub(super) const POLICY: Kind =
 pub(super) const POOL: Kind =
     Kind::in_namespace(GROUP, "SriovNetworkPoolConfig", "sriovnetworkpoolconfigs");
 
-/// Returns the reference to a custom resource, for Events. `kubectl describe` shows only Events with the uid of the object.
-pub(crate) fn reference(kind: &str, namespace: &str, name: &str, uid: &str) -> ObjectReference {
-    ObjectReference {
-        api_version: Some(API_VERSION.into()),
-        kind: Some(kind.into()),
-        namespace: Some(namespace.into()),
-        name: Some(name.into()),
-        uid: Some(uid.into()),
-        ..ObjectReference::default()
+/// A custom resource with its uid, so that no request creates an object or changes another one with the same name.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ResourceRef<'a> {
+    kind: Kind,
+    namespace: &'a str,
+    name: &'a str,
+    uid: &'a str,
+}
+
+impl<'a> ResourceRef<'a> {
+    pub(crate) fn new(kind: Kind, namespace: &'a str, name: &'a str, uid: &'a str) -> Self {
+        Self {
+            kind,
+            namespace,
+            name,
+            uid,
+        }
     }
+
+    pub(crate) fn of_config(config: &'a SriovOperatorConfig) -> Self {
+        let namespace = config.metadata.namespace.as_deref().unwrap_or_default();
+        let uid = config.metadata.uid.as_deref().unwrap_or_default();
+        Self::new(CONFIG, namespace, DEFAULT_CONFIG_NAME, uid)
+    }
+
+    pub(crate) fn of_network(network: &'a NetworkRef, uid: &'a str) -> Self {
+        Self::new(
+            network_kind(network),
+            &network.namespace,
+            &network.name,
+            uid,
+        )
+    }
+
+    /// Returns the reference for Events. `kubectl describe` shows only Events with the uid of the object.
+    pub(crate) fn for_events(self) -> ObjectReference {
+        ObjectReference {
+            api_version: Some(self.kind.api_version()),
+            kind: Some(self.kind.kind.into()),
+            namespace: Some(self.namespace.into()),
+            name: Some(self.name.into()),
+            uid: Some(self.uid.into()),
+            ..ObjectReference::default()
+        }
+    }
+
+    /// Applies the status. Returns the object, or `None` if it is deleted.
+    pub(crate) async fn write_status(
+        self,
+        client: &Client,
+        manager: &str,
+        status: &Value,
+    ) -> Result<Option<DynamicObject>, CallError> {
+        let patch = Patch::Apply(self.status_body(status));
+        let params = PatchParams::apply(manager).force();
+        let api = self.kind.api(client, self.namespace);
+        self.send_status(api.patch_status(self.name, &params, &patch))
+            .await
+    }
+
+    /// Applies the status only to this version of the object. Returns only the metadata, because node states are large. Returns
+    /// `None` if the object has changed.
+    pub(crate) async fn write_status_of_version(
+        self,
+        client: &Client,
+        manager: &str,
+        status: &Value,
+        version: u64,
+    ) -> Result<Option<DynamicObject>, CallError> {
+        let mut body = self.status_body(status);
+        body["metadata"]["resourceVersion"] = version.to_string().into();
+        let params = PatchParams::apply(manager).force();
+        let request = Request::new(self.kind.path(self.namespace));
+        let request = request.patch_metadata(
+            &format!("{}/status", self.name),
+            &params,
+            &Patch::Apply(body),
+        );
+        let written = async {
+            client
+                .request(request.map_err(kube::Error::BuildRequest)?)
+                .await
+        };
+        self.send_status(written).await
+    }
+
+    fn status_body(self, status: &Value) -> Value {
+        json!({
+            "apiVersion": self.kind.api_version(),
+            "kind": self.kind.kind,
+            "metadata": {"name": self.name, "uid": self.uid},
+            "status": status,
+        })
+    }
+
+    async fn send_status(
+        self,
+        request: impl Future<Output = kube::Result<DynamicObject>>,
+    ) -> Result<Option<DynamicObject>, CallError> {
+        match call("write the status of", self, request).await {
+            // The watch shows the change, and triggers the next reconcile.
+            Err(error) if error.is_outdated() => Ok(None),
+            other => other.map(Some),
+        }
+    }
+
+    /// Adds or removes a finalizer. Returns the object, unless it needs no change or is deleted.
+    pub(crate) async fn change_finalizer(
+        self,
+        client: &Client,
+        current: Finalizers<'_>,
+        change: FinalizerChange,
+        finalizer: &str,
+    ) -> Result<Option<DynamicObject>, CallError> {
+        let Some(patch) = current.patch(change, finalizer) else {
+            return Ok(None);
+        };
+        let api = self.kind.api(client, self.namespace);
+        let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
+        let patched = api.patch(self.name, &params, &patch);
+        found(call("change the finalizers of", self, patched).await)
+    }
+}
+
+impl fmt::Display for ResourceRef<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}/{}", self.kind.kind, self.namespace, self.name)
+    }
+}
+
+pub(super) fn network_kind(network: &NetworkRef) -> Kind {
+    Kind::in_namespace(GROUP, network.kind.as_str(), network.kind.plural())
 }
 
 /// The error of an object that does not decode.

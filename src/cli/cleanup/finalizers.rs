@@ -17,7 +17,10 @@ use crate::{
         SriovNetworkPoolConfig,
     },
     cli::output,
-    k8s::{apply::finalizers, call::call},
+    k8s::{
+        apply::{FinalizerChange, Finalizers},
+        call::call,
+    },
 };
 
 impl Cleaner {
@@ -59,8 +62,8 @@ impl Cleaner {
             Err(error) => return self.problems.push(error.into()),
         };
         for object in objects {
-            let uid = object.uid();
-            let Some(removal) = finalizers::removal(uid.as_deref(), object.finalizers(), finalizer)
+            let Some(removal) =
+                Finalizers::of(&object.metadata).patch(FinalizerChange::Remove, finalizer)
             else {
                 continue;
             };

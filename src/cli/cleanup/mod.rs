@@ -44,7 +44,7 @@ use crate::{
     certs::secrets::delete_cert_manager_secrets,
     controllers::config::{finalizer, teardown},
     k8s::{
-        apply::{Applier, patch_params},
+        apply::{Applier, FinalizerChange, patch_params},
         call::{CallError, call, found, with_uid},
         lease::{self, Elector, LEASE_NAME, Leadership},
     },
@@ -311,7 +311,7 @@ impl Cleaner {
             .read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME)
             .await?;
         if let Some(config) = config.filter(finalizer::is_present) {
-            finalizer::remove(&self.configs, &config).await?;
+            finalizer::change(&self.client, &config, FinalizerChange::Remove).await?;
             let step = format!("remove finalizer {OPERATOR_CONFIG_FINALIZER} of {CONFIG} default");
             self.print_step(&step);
         }

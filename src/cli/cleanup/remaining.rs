@@ -2,7 +2,7 @@
 
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
-use kube::{Api, api::ObjectMeta};
+use kube::{Api, ResourceExt, api::ObjectMeta};
 
 use super::{
     AT_ONCE, CONFIG, Cleaner,
@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::secrets::{CA_SECRET, is_managed},
-    controllers::config::{finalizer, teardown},
+    controllers::config::teardown,
     k8s::call::CallError,
     render::Component,
     settings::{ClusterType, SecretNames},
@@ -24,7 +24,7 @@ impl Cleaner {
         match self.read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME).await {
             Ok(Some(config)) if !self.dry_run => remaining.push(RemainingObject {
                 object: format!("{CONFIG} {DEFAULT_CONFIG_NAME}"),
-                reason: kept_by(finalizer::finalizers(&config)),
+                reason: kept_by(config.finalizers()),
             }),
             Ok(_) => {}
             Err(error) => problems.push(error.into()),

@@ -13,10 +13,10 @@ use crate::{
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::process::start_up_switches,
     cluster::daemon_nodes::default_daemon_nodes,
-    controllers::config::{finalizer, teardown},
+    controllers::config::teardown,
     inject::{self, CONFIG_KEY, LoadedControlSwitches},
     k8s::{
-        apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview, finalizers},
+        apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
         call::call,
     },
     render::{
@@ -50,7 +50,13 @@ pub(super) async fn compare(
         if let Some(uid) = &config.metadata.uid {
             applier.set_config_uid(uid);
         }
-        report.add(with_finalizer(cluster, config));
+        if let Some(stored) = cluster.state.stored_config() {
+            report.add(Preview::of_finalizer(
+                stored,
+                FinalizerChange::Add,
+                OPERATOR_CONFIG_FINALIZER,
+            ));
+        }
         deployment_steps(cluster, settings, config, report).await?
     } else {
         report.warnings.push(format!(
@@ -82,23 +88,6 @@ pub(super) async fn compare(
         }
     }
     Ok(())
-}
-
-fn with_finalizer(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Preview {
-    let before = cluster.state.stored_config().cloned();
-    let mut after = before.clone();
-    if !finalizer::is_present(config)
-        && let Some(after) = &mut after
-        && let Some(patch) = finalizers::addition(
-            None,
-            finalizer::finalizers(config),
-            OPERATOR_CONFIG_FINALIZER,
-        )
-    {
-        // The patch was created for this object.
-        let _ = json_patch::patch(after, &patch);
-    }
-    Preview { before, after }
 }
 
 /// Returns what the operator does to deploy the components that the config enables.

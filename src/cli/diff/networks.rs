@@ -15,9 +15,9 @@ use crate::{
     api::NETWORK_FINALIZER,
     controllers::networks::{
         objects::StoredNetwork,
-        plan::{FinalizerChange, LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
+        plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
     },
-    k8s::apply::{AdoptedFields, Preview, finalizers},
+    k8s::apply::{AdoptedFields, Preview},
     network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings},
     settings::Settings,
     stores::{Cached, NamespaceSummary, StoredNad},
@@ -75,7 +75,7 @@ pub(super) fn compare(
         });
         add_nads(cluster, network, &plan, report)?;
         if let Some((object, view)) = object.zip(view.as_ref()) {
-            report.add(with_metadata(object, view, &plan));
+            report.add(with_metadata(object, &plan));
         }
         if let Some(ready) = plan.ready.filter(|ready| !ready.status) {
             report
@@ -156,18 +156,10 @@ fn add_nads(
 }
 
 /// Returns a network before and after the operator changes its metadata.
-fn with_metadata(object: &Value, view: &Cached<StoredNetwork>, plan: &NetworkPlan) -> Preview {
+fn with_metadata(object: &Value, plan: &NetworkPlan) -> Preview {
     let mut after = object.clone();
-    let current = view.metadata.finalizers.as_slice();
-    let uid = Some(&*view.uid);
-    let patch = match plan.finalizer {
-        FinalizerChange::None => None,
-        FinalizerChange::Add => finalizers::addition(None, current, NETWORK_FINALIZER),
-        FinalizerChange::Remove => finalizers::removal(uid, current, NETWORK_FINALIZER),
-    };
-    if let Some(patch) = patch {
-        // The patch was created for this object.
-        let _ = json_patch::patch(&mut after, &patch);
+    if let Some(change) = plan.finalizer {
+        change.preview(&mut after, NETWORK_FINALIZER);
     }
     let namespace = match &plan.last_namespace {
         LastNamespaceChange::None => None,

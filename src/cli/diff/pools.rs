@@ -11,7 +11,7 @@ use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     controllers::pools::view,
     k8s::{
-        apply::{AdoptedFields, Kind, Preview, finalizers, is_managed},
+        apply::{AdoptedFields, FinalizerChange, Kind, Preview, is_managed},
         call::call,
     },
     machine_config::{
@@ -89,9 +89,12 @@ pub(super) async fn compare(
             after: None,
         });
     }
-    for (names, is_added) in [(&plan.add_finalizer, true), (&plan.remove_finalizer, false)] {
-        for (pool, object) in names.iter().filter_map(|name| pools.get(name)) {
-            report.add(with_finalizer(pool, object, is_added));
+    for (names, change) in [
+        (&plan.add_finalizer, FinalizerChange::Add),
+        (&plan.remove_finalizer, FinalizerChange::Remove),
+    ] {
+        for (_, object) in names.iter().filter_map(|name| pools.get(name)) {
+            report.add(Preview::of_finalizer(object, change, POOL_FINALIZER));
         }
     }
     Ok(())
@@ -112,22 +115,4 @@ async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, Dynam
         }
     }
     Ok(live)
-}
-
-fn with_finalizer(pool: &StoredPool, object: &Value, is_added: bool) -> Preview {
-    let uid = object["metadata"]["uid"].as_str();
-    let patch = if is_added {
-        finalizers::addition(None, &pool.finalizers, POOL_FINALIZER)
-    } else {
-        finalizers::removal(uid, &pool.finalizers, POOL_FINALIZER)
-    };
-    let mut after = object.clone();
-    if let Some(patch) = patch {
-        // The patch was created for this object.
-        let _ = json_patch::patch(&mut after, &patch);
-    }
-    Preview {
-        before: Some(object.clone()),
-        after: Some(after),
-    }
 }

@@ -15,6 +15,7 @@ use crate::{
         features::{Feature, Features},
     },
     controllers::Error,
+    k8s::apply::FinalizerChange,
     k8s::events::Reason,
     render::Component,
 };
@@ -50,7 +51,9 @@ impl ConfigController {
     async fn prepare(&self, config: &SriovOperatorConfig) -> Result<KeyReport, Error> {
         let mut report = KeyReport::default();
         if !finalizer::is_present(config) {
-            if let Some(config) = finalizer::add(&self.status.api, config).await? {
+            if let Some(config) =
+                finalizer::change(&self.context.client, config, FinalizerChange::Add).await?
+            {
                 // This triggers another reconcile.
                 self.caches.config.record_write(&config);
             }

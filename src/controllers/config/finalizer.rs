@@ -1,60 +1,32 @@
 //! Adds and removes the operator's finalizer of the config.
 
-use json_patch::Patch as JsonPatch;
-use kube::{Api, api::Patch};
+use kube::{Client, ResourceExt, api::DynamicObject};
 
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    api::{OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    controllers::calls::ResourceRef,
     k8s::{
-        apply::{finalizers, patch_params},
-        call::{CallError, call, found},
+        apply::{FinalizerChange, Finalizers},
+        call::CallError,
     },
 };
 
 /// Returns whether the config has the operator's finalizer.
 pub(crate) fn is_present(config: &SriovOperatorConfig) -> bool {
-    finalizers(config)
-        .iter()
-        .any(|finalizer| finalizer == OPERATOR_CONFIG_FINALIZER)
+    let mut finalizers = config.finalizers().iter();
+    finalizers.any(|finalizer| finalizer == OPERATOR_CONFIG_FINALIZER)
 }
 
-/// Adds the operator's finalizer, and returns the changed config. Fails as outdated if the config has changed since it was read.
-pub(crate) async fn add(
-    api: &Api<SriovOperatorConfig>,
+/// Adds or removes the operator's finalizer, and returns the changed config. Fails as outdated if the config has changed.
+pub(crate) async fn change(
+    client: &Client,
     config: &SriovOperatorConfig,
-) -> Result<Option<SriovOperatorConfig>, CallError> {
-    let version = config.metadata.resource_version.as_deref();
-    let addition = finalizers::addition(version, finalizers(config), OPERATOR_CONFIG_FINALIZER);
-    patch("add the finalizer of", api, addition).await
-}
-
-/// Removes the operator's finalizer.
-pub(crate) async fn remove(
-    api: &Api<SriovOperatorConfig>,
-    config: &SriovOperatorConfig,
-) -> Result<(), CallError> {
-    let uid = config.metadata.uid.as_deref();
-    let removal = finalizers::removal(uid, finalizers(config), OPERATOR_CONFIG_FINALIZER);
-    patch("remove the finalizer of", api, removal)
+    change: FinalizerChange,
+) -> Result<Option<DynamicObject>, CallError> {
+    let current = Finalizers::of(&config.metadata);
+    ResourceRef::of_config(config)
+        .change_finalizer(client, current, change, OPERATOR_CONFIG_FINALIZER)
         .await
-        .map(drop)
-}
-
-async fn patch(
-    verb: &'static str,
-    api: &Api<SriovOperatorConfig>,
-    patch: Option<JsonPatch>,
-) -> Result<Option<SriovOperatorConfig>, CallError> {
-    let Some(patch) = patch else {
-        return Ok(None);
-    };
-    let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
-    let request = api.patch(DEFAULT_CONFIG_NAME, &params, &patch);
-    found(call(verb, "SriovOperatorConfig default", request).await)
-}
-
-pub(crate) fn finalizers(config: &SriovOperatorConfig) -> &[String] {
-    config.metadata.finalizers.as_deref().unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -66,8 +38,9 @@ mod tests {
     async fn a_write_without_an_answer_ends() {
         let server = FakeApi::default();
         server.set_silent(true);
-        let api = Api::namespaced(server.client(), "sriov");
-        let error = add(&api, &SriovOperatorConfig::default())
+        let mut config = SriovOperatorConfig::default();
+        config.metadata.namespace = Some("sriov".into());
+        let error = change(&server.client(), &config, FinalizerChange::Add)
             .await
             .unwrap_err();
         assert!(

@@ -159,7 +159,6 @@ impl Controller for ConfigController {
             status: ConfigStatusWriter {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
-                api: Api::namespaced(client.clone(), namespace),
                 events: Arc::clone(&events),
                 pods: Pods::new(client, caches, queue.clone()),
                 missing_rights: Mutex::default(),

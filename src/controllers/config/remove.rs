@@ -3,7 +3,9 @@
 use tracing::{info, warn};
 
 use super::{ConfigController, ConfigKey, finalizer, owner_reference, report::KeyReport, teardown};
-use crate::{api::SriovOperatorConfig, controllers::Error, k8s::cache::Cached};
+use crate::{
+    api::SriovOperatorConfig, controllers::Error, k8s::apply::FinalizerChange, k8s::cache::Cached,
+};
 
 impl ConfigController {
     /// Deletes what a key has created. Returns `None` if it has to wait for another key, which triggers it.
@@ -46,7 +48,8 @@ impl ConfigController {
                 ) =>
             {
                 if let Some(config) = config {
-                    finalizer::remove(&self.status.api, config).await?;
+                    finalizer::change(&self.context.client, config, FinalizerChange::Remove)
+                        .await?;
                     info!("deleted all managed objects and removed the finalizer");
                 }
                 return Ok(Some(report));

@@ -5,10 +5,6 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use kube::{
-    Api,
-    api::{Patch, PatchParams},
-};
 use parking_lot::Mutex;
 use serde_json::json;
 use tracing::{info, warn};
@@ -20,16 +16,9 @@ use super::{
     report::{ConfigReadiness, KeyReport},
 };
 use crate::{
-    api::{
-        API_VERSION, Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig, condition::READY,
-        features::Features,
-    },
-    controllers::{Context, Outcome},
-    k8s::{
-        apply::FIELD_MANAGER,
-        call::{CallError, call},
-        events::Reason,
-    },
+    api::{Condition, SriovOperatorConfig, condition::READY, features::Features},
+    controllers::{Context, Outcome, calls::ResourceRef},
+    k8s::{apply::FIELD_MANAGER, call::CallError, events::Reason},
 };
 
 /// Type of the condition that says if something works but needs attention.
@@ -39,7 +28,6 @@ const DEGRADED: &str = "Degraded";
 pub(crate) struct ConfigStatusWriter {
     pub(crate) context: Context,
     pub(crate) caches: Arc<ConfigCaches>,
-    pub(crate) api: Api<SriovOperatorConfig>,
     pub(crate) events: Arc<ConfigEvents>,
     pub(crate) pods: Pods,
     /// The missing rights that the conditions name.
@@ -117,31 +105,22 @@ impl ConfigStatusWriter {
             return Ok(());
         }
         match &readiness {
-            ConfigReadiness::Ready => info!("ready"),
+            ConfigReadiness::Ready => info!("the SriovOperatorConfig is ready"),
             ConfigReadiness::Unsupported(message) | ConfigReadiness::Failed(message) => {
                 warn!(%message, "not ready");
             }
         }
-        // With the uid, the API server never creates an object, and never writes to another one of that name.
-        let body = Patch::Apply(json!({
-            "apiVersion": API_VERSION,
-            "kind": "SriovOperatorConfig",
-            "metadata": {"name": DEFAULT_CONFIG_NAME, "uid": config.metadata.uid},
-            "status": {"conditions": conditions},
-        }));
-        let params = PatchParams::apply(FIELD_MANAGER).force();
-        let request = self.api.patch_status(DEFAULT_CONFIG_NAME, &params, &body);
-        let object = "SriovOperatorConfig default";
-        match call("write the status of", object, request).await {
-            Ok(stored) => {
-                self.events.record_ready(config, before, &conditions);
-                self.caches.config.record_write(&stored);
-                Ok(())
-            }
-            // The config was deleted. The watch shows that.
-            Err(error) if error.is_outdated() => Ok(()),
-            Err(error) => Err(error),
+        let status = json!({"conditions": conditions});
+        let written = ResourceRef::of_config(config).write_status(
+            &self.context.client,
+            FIELD_MANAGER,
+            &status,
+        );
+        if let Some(stored) = written.await? {
+            self.events.record_ready(config, before, &conditions);
+            self.caches.config.record_write(&stored);
         }
+        Ok(())
     }
 }
 

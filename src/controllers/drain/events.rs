@@ -5,7 +5,10 @@ use tracing::info;
 
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
-    controllers::{Context, NodeDelays, Queue, calls::reference},
+    controllers::{
+        Context, NodeDelays, Queue,
+        calls::{NODE_STATE, ResourceRef},
+    },
     k8s::events::{Events, Reason},
     stores::{Cached, NodeStateSummary},
 };
@@ -79,7 +82,7 @@ impl DrainEvents {
     }
 
     fn reference(&self, node: &str, state: &Cached<NodeStateSummary>) -> ObjectReference {
-        reference("SriovNetworkNodeState", &self.namespace, node, &state.uid)
+        ResourceRef::new(NODE_STATE, &self.namespace, node, &state.uid).for_events()
     }
 
     fn set_blocked(&self, node: &str, reason: Option<&str>) {

@@ -424,8 +424,7 @@ impl Drains {
         let blocked = self.delays.blocked_drains();
         let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);
         if let Some(conditions) = changed {
-            let uid = config.metadata.uid.as_deref();
-            self.writer.write_conditions(uid, &conditions).await?;
+            self.writer.write_conditions(&config, &conditions).await?;
         }
         Ok(outcome)
     }

@@ -7,7 +7,10 @@ use jiff::Timestamp;
 use super::{Drains, key::DrainKey};
 use crate::{
     cluster::drain_timeout::TimeoutAction,
-    controllers::{Error, Outcome, calls::reference},
+    controllers::{
+        Error, Outcome,
+        calls::{POOL, ResourceRef},
+    },
     drain::{TimeLimit, protocol},
     k8s::events::Reason,
     stores::{Cached, NodeStateSummary, NodeSummary},
@@ -77,8 +80,7 @@ impl Drains {
         if let Some(pool) = self.caches.pools.get(&self.namespace, name) {
             let errors = pool.drain_timeout.errors.iter();
             let errors: Vec<String> = errors.map(ToString::to_string).collect();
-            let kind = "SriovNetworkPoolConfig";
-            let about = reference(kind, &self.namespace, name, &pool.uid);
+            let about = ResourceRef::new(POOL, &self.namespace, name, &pool.uid).for_events();
             self.events.record_errors(&about, &errors);
         }
     }

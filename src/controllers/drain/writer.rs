@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 
 use super::caches::DrainCaches;
 use crate::{
-    api::{API_VERSION, Condition, DEFAULT_CONFIG_NAME, SriovNetworkNodeState},
+    api::{Condition, SriovNetworkNodeState, SriovOperatorConfig},
     controllers::{
         Context, Error,
-        calls::{CONFIG, NODE_STATE},
+        calls::{NODE_STATE, ResourceRef},
         leader::LEADER_SETTLE,
     },
     drain::{
@@ -184,25 +184,18 @@ impl DrainWriter {
             .await
     }
 
-    /// Writes the conditions of the config with this uid.
+    /// Writes the conditions of the config.
     pub(crate) async fn write_conditions(
         &self,
-        uid: Option<&str>,
+        config: &SriovOperatorConfig,
         conditions: &[Condition],
     ) -> Result<(), Error> {
-        let kind = CONFIG.kind;
-        let patch = Patch::Apply(json!({
-            "apiVersion": API_VERSION,
-            "kind": kind,
-            "metadata": { "name": DEFAULT_CONFIG_NAME, "uid": uid },
-            "status": { "conditions": conditions },
-        }));
-        let api = CONFIG.api(&self.client, &self.namespace);
-        let params = PatchParams::apply(CONDITION_MANAGER).force();
-        let written = api.patch_status(DEFAULT_CONFIG_NAME, &params, &patch);
-        let object = format!("{kind} {}/{DEFAULT_CONFIG_NAME}", self.namespace);
-        let written = self.slots.call("write the status of", object, written);
-        self.caches.config.record_write(&written.await?);
+        let status = json!({ "conditions": conditions });
+        let written =
+            ResourceRef::of_config(config).write_status(&self.client, CONDITION_MANAGER, &status);
+        if let Some(written) = written.await? {
+            self.caches.config.record_write(&written);
+        }
         Ok(())
     }
 

@@ -23,15 +23,12 @@ use tracing::info;
 use self::{
     caches::NetworkCaches,
     objects::StoredNetwork,
-    plan::{
-        FinalizerChange, LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView,
-        StaleNad, plan,
-    },
+    plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView, StaleNad, plan},
     turns::NamespaceTurns,
     writer::NetworkWriter,
 };
 use super::{
-    calls::reference,
+    calls::ResourceRef,
     controller::{Context, Controller, Error},
     drift::{Drift, WriteCause},
     inputs::Inputs,
@@ -40,7 +37,7 @@ use super::{
 use crate::{
     api::{Condition, condition::READY},
     k8s::{
-        apply::Repair,
+        apply::{FinalizerChange, Repair},
         cache::Cached,
         events::{Events, Reason},
     },
@@ -125,8 +122,11 @@ impl Networks {
         object: &Cached<StoredNetwork>,
         mut plan: NetworkPlan,
     ) -> Result<Outcome, Error> {
-        if plan.finalizer == FinalizerChange::Add {
-            let answer = self.writer.change_finalizer(network, object, true).await?;
+        if plan.finalizer == Some(FinalizerChange::Add) {
+            let answer = self
+                .writer
+                .change_finalizer(network, object, FinalizerChange::Add)
+                .await?;
             self.record_network(network, answer);
         }
         // A user can give an object the marks of any network, and make its deletion fail. So no write waits for the namespaces that the
@@ -139,7 +139,7 @@ impl Networks {
         let deleted = self.delete(network, &named).await;
         if deleted.is_err() {
             // The next reconcile needs the finalizer and the annotation to delete these objects.
-            plan.finalizer = FinalizerChange::None;
+            plan.finalizer = None;
             plan.last_namespace = LastNamespaceChange::None;
         }
         let outcome = self.write(network, object, plan).await;
@@ -154,8 +154,11 @@ impl Networks {
         object: &Cached<StoredNetwork>,
         plan: NetworkPlan,
     ) -> Result<Outcome, Error> {
-        if plan.finalizer == FinalizerChange::Remove {
-            let answer = self.writer.change_finalizer(network, object, false).await?;
+        if plan.finalizer == Some(FinalizerChange::Remove) {
+            let answer = self
+                .writer
+                .change_finalizer(network, object, FinalizerChange::Remove)
+                .await?;
             self.record_network(network, answer);
             return Ok(Outcome::Done);
         }
@@ -300,8 +303,7 @@ impl Networks {
         reason: Reason,
         note: &str,
     ) {
-        let kind = network.kind.as_str();
-        let about = reference(kind, &network.namespace, &network.name, &object.uid);
+        let about = ResourceRef::of_network(network, &object.uid).for_events();
         self.events.publish(&about, reason, note);
     }
 

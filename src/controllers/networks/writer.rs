@@ -1,19 +1,22 @@
 //! The requests of the controller. Each change only applies to the version or the uid that was read.
 
-use json_patch::Patch as JsonPatch;
 use kube::{
     Api, Client,
     api::{DynamicObject, Patch, PatchParams},
 };
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{objects::StoredNetwork, plan::StaleNad};
 use crate::{
-    api::{API_VERSION, Condition, GROUP, NETWORK_FINALIZER},
-    controllers::{Error, calls::undecodable},
+    api::{Condition, NETWORK_FINALIZER},
+    controllers::{
+        Error,
+        calls::{ResourceRef, network_kind, undecodable},
+    },
     k8s::{
         apply::{
-            AdoptedFields, FIELD_MANAGER, Kind, adoption, finalizers, patch_params, post_params,
+            AdoptedFields, FIELD_MANAGER, FinalizerChange, Finalizers, Kind, adoption,
+            patch_params, post_params,
         },
         cache::Cached,
         call::{call, found, with_uid},
@@ -105,21 +108,15 @@ impl NetworkWriter {
         &self,
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
-        add: bool,
+        change: FinalizerChange,
     ) -> Result<Option<DynamicObject>, Error> {
-        let (uid, current) = (Some(&*object.uid), object.metadata.finalizers.as_slice());
-        let patch: Option<JsonPatch> = if add {
-            finalizers::addition(
-                Some(&object.version.to_string()),
-                current,
-                NETWORK_FINALIZER,
-            )
-        } else {
-            finalizers::removal(uid, current, NETWORK_FINALIZER)
+        let current = Finalizers {
+            uid: &object.uid,
+            version: &object.version.to_string(),
+            names: &object.metadata.finalizers,
         };
-        let Some(patch) = patch else { return Ok(None) };
-        let patch = Patch::Json(patch);
-        self.patch(network, "change the finalizers of", &patch)
+        ResourceRef::of_network(network, &object.uid)
+            .change_finalizer(&self.client, current, change, NETWORK_FINALIZER)
             .await
     }
 
@@ -133,7 +130,15 @@ impl NetworkWriter {
         let patch = Patch::Merge(json!({
             "metadata": {"uid": object.uid, "annotations": {LAST_NAMESPACE_ANNOTATION: namespace}},
         }));
-        self.patch(network, "annotate", &patch).await
+        let (api, params) = (self.networks(network), patch_params());
+        found(
+            call(
+                "annotate",
+                network,
+                api.patch(&network.name, &params, &patch),
+            )
+            .await,
+        )
     }
 
     /// Writes the condition `Ready`.
@@ -143,35 +148,13 @@ impl NetworkWriter {
         object: &Cached<StoredNetwork>,
         ready: &Condition,
     ) -> Result<Option<DynamicObject>, Error> {
-        let body = json!({
-            "apiVersion": API_VERSION,
-            "kind": network.kind.as_str(),
-            "metadata": {"name": network.name, "uid": object.uid},
-            "status": {"conditions": [ready]},
-        });
-        let api = self.networks(network);
-        let params = PatchParams::apply(FIELD_MANAGER).force();
-        let patch = Patch::Apply(body);
-        let written = api.patch_status(&network.name, &params, &patch);
-        found(call("write the status of", network, written).await)
-    }
-
-    async fn patch(
-        &self,
-        network: &NetworkRef,
-        verb: &'static str,
-        patch: &Patch<Value>,
-    ) -> Result<Option<DynamicObject>, Error> {
-        let api = self.networks(network);
-        let params = patch_params();
-        let patched = api.patch(&network.name, &params, patch);
-        found(call(verb, network, patched).await)
+        ResourceRef::of_network(network, &object.uid)
+            .write_status(&self.client, FIELD_MANAGER, &json!({"conditions": [ready]}))
+            .await
     }
 
     fn networks(&self, network: &NetworkRef) -> Api<DynamicObject> {
-        let kind = network.kind;
-        let kind = Kind::in_namespace(GROUP, kind.as_str(), kind.plural());
-        kind.api(&self.client, &network.namespace)
+        network_kind(network).api(&self.client, &network.namespace)
     }
 
     fn nads(&self, namespace: &str) -> Api<DynamicObject> {

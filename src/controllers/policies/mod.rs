@@ -44,7 +44,7 @@ use self::{
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
-    calls::reference,
+    calls::{NODE_STATE, POLICY, POOL, ResourceRef},
     controller::{Context, Controller, Error},
     drift::Drift,
     inputs::Inputs,
@@ -284,7 +284,7 @@ impl NodePolicies {
     }
 
     fn state_reference(&self, node: &str, state: &Cached<NodeStateSummary>) -> ObjectReference {
-        reference("SriovNetworkNodeState", &self.namespace, node, &state.uid)
+        ResourceRef::new(NODE_STATE, &self.namespace, node, &state.uid).for_events()
     }
 
     /// Adds a key for each node, node state and policy. Records errors in the node selectors of the config and the pools.
@@ -318,8 +318,8 @@ impl NodePolicies {
         for pool in self.pools.node_pools() {
             let stored = self.pools.get(&self.namespace, pool.name());
             if let (Some(error), Some(stored)) = (pool.selector_error(), stored) {
-                let kind = "SriovNetworkPoolConfig";
-                let about = reference(kind, &self.namespace, pool.name(), &stored.uid);
+                let about =
+                    ResourceRef::new(POOL, &self.namespace, pool.name(), &stored.uid).for_events();
                 self.events.record_once(&about, Reason::InvalidPool, &error);
             }
         }
@@ -328,8 +328,7 @@ impl NodePolicies {
 
     fn policy_reference(&self, name: &str) -> Option<ObjectReference> {
         let policy = self.policies.get(&self.namespace, name)?;
-        let kind = "SriovNetworkNodePolicy";
-        Some(reference(kind, &self.namespace, name, &policy.uid))
+        Some(ResourceRef::new(POLICY, &self.namespace, name, &policy.uid).for_events())
     }
 
     /// Records the parts of a policy that have no effect on any node.

@@ -13,7 +13,10 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cluster::Cluster,
-    controllers::{calls::reference, leader::LEADER_SETTLE},
+    controllers::{
+        calls::{POOL, ResourceRef},
+        leader::LEADER_SETTLE,
+    },
     drain::protocol::{has_drain_request, is_draining_or_drained},
     k8s::events::Reason,
     node_state::{hash_spec, placement::DaemonPlacement},
@@ -330,7 +333,7 @@ impl NodePolicies {
     fn record_holder(&self, holder: &Holder, reason: Reason, note: &str) {
         let about = match holder {
             Some(pool) => self.pools.get(&self.namespace, pool).map(|stored| {
-                reference("SriovNetworkPoolConfig", &self.namespace, pool, &stored.uid)
+                ResourceRef::new(POOL, &self.namespace, pool, &stored.uid).for_events()
             }),
             None => self.config().map(|config| config.object_ref(&())),
         };

@@ -15,6 +15,7 @@ use super::state_object::{new_state, state_patch};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     controllers::{Error, calls::undecodable},
+    k8s::cache::version_of,
     k8s::{
         apply::{patch_params, post_params},
         call::{CallSlots, found, with_uid},
@@ -243,10 +244,8 @@ fn state_of(node: &str) -> String {
 
 /// Returns the node state for the cache after a write.
 fn cached(metadata: ObjectMeta, body: NodeStateSummary) -> Cached<NodeStateSummary> {
-    let version = metadata.resource_version.as_deref().unwrap_or_default();
     Cached {
-        // The cache ignores version 0, because the watch has shown newer ones.
-        version: version.parse().unwrap_or_default(),
+        version: version_of(&metadata),
         uid: metadata.uid.unwrap_or_default().into(),
         body,
     }

@@ -20,7 +20,7 @@ use tracing::info;
 
 use self::writer::PoolWriter;
 use super::{
-    calls::reference,
+    calls::{POOL, ResourceRef},
     controller::{Context, Controller, Error},
     drift::{Drift, WriteCause},
     inputs::Inputs,
@@ -29,7 +29,7 @@ use super::{
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig},
     k8s::{
-        apply::{FieldManagerConflict, Repair},
+        apply::{FieldManagerConflict, FinalizerChange, Repair},
         events::{Events, Reason},
     },
     machine_config::{
@@ -175,7 +175,8 @@ impl Pools {
         plan: MachineConfigPlan,
     ) -> Result<Outcome, Error> {
         for name in &plan.add_finalizer {
-            self.finalize(pools, name, true).await?;
+            self.change_finalizer(pools, name, FinalizerChange::Add)
+                .await?;
         }
         let mut next_repair: Option<Duration> = None;
         let mut problems: BTreeMap<Box<str>, String> = BTreeMap::new();
@@ -217,7 +218,8 @@ impl Pools {
             info!(machine_config = name, "disabled hardware offload");
         }
         for name in &plan.remove_finalizer {
-            self.finalize(pools, name, false).await?;
+            self.change_finalizer(pools, name, FinalizerChange::Remove)
+                .await?;
         }
         for (name, pool) in pools {
             let (about, problem) = (self.reference(name, pool), problems.get(name));
@@ -297,11 +299,16 @@ impl Pools {
         Ok(managed)
     }
 
-    async fn finalize(&self, pools: &StoredPools, name: &str, add: bool) -> Result<(), Error> {
+    async fn change_finalizer(
+        &self,
+        pools: &StoredPools,
+        name: &str,
+        change: FinalizerChange,
+    ) -> Result<(), Error> {
         let Some(pool) = pools.get(name) else {
             return Ok(());
         };
-        if let Some(pool) = self.writer.finalize(name, pool, add).await? {
+        if let Some(pool) = self.writer.change_finalizer(name, pool, change).await? {
             self.pools.record_write(&pool);
         }
         Ok(())
@@ -309,7 +316,7 @@ impl Pools {
 
     fn reference(&self, name: &str, pool: &Cached<StoredPool>) -> ObjectReference {
         let namespace = self.writer.namespace();
-        reference("SriovNetworkPoolConfig", namespace, name, &pool.uid)
+        ResourceRef::new(POOL, namespace, name, &pool.uid).for_events()
     }
 }
 

@@ -6,10 +6,13 @@ use kube::{
 };
 
 use crate::{
-    api::{POOL_FINALIZER, SriovNetworkPoolConfig},
-    controllers::Error,
+    api::POOL_FINALIZER,
+    controllers::{
+        Error,
+        calls::{POOL, ResourceRef},
+    },
     k8s::{
-        apply::{FIELD_MANAGER, Kind, finalizers, patch_params},
+        apply::{FIELD_MANAGER, FinalizerChange, Finalizers, Kind},
         call::{call, found, with_uid},
     },
     machine_config::{is_current, machine_config, machine_config_name, machine_pool_of},
@@ -62,27 +65,20 @@ impl PoolWriter {
     }
 
     /// Adds or removes the finalizer of a pool. Returns the pool, unless there is nothing to do or it does not exist.
-    pub(crate) async fn finalize(
+    pub(crate) async fn change_finalizer(
         &self,
         name: &str,
         pool: &Cached<StoredPool>,
-        add: bool,
-    ) -> Result<Option<SriovNetworkPoolConfig>, Error> {
-        let (uid, current) = (Some(&*pool.uid), pool.finalizers.as_slice());
-        let patch = if add {
-            finalizers::addition(Some(&pool.version.to_string()), current, POOL_FINALIZER)
-        } else {
-            finalizers::removal(uid, current, POOL_FINALIZER)
+        change: FinalizerChange,
+    ) -> Result<Option<DynamicObject>, Error> {
+        let current = Finalizers {
+            uid: &pool.uid,
+            version: &pool.version.to_string(),
+            names: &pool.finalizers,
         };
-        let Some(patch) = patch else {
-            return Ok(None);
-        };
-        let api: Api<SriovNetworkPoolConfig> =
-            Api::namespaced(self.client.clone(), &self.namespace);
-        let object = format!("SriovNetworkPoolConfig {}/{name}", self.namespace);
-        let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
-        let patched = api.patch(name, &params, &patch);
-        found(call("change the finalizers of", &object, patched).await)
+        ResourceRef::new(POOL, &self.namespace, name, &pool.uid)
+            .change_finalizer(&self.client, current, change, POOL_FINALIZER)
+            .await
     }
 
     fn machine_configs(&self) -> Api<DynamicObject> {

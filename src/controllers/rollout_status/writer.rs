@@ -1,15 +1,13 @@
 //! Writes the status of node states, policies and pools by server-side apply.
 
-use kube::{
-    Client,
-    api::{DynamicObject, Patch, PatchParams},
-    core::{PartialObjectMeta, Request},
-};
-use serde_json::{Value, json};
+use kube::Client;
+use serde_json::Value;
+use tokio::sync::Semaphore;
 
 use crate::{
-    controllers::{Context, Error},
-    k8s::{apply::Kind, call::CallSlots},
+    controllers::{Context, Error, calls::ResourceRef},
+    k8s::apply::Kind,
+    k8s::cache::version_of,
     rollout_status::STATUS_MANAGER,
     stores::Cached,
 };
@@ -20,7 +18,7 @@ const CONCURRENT_WRITES: usize = 2;
 /// Sends the writes of the controller.
 pub(super) struct RolloutStatusWriter {
     client: Client,
-    slots: CallSlots,
+    writes: Semaphore,
     namespace: String,
 }
 
@@ -28,7 +26,7 @@ impl RolloutStatusWriter {
     pub(super) fn new(context: &Context) -> Self {
         Self {
             client: context.client.clone(),
-            slots: CallSlots::new(CONCURRENT_WRITES),
+            writes: Semaphore::new(CONCURRENT_WRITES),
             namespace: context.caches.namespace().to_owned(),
         }
     }
@@ -44,36 +42,11 @@ impl RolloutStatusWriter {
         object: &Cached<T>,
         status: &Value,
     ) -> Result<Option<u64>, Error> {
-        let version = object.version.to_string();
-        let patch = Patch::Apply(json!({
-            "apiVersion": kind.api_version(),
-            "kind": kind.kind,
-            "metadata": { "name": name, "uid": object.uid, "resourceVersion": version },
-            "status": status,
-        }));
-        let params = PatchParams::apply(STATUS_MANAGER).force();
-        let written = async {
-            // The answer contains only the metadata, because node states are large.
-            let request = Request::new(kind.path(&self.namespace));
-            let request = request.patch_metadata(&format!("{name}/status"), &params, &patch);
-            let request = request.map_err(kube::Error::BuildRequest)?;
-            self.client
-                .request::<PartialObjectMeta<DynamicObject>>(request)
-                .await
-        };
-        let object = format!("{} {}/{name}", kind.kind, self.namespace);
-        match self
-            .slots
-            .call("write the status of", object, written)
-            .await
-        {
-            Ok(written) => {
-                let version = written.metadata.resource_version.unwrap_or_default();
-                // The caches ignore version 0, because the watch has shown newer ones.
-                Ok(Some(version.parse().unwrap_or_default()))
-            }
-            Err(error) if error.is_outdated() => Ok(None),
-            Err(error) => Err(error),
-        }
+        // Fails only if the semaphore is closed, which nobody does.
+        let _permit = self.writes.acquire().await;
+        let resource = ResourceRef::new(*kind, &self.namespace, name, &object.uid);
+        let written =
+            resource.write_status_of_version(&self.client, STATUS_MANAGER, status, object.version);
+        Ok(written.await?.map(|written| version_of(&written.metadata)))
     }
 }

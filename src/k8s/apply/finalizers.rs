@@ -1,40 +1,88 @@
 //! Patches that add or remove one finalizer. They fail if the object or its finalizers have changed since the read. Pure.
 
 use json_patch::Patch;
-use serde_json::json;
+use kube::api::ObjectMeta;
+use serde::Deserialize;
+use serde_json::{Value, json};
 
-/// Returns the patch that adds a finalizer to this version of an object. `current` are its finalizers. A preview needs no version.
-pub fn addition(version: Option<&str>, current: &[String], finalizer: &str) -> Option<Patch> {
-    let test = version.map(
-        |version| json!({"op": "test", "path": "/metadata/resourceVersion", "value": version}),
-    );
-    let all = [current, &[finalizer.to_owned()]].concat();
-    let add = json!({"op": "add", "path": "/metadata/finalizers", "value": all});
-    serde_json::from_value(test.into_iter().chain([add]).collect()).ok()
+/// A change of one finalizer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FinalizerChange {
+    Add,
+    Remove,
 }
 
-/// Returns the patch that removes a finalizer. `None` if the object does not have it.
-pub fn removal(uid: Option<&str>, current: &[String], finalizer: &str) -> Option<Patch> {
-    let index = current.iter().position(|known| known == finalizer)?;
-    let entry = format!("/metadata/finalizers/{index}");
-    let patch = json!([
-        {"op": "test", "path": "/metadata/uid", "value": uid},
-        {"op": "test", "path": entry, "value": finalizer},
-        {"op": "remove", "path": entry},
-    ]);
-    serde_json::from_value(patch).ok()
+/// The finalizers of one version of an object.
+#[derive(Clone, Copy, Debug)]
+pub struct Finalizers<'a> {
+    pub uid: &'a str,
+    pub version: &'a str,
+    pub names: &'a [String],
+}
+
+impl<'a> Finalizers<'a> {
+    pub fn of(metadata: &'a ObjectMeta) -> Self {
+        Self {
+            uid: metadata.uid.as_deref().unwrap_or_default(),
+            version: metadata.resource_version.as_deref().unwrap_or_default(),
+            names: metadata.finalizers.as_deref().unwrap_or_default(),
+        }
+    }
+
+    /// Returns the patch for a change, or `None` if the object needs none.
+    pub fn patch(self, change: FinalizerChange, finalizer: &str) -> Option<Patch> {
+        let index = self.names.iter().position(|known| known == finalizer);
+        let patch = match (change, index) {
+            (FinalizerChange::Add, None) => json!([
+                {"op": "test", "path": "/metadata/resourceVersion", "value": self.version},
+                {"op": "add", "path": "/metadata/finalizers", "value": ([self.names, &[finalizer.to_owned()]].concat())},
+            ]),
+            (FinalizerChange::Remove, Some(index)) => {
+                let entry = format!("/metadata/finalizers/{index}");
+                json!([
+                    {"op": "test", "path": "/metadata/uid", "value": self.uid},
+                    {"op": "test", "path": entry, "value": finalizer},
+                    {"op": "remove", "path": entry},
+                ])
+            }
+            _ => return None,
+        };
+        serde_json::from_value(patch).ok()
+    }
+}
+
+impl FinalizerChange {
+    /// Changes a copy of an object, for a preview.
+    pub fn preview(self, object: &mut Value, finalizer: &str) {
+        let field = &mut object["metadata"]["finalizers"];
+        let mut names = Vec::<String>::deserialize(&*field).unwrap_or_default();
+        match self {
+            Self::Add if names.iter().any(|name| name == finalizer) => {}
+            Self::Add => names.push(finalizer.to_owned()),
+            Self::Remove => names.retain(|name| name != finalizer),
+        }
+        *field = names.into();
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
-    use super::*;
+    use super::{
+        FinalizerChange::{Add, Remove},
+        *,
+    };
 
     const OWN: &str = "own.example.com";
 
-    fn texts(finalizers: &[&str]) -> Vec<String> {
-        finalizers.iter().map(|name| (*name).to_owned()).collect()
+    fn patch(change: FinalizerChange, uid: &str, version: &str, names: &[&str]) -> Option<Patch> {
+        let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+        let names = &names;
+        Finalizers {
+            uid,
+            version,
+            names,
+        }
+        .patch(change, OWN)
     }
 
     fn patched(finalizers: &[&str], patch: &Patch) -> Result<Value, json_patch::PatchError> {
@@ -50,7 +98,7 @@ mod tests {
     #[test]
     fn a_finalizer_is_added_to_the_others() {
         for (before, after) in [(vec![], vec![OWN]), (vec!["x/y"], vec!["x/y", OWN])] {
-            let patch = addition(Some("2"), &texts(&before), OWN).unwrap();
+            let patch = patch(Add, "u", "2", &before).unwrap();
             assert_eq!(patched(&before, &patch).unwrap(), json!(after));
         }
     }
@@ -58,18 +106,24 @@ mod tests {
     #[test]
     fn a_finalizer_is_removed_and_the_others_stay() {
         let before = ["a/b", OWN, "c/d"];
-        let patch = removal(Some("u"), &texts(&before), OWN).unwrap();
+        let patch = patch(Remove, "u", "2", &before).unwrap();
         assert_eq!(patched(&before, &patch).unwrap(), json!(["a/b", "c/d"]));
-        assert_eq!(removal(Some("u"), &texts(&["a/b"]), OWN), None);
+    }
+
+    #[test]
+    fn an_object_that_needs_no_change_gets_no_patch() {
+        assert_eq!(patch(Remove, "u", "2", &["a/b"]), None);
+        assert_eq!(patch(Add, "u", "2", &[OWN]), None);
     }
 
     #[test]
     fn a_patch_fails_if_the_object_has_changed() {
-        let patch = addition(Some("1"), &[], OWN).unwrap();
-        assert!(patched(&["c/d"], &patch).is_err());
-        let patch = removal(Some("u"), &texts(&[OWN]), OWN).unwrap();
-        assert!(patched(&["c/d", OWN], &patch).is_err());
-        let patch = removal(Some("other"), &texts(&[OWN]), OWN).unwrap();
-        assert!(patched(&[OWN], &patch).is_err());
+        for (patch, live) in [
+            (patch(Add, "u", "1", &[]), vec!["c/d"]),
+            (patch(Remove, "u", "2", &[OWN]), vec!["c/d", OWN]),
+            (patch(Remove, "other", "2", &[OWN]), vec![OWN]),
+        ] {
+            assert!(patched(&live, &patch.unwrap()).is_err());
+        }
     }
 }

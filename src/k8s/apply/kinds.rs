@@ -7,7 +7,7 @@ use kube::{
 };
 
 /// A kind of objects.
-#[derive(Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Kind {
     /// The API group. It is empty for the core group.
     pub group: &'static str,

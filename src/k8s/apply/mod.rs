@@ -13,7 +13,7 @@ mod calls;
 mod defaults;
 mod error;
 mod field_set;
-pub mod finalizers;
+mod finalizers;
 mod kinds;
 mod known;
 mod live;
@@ -28,6 +28,7 @@ mod webhook_configuration;
 
 pub use applier::{Applied, Applier, Repair};
 pub use error::Error;
+pub use finalizers::{FinalizerChange, Finalizers};
 pub use kinds::Kind;
 pub use live::LiveObject;
 pub use object::{ObjectRef, UnmanagedKind};

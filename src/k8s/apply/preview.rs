@@ -4,8 +4,8 @@ use kube::api::DynamicObject;
 use serde_json::Value;
 
 use super::{
-    AdoptedFields, Applier, Error, ObjectRef, applier::metadata_of, defaults::complete,
-    merge::after_apply,
+    AdoptedFields, Applier, Error, FinalizerChange, ObjectRef, applier::metadata_of,
+    defaults::complete, merge::after_apply,
 };
 
 /// An object before and after a change. `None` if it does not exist.
@@ -16,6 +16,16 @@ pub struct Preview {
 }
 
 impl Preview {
+    /// Returns an object before and after the operator changes a finalizer.
+    pub fn of_finalizer(object: &Value, change: FinalizerChange, finalizer: &str) -> Self {
+        let mut after = object.clone();
+        change.preview(&mut after, finalizer);
+        Self {
+            before: Some(object.clone()),
+            after: Some(after),
+        }
+    }
+
     /// Returns an object before and after the operator applies a rendering.
     pub fn of_apply(
         live: Option<&DynamicObject>,

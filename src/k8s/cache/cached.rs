@@ -2,6 +2,7 @@
 
 use std::ops::Deref;
 
+use kube::api::ObjectMeta;
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::k8s::{call::CallError, object::RawObject};
@@ -41,6 +42,12 @@ impl<T: DeserializeOwned> Cached<T> {
         decode()
             .map_err(|error| CallError::new("decode", "an object", kube::Error::SerdeError(error)))
     }
+}
+
+/// Returns the resource version in the answer to a write. Without one, returns 0, which the caches ignore.
+pub fn version_of(metadata: &ObjectMeta) -> u64 {
+    let version = metadata.resource_version.as_deref().unwrap_or_default();
+    version.parse().unwrap_or_default()
 }
 
 /// Decodes an object that has a `Deserialize` implementation.

@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use tracing::{debug, warn};
 
 pub use self::{
-    cached::{Cached, from_json},
+    cached::{Cached, from_json, version_of},
     status::CacheStatus,
     subscription::{Change, Subscription},
 };

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::objects::StoredNetwork;
 use crate::{
+    k8s::apply::FinalizerChange,
     k8s::cache::Cached,
     network_definition::{NetworkRef, NetworkSettings, WantedNad},
     stores::{NadOwner, NamespaceSummary, StoredNad},
@@ -30,15 +31,6 @@ pub(crate) struct NetworkView<'a> {
 pub(crate) struct StaleNad {
     pub(crate) namespace: String,
     pub(crate) uid: String,
-}
-
-/// A change of the finalizer of the network.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FinalizerChange {
-    None,
-    Add,
-    /// Remove it after everything else.
-    Remove,
 }
 
 /// How to write the `NetworkAttachmentDefinition`.
@@ -68,7 +60,8 @@ pub(crate) struct NetworkReady {
 /// The changes for a network, in the order in which the controller makes them.
 #[derive(Debug, PartialEq)]
 pub(crate) struct NetworkPlan {
-    pub(crate) finalizer: FinalizerChange,
+    /// The controller removes the finalizer after everything else.
+    pub(crate) finalizer: Option<FinalizerChange>,
     pub(crate) delete: Vec<StaleNad>,
     pub(crate) wanted: Option<WantedNad>,
     pub(crate) write: Option<NadWrite>,
@@ -102,7 +95,7 @@ impl NetworkReady {
 impl NetworkPlan {
     fn nothing() -> Self {
         Self {
-            finalizer: FinalizerChange::None,
+            finalizer: None,
             delete: Vec::new(),
             wanted: None,
             write: None,
@@ -128,18 +121,14 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
             return NetworkPlan::nothing();
         }
         return NetworkPlan {
-            finalizer: FinalizerChange::Remove,
+            finalizer: Some(FinalizerChange::Remove),
             delete: view.own_nads(None),
             ..NetworkPlan::nothing()
         };
     }
     // Without an installed operator, nothing would remove the finalizer.
     let needs_finalizer = view.can_reach_others() && view.is_installed && !object.has_finalizer();
-    let finalizer = if needs_finalizer {
-        FinalizerChange::Add
-    } else {
-        FinalizerChange::None
-    };
+    let finalizer = needs_finalizer.then_some(FinalizerChange::Add);
     let uid = Some(&*object.uid);
     match WantedNad::new(view.network, uid, &object.spec, view.settings) {
         Ok(wanted) => {
@@ -241,7 +230,7 @@ impl NetworkView<'_> {
             },
         };
         NetworkPlan {
-            finalizer: FinalizerChange::None,
+            finalizer: None,
             delete: self.own_nads(Some(target)),
             write,
             last_namespace: self.last_namespace(object, target, ready.status),

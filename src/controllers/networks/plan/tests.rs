@@ -150,7 +150,7 @@ fn assert_ready(plan: &NetworkPlan, reason: &str, part: &str) {
 fn a_new_network_gets_a_finalizer_a_nad_and_an_annotation() {
     let world = World::new(&["a"]).network("a", &json!({"finalizers": null}));
     let plan = world.plan();
-    assert_eq!(plan.finalizer, FinalizerChange::Add);
+    assert_eq!(plan.finalizer, Some(FinalizerChange::Add));
     assert_eq!(plan.write, Some(NadWrite::Create));
     assert_eq!(plan.last_namespace, LastNamespaceChange::Set("a".into()));
     assert_ready(
@@ -166,7 +166,7 @@ fn an_operator_whose_config_is_being_deleted_adds_no_finalizer() {
     let mut world = World::new(&["a"]).network("a", &json!({"finalizers": null}));
     world.leaves = true;
     let plan = world.plan();
-    assert_eq!(plan.finalizer, FinalizerChange::None);
+    assert_eq!(plan.finalizer, None);
     assert_eq!(plan.write, Some(NadWrite::Create));
 }
 
@@ -181,7 +181,7 @@ fn a_nad_with_the_wanted_content_does_not_change() {
     let plan = world.plan();
     assert_eq!(
         (plan.finalizer, plan.write, plan.last_namespace),
-        (FinalizerChange::None, None, LastNamespaceChange::None)
+        (None, None, LastNamespaceChange::None)
     );
     assert!(plan.delete.is_empty());
 }
@@ -236,7 +236,7 @@ fn a_nad_of_others_does_not_change() {
         let plan = world.plan();
         assert_eq!(
             (plan.finalizer, plan.delete),
-            (FinalizerChange::Remove, vec![])
+            (Some(FinalizerChange::Remove), vec![])
         );
     }
 }
@@ -318,7 +318,7 @@ fn a_deleted_network_deletes_all_its_nads() {
         .nad("a", "d1", &json!({}))
         .nad("b", "d2", &json!({}));
     let plan = world.plan();
-    assert_eq!(plan.finalizer, FinalizerChange::Remove);
+    assert_eq!(plan.finalizer, Some(FinalizerChange::Remove));
     assert_eq!(plan.delete, [stale("a", "d1"), stale("b", "d2")]);
     assert_eq!((plan.write, plan.ready), (None, None));
 
@@ -346,7 +346,7 @@ fn a_network_outside_the_operators_namespace_does_not_affect_other_namespaces() 
         let plan = world.plan_in("team");
         assert_eq!(
             (plan.finalizer, plan.delete),
-            (FinalizerChange::Remove, vec![])
+            (Some(FinalizerChange::Remove), vec![])
         );
         let plan = world.network("", &last("victim")).plan_in("team");
         assert_eq!(plan.delete, []);
@@ -403,7 +403,7 @@ fn the_deletion_of_the_namespace_removes_the_finalizer() {
         .nad("a", "d", &json!({}));
     world.namespace(NS, &json!({"metadata": {"deletionTimestamp": "x"}}));
     let plan = world.plan();
-    assert_eq!(plan.finalizer, FinalizerChange::Remove);
+    assert_eq!(plan.finalizer, Some(FinalizerChange::Remove));
     assert_eq!(plan.delete, [stale("a", "d")]);
 
     let mut world = World::new(&[]).network("", &json!({"finalizers": null}));
@@ -423,7 +423,7 @@ fn the_nad_of_a_missing_network_is_deleted() {
 fn a_network_outside_the_operators_namespace_has_its_own_nad_and_no_finalizer() {
     let world = World::new(&["team"]).network("", &json!({"finalizers": null}));
     let plan = world.plan_in("team");
-    assert_eq!(plan.finalizer, FinalizerChange::None);
+    assert_eq!(plan.finalizer, None);
     assert_eq!(plan.write, Some(NadWrite::Create));
     let wanted = plan.wanted.unwrap();
     assert_eq!(
@@ -506,7 +506,7 @@ proptest! {
             let deleted = world.nads.remove(&doomed.namespace).unwrap();
             prop_assert!(deleted.marked_network().is_none_or(|owner| *owner == network(NS)), "the definition belongs to others");
         }
-        if plan.finalizer == FinalizerChange::Remove {
+        if plan.finalizer == Some(FinalizerChange::Remove) {
             return Ok(());
         }
         if plan.write.is_some() {
@@ -519,7 +519,7 @@ proptest! {
             LastNamespaceChange::Remove => String::new(),
         };
         let again = world.network(target, &last(&noted)).plan();
-        prop_assert_eq!((again.write, again.last_namespace, again.finalizer), (None, LastNamespaceChange::None, FinalizerChange::None));
+        prop_assert_eq!((again.write, again.last_namespace, again.finalizer), (None, LastNamespaceChange::None, None));
         prop_assert_eq!(again.delete, vec![]);
         prop_assert_eq!(again.ready, plan.ready);
     }
