@@ -52,6 +52,8 @@ pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
+/// The name of the Secret with the CA.
+pub const CA_SECRET: &str = "sriov-operator-ca";
 /// The field manager of the upstream operator, which writes whole objects.
 pub const UPSTREAM_FIELD_MANAGER: &str = "sriov-network-operator";
 

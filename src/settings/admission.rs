@@ -10,6 +10,7 @@ use super::{
     tls::TlsOptions,
     values::{BindAddress, List, any, boolean, dns_label, dns_subdomain, list, webhook_address},
 };
+use crate::api::CA_SECRET;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Webhook server")]
@@ -84,13 +85,25 @@ pub struct SecretNames {
 }
 
 impl SecretNames {
-    /// Checks that the operator can write one certificate into each Secret.
-    pub(super) fn check(&self) -> Result<(), SettingsError> {
-        if self.operator == self.injector {
-            return Err(SettingsError(format!(
-                "--operator-secret and --injector-secret are both {:?}, but must be different Secrets",
-                self.operator
-            )));
+    pub fn both(&self) -> [&str; 2] {
+        [&self.operator, &self.injector]
+    }
+
+    /// Checks that the operator can write one certificate into each Secret. `exporter` is the Secret of the metrics exporter.
+    pub(super) fn check(&self, exporter: &str) -> Result<(), SettingsError> {
+        let secrets = [
+            ("--operator-secret", &*self.operator),
+            ("--injector-secret", &self.injector),
+            ("--metrics-exporter-secret-name", exporter),
+            ("the Secret of the CA", CA_SECRET),
+        ];
+        for (index, (first, name)) in secrets.iter().enumerate() {
+            let mut later = secrets.iter().skip(index + 1);
+            if let Some((second, _)) = later.find(|(_, other)| other == name) {
+                return Err(SettingsError(format!(
+                    "{first} and {second} are both {name:?}, but must be different Secrets"
+                )));
+            }
         }
         Ok(())
     }

@@ -103,7 +103,9 @@ impl Settings {
         self.certificates.check()?;
         self.lifetimes.check()?;
         if self.certificate_mode() == CertificateMode::SelfSigned {
-            self.admission.secret_names.check()?;
+            self.admission
+                .secret_names
+                .check(&self.components.metrics_exporter.secret_name)?;
         }
         Ok(self)
     }

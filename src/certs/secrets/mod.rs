@@ -6,6 +6,7 @@
 
 mod new_issuer;
 mod object;
+pub mod removal;
 mod report;
 
 use std::{
@@ -40,6 +41,7 @@ use super::{
     serving_certificate::CA_CRT,
 };
 use crate::{
+    api::CA_SECRET,
     k8s::{
         apply::{FIELD_MANAGER, patch_params, post_params},
         call::{CallError, call, found, with_uid},
@@ -49,8 +51,8 @@ use crate::{
     time::span,
 };
 
-pub use new_issuer::{NewIssuer, delete_cert_manager_secrets};
-pub use object::{CA_SECRET, is_managed};
+pub use new_issuer::NewIssuer;
+use object::is_managed;
 use report::ATTEMPTS;
 pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
 
@@ -256,6 +258,18 @@ impl SecretReconciler {
             info!(secret, %reason, %expires, "issued a serving certificate");
         }
         Ok(change)
+    }
+
+    /// Deletes every Secret that the operator manages.
+    ///
+    /// # Errors
+    /// The first request that fails. The other Secrets are deleted anyway.
+    pub async fn remove(&self, owner: &OwnerReference) -> Result<(), CallError> {
+        self.is_outdated.store(true, Ordering::Relaxed);
+        let names = self.secrets.keys().map(String::as_str);
+        let serving: Vec<&str> = names.filter(|name| *name != CA_SECRET).collect();
+        let deleted = removal::delete_managed(&self.api, &serving, owner).await;
+        deleted.into_iter().try_for_each(|secret| secret.map(drop))
     }
 
     /// Returns the CAs that verify the certificate of cert-manager in the Secret of this Service.

@@ -1,15 +1,12 @@
-//! Gives the Secrets to the issuer of another certificate mode, and deletes them with the config.
-
-use k8s_openapi::api::core::v1::Secret;
-use kube::{Api, Client};
+//! Gives the Secrets to the issuer of another certificate mode.
 
 use super::{
     SecretError, SecretInput, SecretReconciler,
-    object::{self, CA_SECRET, is_managed},
+    object::{self, is_managed},
 };
 use crate::{
+    api::CA_SECRET,
     certs::{bundle::Bundle, ca::CA_NAME, names::Endpoint},
-    k8s::call::{CallError, call, found, with_uid},
 };
 
 /// How the issuer of another mode writes its certificates.
@@ -79,42 +76,4 @@ impl SecretReconciler {
             _ => Ok(()),
         }
     }
-
-    /// Deletes every Secret that the operator manages.
-    ///
-    /// # Errors
-    /// The first request that fails. The other Secrets are deleted anyway.
-    pub async fn remove(&self, input: SecretInput<'_>) -> Result<(), SecretError> {
-        self.refresh().await?;
-        let mut result = Ok(());
-        let serving = input.endpoints.iter().map(|one| one.secret.as_str());
-        for name in serving.chain([CA_SECRET]) {
-            if let Some(secret) = self.managed_secret(name, input.owner) {
-                result = result.and(self.delete(&secret).await);
-            }
-        }
-        result
-    }
-}
-
-/// Deletes those of the Secrets that cert-manager has left behind: it keeps the Secrets of deleted Certificates. Returns their
-/// names.
-pub async fn delete_cert_manager_secrets(
-    client: &Client,
-    namespace: &str,
-    names: &[String],
-) -> Result<Vec<String>, CallError> {
-    let api: Api<Secret> = Api::namespaced(client.clone(), namespace);
-    let mut deleted = Vec::new();
-    for name in names {
-        let object = format!("Secret {name}");
-        let secret = found(call("read", &object, api.get(name)).await)?;
-        let Some(secret) = secret.filter(object::is_annotated_by_cert_manager) else {
-            continue;
-        };
-        let uid = with_uid(secret.metadata.uid.as_deref().unwrap_or_default());
-        found(call("delete", &object, api.delete(name, &uid)).await)?;
-        deleted.push(name.clone());
-    }
-    Ok(deleted)
 }

@@ -9,6 +9,7 @@ use k8s_openapi::{
 use serde_json::{Value, json};
 
 use crate::{
+    api::CA_SECRET,
     certs::{
         SecretData,
         ca::CA_NAME,
@@ -22,9 +23,6 @@ use crate::{
     },
     render::{MANAGED_BY, MANAGED_BY_LABEL},
 };
-
-/// The name of the Secret with the CA.
-pub const CA_SECRET: &str = "sriov-operator-ca";
 
 /// The keys of a serving Secret that the operator owns.
 pub(super) const SERVING_KEYS: [&str; 3] = [TLS_CRT, TLS_KEY, CA_CRT];

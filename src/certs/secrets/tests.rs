@@ -465,14 +465,7 @@ async fn removal_keeps_the_secrets_of_others() {
     });
     let reconciler = start(api.client());
     reconcile(&reconciler, now(), &[]).await.unwrap();
-    let (owner, endpoints) = (owner(), endpoints());
-    let input = SecretInput {
-        now: now(),
-        owner: &owner,
-        endpoints: &endpoints,
-        live: &[],
-    };
-    reconciler.remove(input).await.unwrap();
+    reconciler.remove(&owner()).await.unwrap();
     assert_eq!(existing(&api), [OPERATOR]);
 }
 

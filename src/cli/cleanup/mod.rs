@@ -19,8 +19,7 @@ use anyhow::{Result, bail};
 use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::{
-    api::{coordination::v1::Lease, core::v1::Secret},
-    apimachinery::pkg::apis::meta::v1::OwnerReference,
+    api::coordination::v1::Lease, apimachinery::pkg::apis::meta::v1::OwnerReference,
 };
 use kube::{
     Api, Client, Resource,
@@ -41,7 +40,7 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
-    certs::secrets::delete_cert_manager_secrets,
+    certs::secrets::removal,
     controllers::config::{finalizer, teardown},
     k8s::{
         apply::{Applier, FinalizerChange, patch_params},
@@ -101,9 +100,14 @@ impl CleanupCommand {
     async fn clean(&self) -> Result<()> {
         let ConnectedCluster { client, namespace } = self.cluster.connect().await?;
         if !self.cert_manager_secrets.is_empty() {
-            for name in
-                delete_cert_manager_secrets(&client, &namespace, &self.cert_manager_secrets).await?
-            {
+            let names: Vec<&str> = self
+                .cert_manager_secrets
+                .iter()
+                .map(String::as_str)
+                .collect();
+            let api = Api::namespaced(client, &namespace);
+            for secret in removal::delete_of_cert_manager(&api, &names).await {
+                let name = secret?.name.unwrap_or_default();
                 output::print_progress(format_args!("deleted Secret {name}"));
             }
             return Ok(());
@@ -285,17 +289,16 @@ impl Cleaner {
         if is_registered {
             return problems;
         }
-        let api: Api<Secret> = self.namespaced();
-        for secret in self.own_secrets().await {
-            let deleted = match secret {
-                Ok(metadata) => {
-                    let name = metadata.name.as_deref().unwrap_or_default();
-                    self.print_step(&format!("remove Secret {name}"));
-                    self.delete(&api, "Secret", &metadata).await
-                }
-                Err(error) => Err(error),
-            };
-            problems.extend(deleted.err().map(CleanupProblem::from));
+        for secret in
+            removal::delete_managed(&self.namespaced(), &self.secrets.both(), &self.owner).await
+        {
+            match secret {
+                Ok(secret) => self.print_step(&format!(
+                    "remove Secret {}",
+                    secret.name.unwrap_or_default()
+                )),
+                Err(error) => problems.push(error.into()),
+            }
         }
         if problems.is_empty()
             && let Err(error) = self.release_config().await

@@ -1,20 +1,15 @@
 //! Finds the objects of the operator that still exist, and the reason why each of them does.
 
 use futures::{StreamExt, stream};
-use k8s_openapi::api::core::v1::Secret;
-use kube::{Api, ResourceExt, api::ObjectMeta};
+use kube::ResourceExt;
 
 use super::{
     AT_ONCE, CONFIG, Cleaner,
     problem::{CleanupProblem, RemainingObject},
 };
 use crate::{
-    api::DEFAULT_CONFIG_NAME,
-    certs::secrets::{CA_SECRET, is_managed},
-    controllers::config::teardown,
-    k8s::call::CallError,
-    render::Component,
-    settings::{ClusterType, SecretNames},
+    api::DEFAULT_CONFIG_NAME, certs::secrets::removal, controllers::config::teardown,
+    render::Component, settings::ClusterType,
 };
 
 impl Cleaner {
@@ -49,7 +44,9 @@ impl Cleaner {
                 Err(error) => problems.push(error.into()),
             }
         }
-        for secret in self.own_secrets().await {
+        for secret in
+            removal::find_managed(&self.namespaced(), &self.secrets.both(), &self.owner).await
+        {
             match secret {
                 Ok(metadata) => remaining.push(RemainingObject {
                     object: format!("Secret {}", metadata.name.unwrap_or_default()),
@@ -59,23 +56,6 @@ impl Cleaner {
             }
         }
         (remaining, problems)
-    }
-
-    /// Returns the Secrets with the CA and the serving certificates, if the operator created them.
-    pub(super) async fn own_secrets(&self) -> Vec<Result<ObjectMeta, CallError>> {
-        let api: Api<Secret> = self.namespaced();
-        let SecretNames { operator, injector } = &self.secrets;
-        let mut secrets = Vec::new();
-        for name in [operator, injector, CA_SECRET] {
-            match self.read(&api, "Secret", name).await {
-                Ok(secret) => {
-                    let own = secret.filter(|secret| is_managed(secret, &self.owner));
-                    secrets.extend(own.map(|secret| Ok(secret.metadata)));
-                }
-                Err(error) => secrets.push(Err(error)),
-            }
-        }
-        secrets
     }
 }
 

@@ -212,13 +212,7 @@ impl Certificates {
 
     /// Deletes the operator's Secrets.
     pub(crate) async fn remove(&self, owner: &OwnerReference, report: &mut KeyReport) {
-        let input = SecretInput {
-            now: Timestamp::now(),
-            owner,
-            endpoints: &self.endpoints(true),
-            live: &[],
-        };
-        if let Err(error) = self.secrets.remove(input).await {
+        if let Err(error) = self.secrets.remove(owner).await {
             report.add_error("certificates", error);
         }
         self.metrics.forget_ca();

@@ -1,0 +1,72 @@
+//! Deletes the Secrets with the CA and the serving certificates. The controller and `sriov-operator cleanup` use the same functions.
+
+use k8s_openapi::{api::core::v1::Secret, apimachinery::pkg::apis::meta::v1::OwnerReference};
+use kube::{Api, api::ObjectMeta};
+
+use super::object::{self, is_managed};
+use crate::{
+    api::CA_SECRET,
+    k8s::call::{CallError, call, found, with_uid},
+};
+
+/// The metadata of each Secret that exists, and the error of each failed request.
+pub type SecretResults = Vec<Result<ObjectMeta, CallError>>;
+
+/// Returns the CA Secret and these serving Secrets, as far as the operator manages them.
+pub async fn find_managed(
+    api: &Api<Secret>,
+    serving: &[&str],
+    owner: &OwnerReference,
+) -> SecretResults {
+    let names = [serving, &[CA_SECRET]].concat();
+    find(api, &names, |secret| is_managed(secret, owner)).await
+}
+
+/// Deletes the Secrets that [`find_managed`] returns. Continues after an error.
+pub async fn delete_managed(
+    api: &Api<Secret>,
+    serving: &[&str],
+    owner: &OwnerReference,
+) -> SecretResults {
+    delete(api, find_managed(api, serving, owner).await).await
+}
+
+/// Deletes those of the Secrets that cert-manager has written, because it keeps the Secrets of deleted Certificates.
+pub async fn delete_of_cert_manager(api: &Api<Secret>, names: &[&str]) -> SecretResults {
+    delete(
+        api,
+        find(api, names, object::is_annotated_by_cert_manager).await,
+    )
+    .await
+}
+
+async fn find(
+    api: &Api<Secret>,
+    names: &[&str],
+    is_wanted: impl Fn(&Secret) -> bool,
+) -> SecretResults {
+    let mut results = Vec::new();
+    for name in names {
+        match found(call("read", format!("Secret {name}"), api.get(name)).await) {
+            Ok(secret) => {
+                results.extend(secret.filter(&is_wanted).map(|secret| Ok(secret.metadata)))
+            }
+            Err(error) => results.push(Err(error)),
+        }
+    }
+    results
+}
+
+async fn delete(api: &Api<Secret>, mut secrets: SecretResults) -> SecretResults {
+    for secret in &mut secrets {
+        let Ok(metadata) = secret else { continue };
+        let name = metadata.name.as_deref().unwrap_or_default();
+        let uid = with_uid(metadata.uid.as_deref().unwrap_or_default());
+        if let Err(error) =
+            found(call("delete", format!("Secret {name}"), api.delete(name, &uid)).await)
+        {
+            *secret = Err(error);
+        }
+    }
+    secrets
+}
