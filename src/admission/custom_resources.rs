@@ -15,6 +15,8 @@ use crate::{
     api,
     json_scan::{MAX_VALUES, decode_collection, has_more_values},
     names::MAX_SUBDOMAIN,
+    render::MUTATING_PATH,
+    render::VALIDATING_PATH,
     stores::{ClusterStores, Unavailable},
     text::{json_error, shorten},
     validate::{self, ResourceKind, Subject, Validation, ValidationSettings},
@@ -25,7 +27,7 @@ pub struct DefaultingWebhook;
 
 impl AdmissionWebhook for DefaultingWebhook {
     fn path(&self) -> &'static str {
-        "/mutating-custom-resource"
+        MUTATING_PATH
     }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult> {
@@ -92,7 +94,7 @@ impl ValidatingWebhook {
 
 impl AdmissionWebhook for ValidatingWebhook {
     fn path(&self) -> &'static str {
-        "/validating-custom-resource"
+        VALIDATING_PATH
     }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult> {

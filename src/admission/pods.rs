@@ -13,6 +13,7 @@ use super::{
 use crate::{
     field_error::{FieldError, join_errors},
     inject::{self, Injection, KnownNads, Nads, PodReview},
+    render::INJECTOR_PATH,
     settings::FailurePolicy,
     stores::PodStores,
 };
@@ -79,7 +80,7 @@ impl PodWebhook {
 
 impl AdmissionWebhook for PodWebhook {
     fn path(&self) -> &'static str {
-        "/mutate"
+        INJECTOR_PATH
     }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult> {

@@ -46,8 +46,12 @@ pub const RESERVED_VARIABLES: [&str; 5] = [
 ];
 /// The finalizer of networks, with which the operator deletes their NetworkAttachmentDefinitions.
 pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift.io";
-/// The node label that the DaemonSet of the device plugin selects: `Enabled` or `Disabled`.
+/// The node label that the DaemonSet of the device plugin selects.
 pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
+/// The value of [`DEVICE_PLUGIN_LABEL`] that starts the device plugin.
+pub const PLUGIN_ENABLED: &str = "Enabled";
+/// The value of [`DEVICE_PLUGIN_LABEL`] that stops the device plugin.
+pub const PLUGIN_DISABLED: &str = "Disabled";
 /// The annotation with which the config daemon keeps a device plugin from starting.
 pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.

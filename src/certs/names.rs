@@ -1,5 +1,6 @@
 //! The names of the webhook Services, and of the Secrets with their serving certificates.
 
+use crate::render::{INJECTOR_SERVICE, OPERATOR_SERVICE};
 use std::fmt;
 
 /// A Service that the API server calls webhooks through.
@@ -61,14 +62,6 @@ impl Endpoint {
         }
     }
 }
-
-/// The Service of the webhooks of the custom resources.
-pub const OPERATOR_SERVICE: &str = "operator-webhook-service";
-/// The Service of the injector.
-pub const INJECTOR_SERVICE: &str = "network-resources-injector-service";
-
-/// The Service of the metrics exporter, which Prometheus calls.
-pub const EXPORTER_SERVICE: &str = "sriov-network-metrics-exporter-service";
 
 /// The endpoints of the operator webhook and of the injector in a namespace.
 pub fn endpoints(namespace: &str, operator_secret: &str, injector_secret: &str) -> [Endpoint; 2] {

@@ -10,6 +10,8 @@ use kube::api::DynamicObject;
 use super::bundle::Bundle;
 use crate::{
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
+    render::INJECTOR_WEBHOOK_CONFIG,
+    render::OPERATOR_WEBHOOK_CONFIG,
     stores::{Cache, Caches},
 };
 
@@ -40,8 +42,8 @@ impl WebhookConfiguration {
     /// `metadata.name`.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::OperatorMutating | Self::OperatorValidating => "sriov-operator-webhook-config",
-            Self::Injector => "network-resources-injector-config",
+            Self::OperatorMutating | Self::OperatorValidating => OPERATOR_WEBHOOK_CONFIG,
+            Self::Injector => INJECTOR_WEBHOOK_CONFIG,
         }
     }
 

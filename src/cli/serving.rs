@@ -26,12 +26,13 @@ use crate::{
         self, AdmissionWebhook, DefaultingWebhook, PodWebhook, ReviewLimits, ValidatingWebhook,
     },
     certs::{
-        names::{self, OPERATOR_SERVICE},
+        names::{self},
         published::{PublishedWebhooks, WebhookConfiguration},
         serving::ServingStore,
     },
     health::{self, HealthChecks},
     metrics::{self, Metrics},
+    render::OPERATOR_SERVICE,
     server::{
         self, ListenerMetrics, ServerOptions, ServerShutdown,
         tls::{self, SharedTlsConfig},

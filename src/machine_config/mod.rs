@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The API group of MachineConfigs and MachineConfigPools.
-pub const MACHINES: &str = "machineconfiguration.openshift.io";
+pub const MACHINE_CONFIG_GROUP: &str = "machineconfiguration.openshift.io";
 /// The label that assigns a MachineConfig to a MachineConfigPool.
 pub const ROLE: &str = "machineconfiguration.openshift.io/role";
 /// The drop-in of the systemd unit. The directive is the same as that of the upstream operator, because a change reboots the nodes.

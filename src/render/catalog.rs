@@ -40,6 +40,24 @@ pub(super) const ADMISSION: &str = "admissionregistration.k8s.io/v1";
 pub(super) const MONITORING: &str = "monitoring.coreos.com/v1";
 pub(super) const MACHINE_CONFIGURATION: &str = "machineconfiguration.openshift.io/v1";
 
+/// The DaemonSet of the config daemon, and the label `app` of its pods.
+pub const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
+/// The DaemonSet of the device plugin, and the label `app` of its pods.
+pub const DEVICE_PLUGIN: &str = "sriov-device-plugin";
+/// The Service of the webhooks of the custom resources.
+pub const OPERATOR_SERVICE: &str = "operator-webhook-service";
+pub const INJECTOR_SERVICE: &str = "network-resources-injector-service";
+/// The Service of the metrics exporter, which Prometheus calls.
+pub const EXPORTER_SERVICE: &str = "sriov-network-metrics-exporter-service";
+/// The mutating and the validating webhook configuration of the custom resources.
+pub const OPERATOR_WEBHOOK_CONFIG: &str = "sriov-operator-webhook-config";
+pub const INJECTOR_WEBHOOK_CONFIG: &str = "network-resources-injector-config";
+
+/// The paths that the webhook configurations name.
+pub const INJECTOR_PATH: &str = "/mutate";
+pub const MUTATING_PATH: &str = "/mutating-custom-resource";
+pub const VALIDATING_PATH: &str = "/validating-custom-resource";
+
 /// The `ConfigMap` that the operator creates with the injector. The operator keeps it if the injector is disabled, and deletes it with the
 /// config.
 pub const SWITCHES: ObjectName = object(CORE, "ConfigMap", "nri-control-switches");

@@ -23,7 +23,11 @@ use std::fmt;
 
 use serde_json::Value;
 
-pub use catalog::{DEVICE_PLUGIN_CONFIG, ObjectName, SWITCHES};
+pub use catalog::{
+    CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE, INJECTOR_PATH,
+    INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
+    OPERATOR_WEBHOOK_CONFIG, ObjectName, SWITCHES, VALIDATING_PATH,
+};
 pub use component::Component;
 pub use context::{Owner, Owners, Registration, RenderInput};
 pub use error::{ComponentError, RenderError};

@@ -28,12 +28,9 @@ use crate::{
         collection::Collection,
         reflectors::Reflectors,
     },
-    machine_config::MACHINES,
     network_definition::RESOURCE_ANNOTATION,
+    render::SWITCHES,
 };
-
-/// The `ConfigMap` that changes how the injector works, in the operator's namespace.
-pub const SWITCHES: &str = "nri-control-switches";
 
 impl Cache<SriovOperatorConfig> {
     /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing that `cleanup` removes.
@@ -139,7 +136,7 @@ impl Caches {
     pub fn switches(&self, start_up: ControlSwitches) -> Cache<LoadedControlSwitches> {
         let config_map = Collection::of::<ConfigMap>(Some(&self.namespace))
             .required()
-            .named(SWITCHES);
+            .named(SWITCHES.name);
         self.reflectors.cache_with(config_map, move |text| {
             let ConfigMapData { data } = from_json(text)?;
             let text = data.as_ref().and_then(|data| data.get(CONFIG_KEY));
@@ -193,14 +190,12 @@ impl Caches {
 
     /// OpenShift: the MachineConfigPools.
     pub fn machine_pools(&self) -> Cache<MachinePool> {
-        self.get(Collection::new(format!(
-            "/apis/{MACHINES}/v1/machineconfigpools"
-        )))
+        self.get(Collection::new(Kind::MACHINE_CONFIG_POOL.path("")))
     }
 
     /// OpenShift: the metadata of the MachineConfigs. Rendered MachineConfigs have megabytes.
     pub fn machine_configs(&self) -> Cache<MachineConfigSummary> {
-        let configs = Collection::new(format!("/apis/{MACHINES}/v1/machineconfigs"));
+        let configs = Collection::new(Kind::MACHINE_CONFIG.path(""));
         self.get(configs.metadata_only())
     }
 

@@ -29,7 +29,7 @@ pub use crate::k8s::{
     cache::{Cache, CacheStatus, Cached, Change},
     object::Key,
 };
-pub use caches::{Caches, SWITCHES};
+pub use caches::Caches;
 pub use cluster::{ClusterStores, Unavailable};
 pub use matched_nodes::StoredStatus;
 pub use nad_list::NadListError;
@@ -43,9 +43,6 @@ pub use policies::{StoredPolicy, SupportedNics};
 pub use pools::StoredPool;
 pub(crate) use stored_nad::NadOwner;
 pub use stored_nad::StoredNad;
-
-/// The name of the `DaemonSet` of the config daemon.
-pub const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
 
 /// Returns the node selector of a `DaemonSet`.
 pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>> {

@@ -23,11 +23,13 @@ use crate::{
         protocol::{has_drain_request, is_draining_or_drained},
     },
     inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
+    render::CONFIG_DAEMON,
     render::DEVICE_PLUGIN_CONFIG,
+    render::SWITCHES,
     rollout_hold::CanaryMark,
     rollout_plan::ReportedNode,
     settings::Settings,
-    stores::{CONFIG_DAEMON, NodeSummary, SWITCHES},
+    stores::NodeSummary,
     validate::ResourceKind,
 };
 
@@ -141,7 +143,7 @@ impl ClusterState {
             "Node" if NodeSummary::deserialize(object).is_ok_and(|node| node.is_down) => {
                 self.down_nodes.insert(name.to_owned());
             }
-            "ConfigMap" if namespace == self.namespace && name == SWITCHES => {
+            "ConfigMap" if namespace == self.namespace && name == SWITCHES.name => {
                 let text = object["data"][CONFIG_KEY].as_str();
                 let loaded = LoadedControlSwitches::parse(text, &start_up_switches(injector));
                 self.switches = loaded.switches;

@@ -9,13 +9,15 @@ use serde_json::Value;
 
 use super::{cluster_state::ClusterState, operator_settings, schema::plural};
 use crate::{
+    
     api::API_VERSION,
     cli::{client::ConnectedCluster, output::print_to_stderr},
     cluster::supported_nics,
     k8s::{apply::Kind, call::call, collection::Collection},
+    render::CONFIG_DAEMON,
     render::DEVICE_PLUGIN_CONFIG,
+    render::SWITCHES,
     settings::GivenSettings,
-    stores::{CONFIG_DAEMON, SWITCHES},
     text::json_error,
     validate::ResourceKind,
 };
@@ -69,7 +71,7 @@ pub(crate) async fn read_each(
     if has("Pod") {
         let path = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
         collections.push(("NetworkAttachmentDefinition", Collection::new(path)));
-        collections.push(config_map(SWITCHES));
+        collections.push(config_map(SWITCHES.name));
     }
     for (kind, collection) in collections {
         list(client, &collection, |mut item: Value| {

@@ -23,7 +23,7 @@ use crate::{
         apply::Kind,
         call::{CallError, call, found, with_uid},
     },
-    machine_config::MACHINES,
+    machine_config::MACHINE_CONFIG_GROUP,
 };
 
 /// A change that removes what the operator wrote on one node.
@@ -64,7 +64,7 @@ impl Cleaner {
         if let Err(error) = self.patch_nodes().await {
             self.problems.push(error.into());
         }
-        let version = format!("{MACHINES}/v1");
+        let version = format!("{MACHINE_CONFIG_GROUP}/v1");
         let kinds = self.client.list_api_group_resources(&version);
         match call("look for", &version, kinds).await {
             Ok(_) => self.resume_pools().await,

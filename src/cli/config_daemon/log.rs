@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::known_errors::{self, KnownError};
 use crate::{
     cli::part::{Part, read_part},
-    stores::CONFIG_DAEMON,
+    render::CONFIG_DAEMON,
     text::{one_line, shorten},
 };
 

@@ -19,11 +19,13 @@ use crate::{
         apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
         call::call,
     },
+    render::CONFIG_DAEMON,
+    render::SWITCHES,
     render::{
         self, Component, DesiredComponent, Owner, Owners, Registration, RenderInput, Renderer,
     },
     settings::{CertificateMode, Settings},
-    stores::{CONFIG_DAEMON, SWITCHES, node_selector},
+    stores::node_selector,
 };
 
 /// How many objects are read at the same time.
@@ -100,7 +102,7 @@ async fn deployment_steps(
     let daemon: Option<DaemonSet> = cluster.get(CONFIG_DAEMON).await?;
     let deployed = daemon.as_ref().and_then(node_selector);
     let [mutating, validating, injector] = registrations(cluster, settings).await?;
-    let switches = cluster.live("ConfigMap", &cluster.namespace, SWITCHES);
+    let switches = cluster.live("ConfigMap", &cluster.namespace, SWITCHES.name);
     let switches = switches.and_then(|switches| switches["data"][CONFIG_KEY].as_str());
     let start_up = start_up_switches(&settings.admission.injector);
     let platform = &cluster.platform;

@@ -35,8 +35,8 @@ use crate::{
     },
     k8s::{apply::Kind, lease::LEASE_NAME, pod::find_pod},
     network_definition::NetworkKind,
+    render::CONFIG_DAEMON,
     settings::SecretNames,
-    stores::CONFIG_DAEMON,
 };
 
 /// The most config daemons whose log is read.

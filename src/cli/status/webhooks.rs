@@ -14,14 +14,12 @@ use serde_json::Value;
 
 use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
-    certs::{
-        bundle::Bundle,
-        names::{INJECTOR_SERVICE, OPERATOR_SERVICE},
-        published::WebhookConfiguration,
-    },
+    certs::{ bundle::Bundle, published::WebhookConfiguration},
     cli::part::{Part, find},
     k8s::pod::{has_labels, is_ready},
     render::Component,
+    render::INJECTOR_SERVICE,
+    render::OPERATOR_SERVICE,
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

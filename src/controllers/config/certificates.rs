@@ -13,7 +13,7 @@ use crate::{
     certs::{
         bundle::Bundle,
         lifetimes::Validity,
-        names::{self, EXPORTER_SERVICE, Endpoint, ServiceName},
+        names::{self, Endpoint, ServiceName},
         published::{PublishedWebhooks, WebhookConfiguration},
         secrets::{
             CertificateChange, NewIssuer, SecretError, SecretInput, SecretOutcome, SecretReconciler,
@@ -23,6 +23,7 @@ use crate::{
     controllers::Context,
     metrics::Metrics,
     render::Component,
+    render::EXPORTER_SERVICE,
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 

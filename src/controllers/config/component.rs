@@ -20,8 +20,9 @@ use crate::{
         apply::{Applied, Applier, Error, ObjectRef},
         events::Reason,
     },
+    render::CONFIG_DAEMON,
     render::{Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput, Rendered},
-    stores::{CONFIG_DAEMON, node_selector},
+    stores::node_selector,
 };
 
 /// Deploys components. A component does not wait for another one.

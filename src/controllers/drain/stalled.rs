@@ -22,8 +22,9 @@ use crate::{
         pod::{is_for_node, why_not_running},
     },
     metrics::Metrics,
+    render::CONFIG_DAEMON,
     rollout_status::ProgressTimeout,
-    stores::{CONFIG_DAEMON, Cached, NodeStateSummary},
+    stores::{Cached, NodeStateSummary},
     text::{ShortList, node_count},
 };
 

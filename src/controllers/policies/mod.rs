@@ -62,11 +62,12 @@ use crate::{
         self,
         placement::{DaemonPlacement, daemon_selector, find_placement, has_managed_bridges},
     },
+    render::CONFIG_DAEMON,
     rollout_hold::{HoldReason, rollout_settings},
     rollout_status::ProgressTimeout,
     stores::{
-        CONFIG_DAEMON, Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy,
-        StoredPool, node_selector,
+        Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool,
+        node_selector,
     },
 };
 

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     api::SriovNetworkNodeStateSpec,
+    api::{PLUGIN_DISABLED, PLUGIN_ENABLED},
     controllers::{
         drift::WriteCause,
         node_delays::{NewSpec, NodeDelay},
@@ -24,14 +25,13 @@ use crate::{
     stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
 };
 
-/// The label of the Node if the device plugin runs there.
-const ENABLED: &str = "Enabled";
-/// The label of the Node if the device plugin does not run there.
-const DISABLED: &str = "Disabled";
-
 /// Returns the value of the Node's label that starts or stops the device plugin.
 pub(crate) fn plugin_label(plan: &NodePlan) -> &'static str {
-    if plan.enabled { ENABLED } else { DISABLED }
+    if plan.enabled {
+        PLUGIN_ENABLED
+    } else {
+        PLUGIN_DISABLED
+    }
 }
 
 /// Returns whether a spec with this hash can change the node. `known` is the node state, or the deleted one. If there is none, a new
@@ -76,12 +76,13 @@ impl NodePolicies {
         };
         self.delays
             .update(name, |delay| delay.has_conflict = retry_in.is_some());
-        let has_plugin = label.as_deref() == Some(ENABLED);
-        let mut is_configured = false;
-        let edit = self.plugin_edit(name, &plan, |had_key| {
-            is_configured = had_key;
-            // A running device plugin reads its configuration once. If the node state changes, the config daemon restarts it.
-            has_spec && had_key && has_plugin
+        let has_plugin = label.as_deref() == Some(PLUGIN_ENABLED);
+        let stored_key = self.plugin.get(name);
+        let is_configured = stored_key.is_some();
+        // A running device plugin reads its configuration once. If the node state changes, the config daemon restarts it.
+        let restart = has_spec && is_configured && has_plugin;
+        let edit = plan.resources.as_ref().and_then(|resources| {
+            PluginEdit::of_resources(name, resources, stored_key.as_deref(), restart)
         });
         // A repair restores what the node had before, so that nothing holds it.
         let is_new = cause == Some(WriteCause::Wanted) && is_new_spec(known, has_plugin, spec_hash);
@@ -227,7 +228,7 @@ impl NodePolicies {
         state: Option<&Cached<NodeStateSummary>>,
         selected: &SelectedNode,
     ) -> Result<Outcome, NodeWriteError> {
-        if state.is_none() && selected.label.as_deref() == Some(ENABLED) {
+        if state.is_none() && selected.label.as_deref() == Some(PLUGIN_ENABLED) {
             // Without a node state, the config daemon changes nothing. With an empty one, it deletes the virtual functions.
             return Ok(Outcome::Done);
         }
@@ -249,7 +250,11 @@ impl NodePolicies {
             }
         }
         let is_enabled = state.is_some_and(|state| state.written.configures);
-        let label = if is_enabled { ENABLED } else { DISABLED };
+        let label = if is_enabled {
+            PLUGIN_ENABLED
+        } else {
+            PLUGIN_DISABLED
+        };
         if selected.label.as_deref() != Some(label) {
             self.writer.set_label(name, Some(label)).await?;
         }
@@ -287,20 +292,6 @@ impl NodePolicies {
                     .record_once(&about, Reason::VirtualFunctionsMissing, &note);
             }
         }
-    }
-
-    /// Returns the change of the node's key in the ConfigMap, if there is one. `restarts` gets whether the node had a key before,
-    /// and returns whether the device plugin must restart.
-    fn plugin_edit(
-        &self,
-        name: &str,
-        plan: &NodePlan,
-        restarts: impl FnOnce(bool) -> bool,
-    ) -> Option<PluginEdit> {
-        let resources = plan.resources.as_ref()?;
-        let stored = self.plugin.get(name);
-        let restart = restarts(stored.is_some());
-        PluginEdit::of_resources(name, resources, stored.as_deref(), restart)
     }
 }
 

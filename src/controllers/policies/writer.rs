@@ -21,12 +21,10 @@ use crate::{
         call::{CallSlots, found, with_uid},
         collection::Collection,
     },
+    render::DEVICE_PLUGIN,
     stores::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
     text::json_error,
 };
-
-/// The label selector of the pods of the device plugin.
-const PLUGIN_PODS: &str = "app=sriov-device-plugin";
 
 /// Why the objects of a node could not be written.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -212,7 +210,7 @@ impl NodeWriter {
     /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which read the new configuration.
     pub(crate) async fn restart_plugin(&self, node: &str) -> Result<(), Error> {
         let params = ListParams::default()
-            .labels(PLUGIN_PODS)
+            .labels(&format!("app={DEVICE_PLUGIN}"))
             .fields(&format!("spec.nodeName={node}"));
         let what = format!("the device plugins on node {node}");
         let pods = self

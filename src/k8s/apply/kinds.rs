@@ -1,5 +1,6 @@
 //! The kinds of objects that have no Rust type: their paths, and how the operator watches them.
 
+use crate::machine_config::MACHINE_CONFIG_GROUP;
 use kube::{
     Api, Client, Resource,
     api::{ApiResource, DynamicObject},
@@ -37,7 +38,6 @@ pub(super) enum KindWatch {
 const RBAC: &str = "rbac.authorization.k8s.io";
 const ADMISSION: &str = "admissionregistration.k8s.io";
 const MONITORING: &str = "monitoring.coreos.com";
-const MACHINES: &str = "machineconfiguration.openshift.io";
 
 /// The kinds of all objects that a component can have.
 pub(super) static KINDS: [Kind; 14] = [
@@ -72,9 +72,13 @@ impl Kind {
         "ValidatingWebhookConfiguration",
         "validatingwebhookconfigurations",
     );
-    pub const MACHINE_CONFIG: Self = Self::in_cluster(MACHINES, "MachineConfig", "machineconfigs");
-    pub const MACHINE_CONFIG_POOL: Self =
-        Self::in_cluster(MACHINES, "MachineConfigPool", "machineconfigpools");
+    pub const MACHINE_CONFIG: Self =
+        Self::in_cluster(MACHINE_CONFIG_GROUP, "MachineConfig", "machineconfigs");
+    pub const MACHINE_CONFIG_POOL: Self = Self::in_cluster(
+        MACHINE_CONFIG_GROUP,
+        "MachineConfigPool",
+        "machineconfigpools",
+    );
     pub const NETWORK_ATTACHMENT_DEFINITION: Self = Self::in_namespace(
         "k8s.cni.cncf.io",
         "NetworkAttachmentDefinition",
@@ -147,7 +151,7 @@ impl Kind {
         match (self.kind, self.group) {
             ("Role" | "ClusterRole", _) => KindWatch::Never,
             ("DaemonSet" | "Service", _) => KindWatch::All,
-            (_, ADMISSION | MACHINES) => KindWatch::ByName,
+            (_, ADMISSION | MACHINE_CONFIG_GROUP) => KindWatch::ByName,
             _ => KindWatch::ByLabel,
         }
     }

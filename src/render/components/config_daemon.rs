@@ -4,7 +4,7 @@ use crate::{
     api::RESERVED_VARIABLES,
     render::{
         ComponentError, RenderInput, RenderWarning,
-        catalog::{APPS, object},
+        catalog::{APPS, CONFIG_DAEMON, object},
         context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -12,7 +12,7 @@ use crate::{
 
 pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "config-daemon",
-    objects: &[object(APPS, "DaemonSet", "sriov-network-config-daemon")],
+    objects: &[object(APPS, "DaemonSet", CONFIG_DAEMON)],
     former_objects: &[],
     is_enabled: |_| true,
     values,

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::{
+    api::PLUGIN_ENABLED,
     api::{DEVICE_PLUGIN_LABEL, features::Feature},
     render::{
         ComponentError, RenderInput,
-        catalog::{APPS, CORE, RBAC, object},
+        catalog::{APPS, CORE, DEVICE_PLUGIN, RBAC, object},
         context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -17,7 +18,7 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     objects: &[
         object(CORE, "ServiceAccount", "sriov-device-plugin"),
         object(RBAC, "RoleBinding", "sriov-operator-device-plugin"),
-        object(APPS, "DaemonSet", "sriov-device-plugin"),
+        object(APPS, "DaemonSet", DEVICE_PLUGIN),
     ],
     former_objects: &[
         object(RBAC, "Role", "sriov-plugin"),
@@ -40,7 +41,7 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         .node_selector()
         .cloned()
         .unwrap_or_else(|| BTreeMap::from([("kubernetes.io/os".to_owned(), "linux".to_owned())]));
-    node_selector.insert(DEVICE_PLUGIN_LABEL.to_owned(), "Enabled".to_owned());
+    node_selector.insert(DEVICE_PLUGIN_LABEL.to_owned(), PLUGIN_ENABLED.to_owned());
     Ok(Some(
         ComponentValues::default().with("node_selector", node_selector)?,
     ))

@@ -7,7 +7,10 @@ use crate::{
     api::features::Feature,
     render::{
         ComponentError, RenderInput,
-        catalog::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
+        catalog::{
+            ADMISSION, APPS, CORE, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, NETWORKING, RBAC,
+            object,
+        },
         conditions::MatchCondition,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -17,7 +20,7 @@ use crate::{
 pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "injector",
     objects: &[
-        object(CORE, "Service", "network-resources-injector-service"),
+        object(CORE, "Service", INJECTOR_SERVICE),
         object(CORE, "ServiceAccount", "network-resources-injector-sa"),
         object(RBAC, "ClusterRoleBinding", "sriov-operator-injector"),
         object(RBAC, "RoleBinding", "sriov-operator-injector"),
@@ -30,7 +33,7 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
         object(
             ADMISSION,
             "MutatingWebhookConfiguration",
-            "network-resources-injector-config",
+            INJECTOR_WEBHOOK_CONFIG,
         ),
     ],
     former_objects: &[

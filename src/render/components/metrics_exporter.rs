@@ -4,7 +4,7 @@ use crate::{
     api::features::{Feature, Features},
     render::{
         ComponentError, RenderInput, RenderWarning,
-        catalog::{APPS, CORE, MONITORING, RBAC, object},
+        catalog::{APPS, CORE, EXPORTER_SERVICE, MONITORING, RBAC, object},
         context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -20,7 +20,7 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
             "ClusterRoleBinding",
             "sriov-operator-metrics-exporter",
         ),
-        object(CORE, "Service", "sriov-network-metrics-exporter-service"),
+        object(CORE, "Service", EXPORTER_SERVICE),
         object(APPS, "DaemonSet", "sriov-network-metrics-exporter"),
         object(RBAC, "RoleBinding", "sriov-operator-prometheus"),
         object(

@@ -4,7 +4,10 @@ use super::webhook::Webhook;
 use crate::{
     render::{
         ComponentError, RenderInput,
-        catalog::{ADMISSION, APPS, CORE, NETWORKING, RBAC, object},
+        catalog::{
+            ADMISSION, APPS, CORE, NETWORKING, OPERATOR_SERVICE, OPERATOR_WEBHOOK_CONFIG, RBAC,
+            object,
+        },
         conditions,
         definition::{ComponentDefinition, ComponentValues},
     },
@@ -14,7 +17,7 @@ use crate::{
 pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "operator-webhook",
     objects: &[
-        object(CORE, "Service", "operator-webhook-service"),
+        object(CORE, "Service", OPERATOR_SERVICE),
         object(CORE, "ServiceAccount", "operator-webhook-sa"),
         object(RBAC, "ClusterRoleBinding", "sriov-operator-webhook"),
         object(RBAC, "RoleBinding", "sriov-operator-webhook"),
@@ -27,12 +30,12 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
         object(
             ADMISSION,
             "MutatingWebhookConfiguration",
-            "sriov-operator-webhook-config",
+            OPERATOR_WEBHOOK_CONFIG,
         ),
         object(
             ADMISSION,
             "ValidatingWebhookConfiguration",
-            "sriov-operator-webhook-config",
+            OPERATOR_WEBHOOK_CONFIG,
         ),
     ],
     former_objects: &[

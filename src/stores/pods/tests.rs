@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     inject::CONFIG_KEY,
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
-    stores::SWITCHES,
+    render::SWITCHES,
 };
 
 const ALL: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
@@ -34,7 +34,7 @@ fn nad(namespace: &str, name: &str, resource: &str) -> Value {
 }
 
 fn switches(text: &str) -> Value {
-    json!({ "metadata": { "name": SWITCHES, "namespace": "sriov" }, "data": { CONFIG_KEY: text } })
+    json!({ "metadata": { "name": SWITCHES.name, "namespace": "sriov" }, "data": { CONFIG_KEY: text } })
 }
 
 /// Stores whose caches nobody fills, and the task that would.
@@ -147,14 +147,14 @@ async fn without_their_config_map_the_switches_have_their_defaults() {
     sleep(Duration::from_secs(1)).await;
     assert!(!watch.has_changed().unwrap(), "the switches did not change");
 
-    api.delete(CONFIG_MAPS, SWITCHES);
+    api.delete(CONFIG_MAPS, SWITCHES.name);
     sleep(Duration::from_secs(1)).await;
     assert!(stores.switches().switches.hugepages);
     assert!(stores.switches().ignored.is_empty());
 
     api.put(CONFIG_MAPS, switches(off));
     sleep(Duration::from_secs(1)).await;
-    api.compact(|api| api.delete(CONFIG_MAPS, SWITCHES));
+    api.compact(|api| api.delete(CONFIG_MAPS, SWITCHES.name));
     sleep(Duration::from_secs(30)).await;
     assert!(
         stores.switches().switches.hugepages,

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::facts::{DEVICE_PLUGIN, NodeFacts, name_of};
+use super::facts::{NodeFacts, name_of};
 use crate::{
+    api::PLUGIN_ENABLED,
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, WAIT_FOR_CONFIG},
     cli::explain::{
         devices::devices,
@@ -14,6 +15,7 @@ use crate::{
     cluster::vf_range::VfRange,
     field_error::annotation_path,
     k8s::pod::why_not_running,
+    render::DEVICE_PLUGIN,
     render::DEVICE_PLUGIN_CONFIG,
     settings::DEFAULT_RESOURCE_PREFIX,
 };
@@ -59,7 +61,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
     let label = facts
         .labels()
         .and_then(|labels| labels.get(DEVICE_PLUGIN_LABEL));
-    if label.is_none_or(|label| label != "Enabled") {
+    if label.is_none_or(|label| label != PLUGIN_ENABLED) {
         let field = format!("metadata.labels[{DEVICE_PLUGIN_LABEL}]");
         let value = label.map_or("missing", String::as_str);
         return (

@@ -1,7 +1,7 @@
 //! The config daemon reports success. Do the NICs have the wanted settings?
 
 use super::facts::{NodeFacts, name_of};
-use crate::{cli::explain::explanation::Explanation, stores::CONFIG_DAEMON};
+use crate::{cli::explain::explanation::Explanation, render::CONFIG_DAEMON};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let settled = facts.settled_state();

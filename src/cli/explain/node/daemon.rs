@@ -4,7 +4,8 @@ use super::facts::{NodeFacts, name_of};
 use crate::{
     cli::explain::explanation::{Evidence, Explanation},
     k8s::pod::why_not_running,
-    stores::{CONFIG_DAEMON, node_selector},
+    render::CONFIG_DAEMON,
+    stores::node_selector,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -20,12 +20,10 @@ use crate::{
         part::Part,
     },
     k8s::pod::find_pod,
+    render::CONFIG_DAEMON,
     rollout_plan::{ReportedNode, first_difference},
-    stores::CONFIG_DAEMON,
 };
 
-/// The value of the label `app` of the device plugins.
-pub(super) const DEVICE_PLUGIN: &str = "sriov-device-plugin";
 /// The config daemon and the kubelet notice a change within this time.
 const SETTLING: SignedDuration = SignedDuration::from_mins(1);
 /// The objects on which the answers about a node are based.

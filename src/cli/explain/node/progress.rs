@@ -7,7 +7,7 @@ use crate::{
         config_daemon::{known_errors, log::DaemonLog, progress::DaemonProgress},
         explain::explanation::{Evidence, Explanation},
     },
-    stores::CONFIG_DAEMON,
+    render::CONFIG_DAEMON,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

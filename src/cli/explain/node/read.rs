@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 use jiff::Timestamp;
 use kube::api::ListParams;
 
-use super::facts::{DEVICE_PLUGIN, NodeFacts, name_of};
+use super::facts::{NodeFacts, name_of};
 use crate::{
     cli::{
         config_daemon::{log::DaemonLog, progress::DaemonProgress},
@@ -13,8 +13,9 @@ use crate::{
         part::Part,
     },
     k8s::pod::find_pod,
+    render::CONFIG_DAEMON,
+    render::DEVICE_PLUGIN,
     render::DEVICE_PLUGIN_CONFIG,
-    stores::CONFIG_DAEMON,
 };
 
 impl NodeFacts {

@@ -4,13 +4,13 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::facts::DEVICE_PLUGIN;
 use super::*;
 use crate::{
     api::DEVICE_PLUGIN_LABEL,
     cli::part::Part,
     drain::{CURRENT_STATE, DESIRED_STATE},
-    stores::CONFIG_DAEMON,
+    render::CONFIG_DAEMON,
+    render::DEVICE_PLUGIN,
 };
 
 const WORKER: &str = "node-role.kubernetes.io/worker";

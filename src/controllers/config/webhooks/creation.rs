@@ -17,6 +17,8 @@ use super::{
 use crate::{
     certs::webhook_call::{WebhookCallError, call_webhook},
     render::Component,
+    render::INJECTOR_PATH,
+    render::VALIDATING_PATH,
 };
 
 /// How long the operator tries to call a webhook. Then it registers the webhook anyway, because the Service may be unreachable
@@ -82,8 +84,8 @@ impl Webhooks {
             return Some("its Service".to_owned());
         };
         let path = match webhook.component {
-            Component::Injector => "/mutate",
-            _ => "/validating-custom-resource",
+            Component::Injector => INJECTOR_PATH,
+            _ => VALIDATING_PATH,
         };
         let (address, name) = (SocketAddr::new(address, 443), &webhook.endpoint.service);
         let error = match call_webhook(address, name, path, webhook.bundle_for_calls()).await {
