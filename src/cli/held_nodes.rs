@@ -1,7 +1,7 @@
 //! The nodes whose changes wait, and why. The commands compute this with the functions of the operator, because only its process knows the
 //! decisions.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use anyhow::Result;
 use jiff::Timestamp;
@@ -9,14 +9,8 @@ use kube::{Api, api::ListParams};
 use serde::Serialize;
 
 use super::{
-    check::{
-        cluster_state::{ClusterState, DaemonState},
-        live,
-        node_states::NodeStatePlanner,
-        operator_settings,
-    },
+    check::{cluster_state::ClusterState, live, node_states::NodeStatePlanner, operator_settings},
     client::ConnectedCluster,
-    config_daemon::progress::DaemonProgress,
     part::READ_TIMEOUT,
 };
 use crate::{
@@ -27,9 +21,10 @@ use crate::{
     k8s::call::call_within,
     node_state::hash_spec,
     rollout_hold::{
-        CanaryProgress, CurrentHolds, HeldNodeView, HoldDecision, PendingChange, RolloutState,
+        CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState,
         decide, needs_drain, rollout_settings,
     },
+    rollout_status::ProgressTimeout,
     settings::GivenSettings,
     stores::StoredPool,
     validate::ResourceKind,
@@ -87,18 +82,13 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
     names.sort_unstable();
     let nodes = names.into_iter().filter_map(|name| {
         let node = state.cluster.nodes().get(name)?;
-        let daemon = state.daemon(name)?;
-        Some(HeldNodeView {
-            name,
+        Some(RolloutNode {
             pools: holds.pools_of(|key| node.label(key)),
             change: pending_change(state, &planner, name),
-            waits_for_drain: daemon.waits_for_drain,
-            canary: daemon.canary,
-            is_draining_or_drained: daemon.is_draining_or_drained,
-            progress: progress(daemon, state.down_nodes.contains(name)),
+            ..rollout_node(state, name, now)?
         })
     });
-    let nodes: Vec<HeldNodeView<'_>> = nodes.collect();
+    let nodes: Vec<RolloutNode<'_>> = nodes.collect();
     let decisions = decide(&RolloutState {
         pools: &pools,
         config: &config,
@@ -149,15 +139,25 @@ fn pending_change(
     })
 }
 
-fn progress(daemon: &DaemonState, is_down: bool) -> CanaryProgress {
-    match &daemon.progress {
-        DaemonProgress::Failed(error) => CanaryProgress::Failed {
-            reason: error.clone(),
-        },
-        _ if daemon.is_degraded => CanaryProgress::Failed {
-            reason: "its config daemon makes no progress".to_owned(),
-        },
-        DaemonProgress::Finished => CanaryProgress::of_configured(is_down),
-        _ => CanaryProgress::Working { fails_at: None },
+/// Returns a node with the progress of its config daemon. `None` if it has no node state.
+fn rollout_node<'a>(
+    state: &ClusterState,
+    name: &'a str,
+    now: Timestamp,
+) -> Option<RolloutNode<'a>> {
+    let daemon = state.daemon(name)?;
+    // Only the operator knows its time limit. Its condition says if the time is over.
+    let timeout = ProgressTimeout(if daemon.is_degraded {
+        Duration::ZERO
+    } else {
+        Duration::MAX
+    });
+    let mut node = daemon
+        .summary
+        .rollout_node(name, state.nodes.get(name), timeout, now);
+    // The operator remembers a failure while the config daemon tries again.
+    if let Some(error) = &daemon.error {
+        node.progress = CanaryProgress::of_error(error);
     }
+    Some(node)
 }

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::{
     canary_mark::MarkChange,
-    decision::{CanaryProgress, HeldNodeView, HoldDecision, RolloutDecisions, RolloutState},
+    decision::{CanaryProgress, HoldDecision, RolloutDecisions, RolloutNode, RolloutState},
     hold::{Hold, HoldReason},
 };
 use crate::{
@@ -21,9 +21,9 @@ pub(super) struct CanaryGroup<'a> {
     /// True if a node has a pending change.
     pub(super) is_pending: bool,
     /// The nodes with a new spec that nothing else holds, sorted by name.
-    pub(super) free: Vec<&'a HeldNodeView<'a>>,
+    pub(super) free: Vec<&'a RolloutNode<'a>>,
     /// The nodes that changed first.
-    pub(super) canaries: Vec<&'a HeldNodeView<'a>>,
+    pub(super) canaries: Vec<&'a RolloutNode<'a>>,
 }
 
 impl<'a> CanaryGroup<'a> {
@@ -61,7 +61,7 @@ impl<'a> CanaryGroup<'a> {
         }
     }
 
-    fn mark_change(&self, node: &HeldNodeView<'_>, state: &RolloutState<'_>) -> Option<MarkChange> {
+    fn mark_change(&self, node: &RolloutNode<'_>, state: &RolloutState<'_>) -> Option<MarkChange> {
         if !self.is_pending {
             return state.is_complete.then_some(MarkChange::Remove);
         }

@@ -32,19 +32,19 @@ pub enum CanaryProgress {
 }
 
 impl CanaryProgress {
-    /// Returns the progress of a configured node. A node that is down keeps its last report, although the change may have cut its network.
-    pub fn of_configured(is_down: bool) -> Self {
-        if is_down {
-            let reason = "the Node is not ready".to_owned();
-            return Self::Failed { reason };
+    /// Returns the progress of a node whose config daemon reports this error, which can be empty.
+    pub fn of_error(error: &str) -> Self {
+        let mut reason = "its config daemon reports an error".to_owned();
+        if !error.is_empty() {
+            reason = format!("{reason}: {error}");
         }
-        Self::Ready
+        Self::Failed { reason }
     }
 }
 
 /// A node with a pending change, a drain that has not begun, or a canary mark.
 #[derive(Clone, Debug, Default)]
-pub struct HeldNodeView<'a> {
+pub struct RolloutNode<'a> {
     pub name: &'a str,
     /// The pools that select the node, see [`CurrentHolds::pools_of`](super::CurrentHolds::pools_of).
     pub pools: Vec<usize>,
@@ -88,7 +88,7 @@ pub struct RolloutState<'a> {
     pub pools: &'a [Pool],
     pub config: &'a RolloutSettings,
     /// Sorted by name.
-    pub nodes: &'a [HeldNodeView<'a>],
+    pub nodes: &'a [RolloutNode<'a>],
     /// False if some nodes were not compared with their node state yet.
     pub is_complete: bool,
     pub now: Timestamp,

@@ -36,7 +36,7 @@ use canaries::CanaryGroup;
 pub use canary_mark::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark, MarkChange};
 pub use current::CurrentHolds;
 pub use decision::{
-    CanaryProgress, HeldNodeView, HoldDecision, PendingChange, RolloutDecisions, RolloutState,
+    CanaryProgress, HoldDecision, PendingChange, RolloutDecisions, RolloutNode, RolloutState,
 };
 pub use effect::needs_drain;
 pub use hold::{Hold, HoldReason};
@@ -48,7 +48,7 @@ pub fn rollout_settings(config: Option<&SriovOperatorConfig>) -> RolloutSettings
 }
 
 /// Returns the pool whose canaries a node waits for. If several pools select the node, one of them may have no canaries.
-fn canary_pool(node: &HeldNodeView<'_>, pools: &[Pool]) -> Option<usize> {
+fn canary_pool(node: &RolloutNode<'_>, pools: &[Pool]) -> Option<usize> {
     let has_canaries = |index: &&usize| {
         let pool = pools.get(**index);
         pool.is_some_and(|pool| pool.rollout().canary.is_some())

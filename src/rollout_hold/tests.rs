@@ -34,21 +34,21 @@ fn no_config() -> RolloutSettings {
 }
 
 /// A node of the first pool with a change that needs a drain.
-fn changed(name: &str) -> HeldNodeView<'_> {
-    HeldNodeView {
+fn changed(name: &str) -> RolloutNode<'_> {
+    RolloutNode {
         name,
         pools: vec![0],
         change: Some(PendingChange {
             has_new_spec: true,
             needs_drain: Some(true),
         }),
-        ..HeldNodeView::default()
+        ..RolloutNode::default()
     }
 }
 
 /// A canary that has its new spec.
-fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> HeldNodeView<'a> {
-    HeldNodeView {
+fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> RolloutNode<'a> {
+    RolloutNode {
         change: None,
         canary: Some(CanaryMark {
             since: at("2026-12-19T10:00:00Z"),
@@ -60,7 +60,7 @@ fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> Hel
 }
 
 /// Returns the decisions, such as `a canary, b release, c Paused`, the changes of marks and the next time.
-fn decide_at(pool: &Pool, nodes: &[HeldNodeView<'_>], now: &str) -> Value {
+fn decide_at(pool: &Pool, nodes: &[RolloutNode<'_>], now: &str) -> Value {
     let config = no_config();
     let decisions = decide(&RolloutState {
         pools: std::slice::from_ref(pool),
@@ -96,7 +96,7 @@ fn a_pause_and_an_invalid_annotation_hold_all_changes_and_drains() {
         has_new_spec: false,
         needs_drain: Some(false),
     });
-    let drains = HeldNodeView {
+    let drains = RolloutNode {
         change: None,
         waits_for_drain: true,
         ..changed("c")
@@ -157,7 +157,7 @@ fn the_config_holds_nodes_of_all_pools_and_the_text_names_the_annotation() {
 
 #[test]
 fn a_closed_window_holds_changes_that_need_a_drain() {
-    let change = |name, needs_drain| HeldNodeView {
+    let change = |name, needs_drain| RolloutNode {
         change: Some(PendingChange {
             has_new_spec: true,
             needs_drain,
@@ -217,11 +217,11 @@ fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
         reason: "x".to_owned(),
     };
     let ready = || CanaryProgress::Ready;
-    let broken = |name| HeldNodeView {
+    let broken = |name| RolloutNode {
         progress: failed(),
         ..changed(name)
     };
-    let changed_again = |name| HeldNodeView {
+    let changed_again = |name| RolloutNode {
         change: changed(name).change,
         ..canary(name, "2026-12-19T11:00:00Z", ready())
     };
@@ -309,7 +309,7 @@ fn the_others_wait_until_the_config_daemon_of_a_canary_has_read_its_spec() {
 #[test]
 fn a_node_in_several_pools_waits_for_the_canaries_of_one_of_them() {
     let pools = [pool(&[]), pool(&[(CANARY_NODES, "1")])];
-    let in_both = |name| HeldNodeView {
+    let in_both = |name| RolloutNode {
         pools: vec![0, 1],
         ..changed(name)
     };

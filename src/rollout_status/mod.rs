@@ -22,7 +22,7 @@ mod stored;
 
 pub use condition::{ConditionKind, WantedCondition};
 pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
-pub use progress_timeout::ProgressTimeout;
+pub use progress_timeout::{ProgressTimeout, last_change};
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
 

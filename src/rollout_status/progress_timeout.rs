@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::STATUS_MANAGER;
 use crate::time::span;
 
 /// How long a config daemon may leave its node state unchanged.
@@ -16,6 +17,16 @@ impl ProgressTimeout {
         let idle = span(since, now);
         self.0.checked_sub(idle).filter(|left| !left.is_zero())
     }
+}
+
+/// Returns when a node state was changed last. `changes` has the last change of each field manager. The conditions of the operator
+/// do not count, because they only describe the state.
+pub fn last_change<'a>(
+    created: Option<Timestamp>,
+    changes: impl Iterator<Item = (&'a str, Option<Timestamp>)>,
+) -> Option<Timestamp> {
+    let changes = changes.filter(|(manager, _)| *manager != STATUS_MANAGER);
+    changes.filter_map(|(_, time)| time).max().or(created)
 }
 
 #[cfg(test)]

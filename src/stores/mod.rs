@@ -7,6 +7,7 @@
 
 mod caches;
 mod cluster;
+mod daemon_progress;
 mod matched_nodes;
 mod nad_list;
 mod namespaces;

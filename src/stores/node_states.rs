@@ -5,7 +5,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use jiff::Timestamp;
 use kube::core::ObjectMeta;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::reported_status::ReportedStatus;
 use crate::{
@@ -13,12 +13,12 @@ use crate::{
     cluster::{nic_selector::Nic, nics::NicPool},
     drain::{
         CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
-        StateView, protocol::is_daemon_next,
+        StateView,
     },
     json_scan,
     node_state::hash_spec,
     rollout_hold::CanaryMark,
-    rollout_status::{DaemonReport, OwnedFields, STATUS_MANAGER, StoredConditions},
+    rollout_status::{DaemonReport, OwnedFields, StoredConditions, last_change},
 };
 
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
@@ -36,8 +36,6 @@ const MAX_NIC_TEXT: usize = 127;
 pub struct NodeStateSummary {
     /// The NICs that the node reports, by PCI address.
     pub nics: Arc<[Nic]>,
-    /// The config daemon configures the node.
-    pub is_in_progress: bool,
     /// When the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, because the node reports too many or too long names.
@@ -149,12 +147,12 @@ impl NodeStateMetadata {
         }
     }
 
-    /// Returns when the config daemon or a controller changed the state last. The conditions only describe the state.
     fn last_change(&self) -> Option<Timestamp> {
         let entries = self.managed_fields.iter();
-        let entries = entries.filter(|entry| &*entry.manager != STATUS_MANAGER);
-        let changes = entries.filter_map(|entry| entry.time);
-        changes.max().or(self.creation_timestamp)
+        last_change(
+            self.creation_timestamp,
+            entries.map(|entry| (&*entry.manager, entry.time)),
+        )
     }
 
     /// Returns the fields of each field manager that uses server-side apply.
@@ -211,7 +209,6 @@ impl NodeStateSummary {
             }
         }
         Ok(Self {
-            is_in_progress: matches!(report, DaemonReport::InProgress(_)),
             unfinished_since: metadata.last_change().filter(|_| is_unfinished),
             generation: metadata.generation,
             conditions: StoredConditions::new(&status.conditions, metadata.applied()),
@@ -227,11 +224,16 @@ impl NodeStateSummary {
         })
     }
 
+    /// Decodes a node state that a command has read.
+    pub(crate) fn of(object: &impl Serialize) -> Result<Self, String> {
+        let text = serde_json::to_string(object).map_err(|error| error.to_string())?;
+        Self::decode(&text, &NicPool::default())
+    }
+
     /// A state that the operator has just created.
     pub fn created(written: WrittenState) -> Self {
         Self {
             nics: Arc::default(),
-            is_in_progress: false,
             unfinished_since: None,
             ignored_nics: 0,
             written,
@@ -273,11 +275,9 @@ impl NodeStateSummary {
         }
     }
 
-    /// Returns when the state has changed last, if the config daemon has to do the next step. `wanted` is the request of the config
-    /// daemon.
-    pub fn idle_since(&self, wanted: Option<&str>) -> Option<Timestamp> {
-        self.unfinished_since
-            .filter(|_| is_daemon_next(wanted, self.drain_progress()))
+    /// Returns whether the config daemon configures the node.
+    pub fn is_in_progress(&self) -> bool {
+        matches!(self.report, DaemonReport::InProgress(_))
     }
 
     /// How far the operator is with the drain of the node.

@@ -1,8 +1,7 @@
 //! The state of a cluster that objects are checked against.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
-use kube::core::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -13,23 +12,18 @@ use crate::{
         SriovNetworkNodeStateStatus, SriovOperatorConfig,
     },
     cli::{
-        config_daemon::progress::{DaemonProgress, is_degraded},
+        config_daemon::progress::{is_degraded, reported_error},
         process::start_up_switches,
     },
     cluster::{Cluster, ReportedState, pool::Pool},
     controllers::policies::plugin_map::PluginMap,
-    drain::{
-        CURRENT_STATE, DESIRED_STATE,
-        protocol::{has_drain_request, is_draining_or_drained},
-    },
     inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
     render::CONFIG_DAEMON,
     render::DEVICE_PLUGIN_CONFIG,
     render::SWITCHES,
-    rollout_hold::CanaryMark,
     rollout_plan::ReportedNode,
     settings::Settings,
-    stores::NodeSummary,
+    stores::{NodeStateSummary, NodeSummary},
     validate::ResourceKind,
 };
 
@@ -57,20 +51,17 @@ pub(crate) struct ClusterState {
     node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
     reported: HashMap<String, ReportedNode>,
     daemons: HashMap<String, DaemonState>,
-    /// The nodes that are not ready.
-    pub(crate) down_nodes: HashSet<String>,
+    pub(crate) nodes: HashMap<String, NodeSummary>,
     /// The objects that are malformed and were ignored, one line each.
     pub(crate) ignored: Vec<String>,
 }
 
 /// The parts of a node state that decide if the node may change.
 pub(crate) struct DaemonState {
-    pub(crate) progress: DaemonProgress,
-    pub(crate) canary: Option<CanaryMark>,
-    /// True if the config daemon asks for a drain that has not begun.
-    pub(crate) waits_for_drain: bool,
-    /// True if the node is draining or drained.
-    pub(crate) is_draining_or_drained: bool,
+    pub(crate) summary: NodeStateSummary,
+    /// The error that the config daemon reports.
+    pub(crate) error: Option<String>,
+    /// True if the condition `Degraded` is True.
     pub(crate) is_degraded: bool,
 }
 
@@ -98,7 +89,7 @@ impl ClusterState {
             node_state_specs: HashMap::new(),
             reported: HashMap::new(),
             daemons: HashMap::new(),
-            down_nodes: HashSet::new(),
+            nodes: HashMap::new(),
             ignored: Vec::new(),
         }
     }
@@ -140,8 +131,10 @@ impl ClusterState {
                 });
                 self.nads.insert(namespace, name, nad);
             }
-            "Node" if NodeSummary::deserialize(object).is_ok_and(|node| node.is_down) => {
-                self.down_nodes.insert(name.to_owned());
+            "Node" => {
+                if let Ok(node) = NodeSummary::deserialize(object) {
+                    self.nodes.insert(name.to_owned(), node);
+                }
             }
             "ConfigMap" if namespace == self.namespace && name == SWITCHES.name => {
                 let text = object["data"][CONFIG_KEY].as_str();
@@ -165,9 +158,9 @@ impl ClusterState {
                 if let Some(status) = &status {
                     self.reported.insert(name.to_owned(), status.into());
                 }
-                let metadata = ObjectMeta::deserialize(&object["metadata"]);
-                let daemon = DaemonState::new(metadata.unwrap_or_default(), status);
-                self.daemons.insert(name.to_owned(), daemon);
+                if let Some(daemon) = DaemonState::new(object) {
+                    self.daemons.insert(name.to_owned(), daemon);
+                }
             }
             kind => {
                 if let Some(id) = resource_id(kind, object) {
@@ -248,28 +241,13 @@ impl ClusterState {
 }
 
 impl DaemonState {
-    fn new(metadata: ObjectMeta, status: Option<SriovNetworkNodeStateStatus>) -> Self {
-        let state = SriovNetworkNodeState {
-            metadata,
-            status,
-            ..SriovNetworkNodeState::default()
-        };
-        let annotation = |key: &str| {
-            state
-                .metadata
-                .annotations
-                .as_ref()?
-                .get(key)
-                .map(String::as_str)
-        };
-        Self {
-            is_draining_or_drained: is_draining_or_drained(annotation(CURRENT_STATE)),
+    fn new(object: &Value) -> Option<Self> {
+        let state = SriovNetworkNodeState::deserialize(object).ok()?;
+        Some(Self {
+            summary: NodeStateSummary::of(object).ok()?,
+            error: reported_error(&state).map(str::to_owned),
             is_degraded: is_degraded(&state),
-            progress: DaemonProgress::new(&state),
-            canary: CanaryMark::read(annotation),
-            waits_for_drain: has_drain_request(annotation(DESIRED_STATE))
-                && !is_draining_or_drained(annotation(CURRENT_STATE)),
-        }
+        })
     }
 }
 

@@ -9,7 +9,6 @@ use serde_json::Value;
 
 use super::{cluster_state::ClusterState, operator_settings, schema::plural};
 use crate::{
-    
     api::API_VERSION,
     cli::{client::ConnectedCluster, output::print_to_stderr},
     cluster::supported_nics,

@@ -1,15 +1,18 @@
-//! The progress of a config daemon, as the node state shows it.
+//! The next step of a config daemon for the commands: the answer of [`NodeStateSummary`], with the whole text of an error.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kube::core::ObjectMeta;
+use kube::{ResourceExt, core::ObjectMeta};
 use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovNetworkNodeState},
-    drain::{CURRENT_STATE, DESIRED_STATE, protocol::is_daemon_next},
-    rollout_status::{ConditionKind, OwnedFields, ProgressTimeout, STATUS_MANAGER},
+    drain::{DESIRED_STATE, protocol::is_daemon_next},
+    rollout_status::{
+        ConditionKind, DaemonReport, OwnedFields, ProgressTimeout, STATUS_MANAGER, last_change,
+    },
+    stores::NodeStateSummary,
 };
 
 /// The commands report a config daemon earlier than the operator, because their user looks for a problem and no alert fires. A node
@@ -19,7 +22,7 @@ const QUIET: ProgressTimeout = ProgressTimeout(Duration::from_secs(600));
 /// The progress of the config daemon of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DaemonProgress {
-    /// The node is configured.
+    /// The config daemon reports success.
     Finished,
     /// The next step is that of the operator, for example a drain.
     Waiting,
@@ -31,18 +34,21 @@ pub(crate) enum DaemonProgress {
 
 impl DaemonProgress {
     pub(crate) fn new(state: &SriovNetworkNodeState) -> Self {
-        let annotations = state.metadata.annotations.as_ref();
-        let annotation = |key: &str| annotations?.get(key).map(String::as_str);
-        let status = state.status.as_ref();
-        let sync_status = status.and_then(|status| status.sync_status.as_deref());
         if let Some(error) = reported_error(state) {
             return Self::Failed(error.to_owned());
         }
-        match sync_status {
-            Some("Succeeded") => Self::Finished,
-            Some("Failed") => Self::Failed("the config daemon reports no reason".to_owned()),
-            _ if is_daemon_next(annotation(DESIRED_STATE), annotation(CURRENT_STATE)) => {
-                Self::Working(last_change(&state.metadata))
+        let Ok(summary) = NodeStateSummary::of(state) else {
+            return Self::Working(None);
+        };
+        // The node state has a copy of the request on the Node.
+        let request = state.annotations().get(DESIRED_STATE).map(String::as_str);
+        match summary.report {
+            DaemonReport::Applied | DaemonReport::Differing(_) => Self::Finished,
+            DaemonReport::Failed(_) => {
+                Self::Failed("the config daemon reports no reason".to_owned())
+            }
+            _ if is_daemon_next(request, summary.drain_progress()) => {
+                Self::Working(summary.unfinished_since)
             }
             _ => Self::Waiting,
         }
@@ -95,12 +101,18 @@ fn is_written_by_operator(metadata: &ObjectMeta, kind: ConditionKind) -> bool {
 }
 
 /// Returns when a node state was changed last, except for the conditions of the operator.
-pub(crate) fn last_change(metadata: &ObjectMeta) -> Option<Timestamp> {
+pub(crate) fn changed_at(metadata: &ObjectMeta) -> Option<Timestamp> {
     let entries = metadata.managed_fields.iter().flatten();
-    let entries = entries.filter(|entry| entry.manager.as_deref() != Some(STATUS_MANAGER));
-    let changes = entries.filter_map(|entry| Some(entry.time.as_ref()?.0));
-    let created = metadata.creation_timestamp.as_ref();
-    changes.max().or(created.map(|created| created.0))
+    let changes = entries.map(|entry| {
+        (
+            entry.manager.as_deref().unwrap_or_default(),
+            entry.time.as_ref().map(|time| time.0),
+        )
+    });
+    last_change(
+        metadata.creation_timestamp.as_ref().map(|time| time.0),
+        changes,
+    )
 }
 
 #[cfg(test)]
@@ -108,6 +120,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::drain::CURRENT_STATE;
 
     #[test]
     fn a_daemon_is_stuck_if_it_fails_or_is_quiet_although_it_has_to_work() {

@@ -11,7 +11,6 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     cli::held_nodes,
-    cluster::nics::NicPool,
     controllers::policies::{
         plugin_label,
         plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
@@ -134,7 +133,7 @@ fn with_spec(
             after: Some(state),
         });
     };
-    let state = NodeStateSummary::decode(&live.to_string(), &NicPool::default())?;
+    let state = NodeStateSummary::of(live)?;
     let uid = live["metadata"]["uid"].as_str().unwrap_or_default();
     let written = WrittenState {
         canary: state.written.canary,

@@ -15,6 +15,7 @@ use crate::{
         output,
     },
     cluster::daemon_settings::DaemonSettings,
+    drain::protocol,
     drain::{DrainRequest, queue::drain_queues},
     node_state::hash_spec,
     rollout_plan::{NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, rollout},
@@ -151,7 +152,7 @@ fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<Strin
     let is_draining_or_drained = |node: &&&str| {
         state
             .daemon(node)
-            .is_some_and(|daemon| daemon.is_draining_or_drained)
+            .is_some_and(|daemon| protocol::is_draining_or_drained(daemon.summary.drain_progress()))
     };
     let busy: ShortList = nodes.iter().filter(is_draining_or_drained).collect();
     (!busy.is_empty()).then(|| {

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
-    certs::{ bundle::Bundle, published::WebhookConfiguration},
+    certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::part::{Part, find},
     k8s::pod::{has_labels, is_ready},
     render::Component,

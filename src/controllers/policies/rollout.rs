@@ -17,16 +17,14 @@ use crate::{
         calls::{POOL, ResourceRef},
         leader::LEADER_SETTLE,
     },
-    drain::protocol::{has_drain_request, is_draining_or_drained},
+    drain::protocol::has_drain_request,
     k8s::events::Reason,
     node_state::{hash_spec, placement::DaemonPlacement},
     rollout_hold::{
-        CanaryMark, CanaryProgress, CurrentHolds, HeldNodeView, Hold, HoldDecision, HoldReason,
-        MarkChange, PendingChange, RolloutDecisions, RolloutState, decide, needs_drain,
-        rollout_settings,
+        CanaryMark, CurrentHolds, Hold, HoldDecision, HoldReason, MarkChange, PendingChange,
+        RolloutDecisions, RolloutNode, RolloutState, decide, needs_drain, rollout_settings,
     },
     rollout_plan::ReportedNode,
-    rollout_status::DaemonReport,
     stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
     time::span,
 };
@@ -142,7 +140,7 @@ impl NodePolicies {
         names: &'a [Box<str>],
         holds: &CurrentHolds<'_>,
         now: Timestamp,
-    ) -> Vec<HeldNodeView<'a>> {
+    ) -> Vec<RolloutNode<'a>> {
         let view = |name: &'a str| {
             let pools = self.cluster.read(|cluster| {
                 let node = cluster.nodes().get(name)?;
@@ -169,21 +167,19 @@ impl NodePolicies {
                 });
             }
             let node = self.nodes.get("", name);
-            let asks = node.is_some_and(|node| has_drain_request(node.drain_request()));
-            let mut progress = self.progress(name, &state, now);
+            let node = node.as_ref().map(|node| &node.body);
+            let mut view = state.rollout_node(name, node, self.progress_timeout, now);
             if let Some(mark) = mark {
-                let is_working = matches!(state.report, DaemonReport::InProgress(_));
-                let gate = &self.gate;
-                progress = gate.canary_progress(name, mark.since, is_working, progress);
+                let is_working = state.is_in_progress();
+                view.progress =
+                    self.gate
+                        .canary_progress(name, mark.since, is_working, view.progress);
             }
-            Some(HeldNodeView {
-                name,
+            Some(RolloutNode {
                 pools,
                 change,
-                waits_for_drain: asks && !is_draining_or_drained(state.drain_progress()),
-                is_draining_or_drained: is_draining_or_drained(state.drain_progress()),
                 canary: mark.or_else(|| is_canary.then(CanaryMark::default)),
-                progress,
+                ..view
             })
         };
         names.iter().map(AsRef::as_ref).filter_map(view).collect()
@@ -207,42 +203,6 @@ impl NodePolicies {
     fn is_outdated(&self, node: &str, state: &NodeStateSummary) -> bool {
         let new = self.new_spec(node, state);
         new.is_some_and(|(_, spec_hash)| spec_hash != state.written.spec_hash)
-    }
-
-    fn progress(&self, node: &str, state: &NodeStateSummary, now: Timestamp) -> CanaryProgress {
-        if let DaemonReport::Failed(error) = &state.report {
-            let mut reason = "its config daemon reports an error".to_owned();
-            if !error.is_empty() {
-                reason = format!("{reason}: {error}");
-            }
-            return CanaryProgress::Failed { reason };
-        }
-        let node = self.nodes.get("", node);
-        if state.report == DaemonReport::Applied && !is_draining_or_drained(state.drain_progress())
-        {
-            return CanaryProgress::of_configured(node.is_some_and(|node| node.is_down));
-        }
-        let wanted = node.as_ref().and_then(|node| node.drain_request());
-        let has_begun = !matches!(state.report, DaemonReport::Differing(_));
-        let since = state.idle_since(wanted).filter(|_| has_begun);
-        let since = since.or_else(|| {
-            // The config daemon has not begun, for example because the node is down.
-            let is_idle =
-                !has_drain_request(wanted) && !is_draining_or_drained(state.drain_progress());
-            let mark = state.written.canary.filter(|_| is_idle);
-            mark.map(|mark| mark.since)
-        });
-        let Some(since) = since else {
-            return CanaryProgress::Working { fails_at: None };
-        };
-        match self.progress_timeout.time_left(since, now) {
-            None => CanaryProgress::Failed {
-                reason: format!("its config daemon has made no progress since {since}"),
-            },
-            Some(left) => CanaryProgress::Working {
-                fails_at: now.checked_add(left).ok(),
-            },
-        }
     }
 
     /// Finds out which changes need a drain.

@@ -64,12 +64,11 @@ impl NodeTable {
     /// Records the change of a node state. Returns true if the readiness of the node has changed.
     pub(super) fn record_state(&self, change: &Change<'_, NodeStateSummary>) -> bool {
         let name = &change.key.name;
-        let is_working = |state: &NodeStateSummary| state.is_in_progress;
         if let (Some(before), Some(after)) = (change.before, change.after) {
             let generations = before.generation.zip(after.generation);
             if generations.is_some_and(|(before, after)| before != after) {
                 self.unread.lock().insert(name.clone(), Instant::now());
-            } else if is_working(after) && !is_working(before) {
+            } else if after.is_in_progress() && !before.is_in_progress() {
                 self.unread.lock().remove(name);
             }
             if after.conditions.is_empty() && !before.conditions.is_empty() {

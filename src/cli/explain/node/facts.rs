@@ -13,7 +13,7 @@ use crate::{
     cli::{
         config_daemon::{
             log::DaemonLog,
-            progress::{DaemonProgress, last_change},
+            progress::{DaemonProgress, changed_at},
         },
         explain::explanation::Evidence,
         held_nodes::HeldGroup,
@@ -64,7 +64,7 @@ impl NodeFacts {
     /// Returns the node state if its config daemon has finished, and if nothing has changed for a while.
     pub(super) fn settled_state(&self) -> Option<&SriovNetworkNodeState> {
         self.state().filter(|state| {
-            let changed = last_change(&state.metadata);
+            let changed = changed_at(&state.metadata);
             DaemonProgress::new(state) == DaemonProgress::Finished
                 && changed.is_none_or(|changed| self.now.duration_since(changed) >= SETTLING)
         })
