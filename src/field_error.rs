@@ -125,6 +125,13 @@ impl FieldError {
         Self::new(field, FieldErrorKind::TooLong, None, detail)
     }
 
+    /// Adds what the operator does about a stored object with this error.
+    #[must_use]
+    pub fn with_effect(mut self, effect: &str) -> Self {
+        self.detail = format!("{}; {effect}", self.detail);
+        self
+    }
+
     /// Returns the field path, which is never empty.
     pub fn field(&self) -> &str {
         &self.field

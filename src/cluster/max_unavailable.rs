@@ -2,8 +2,11 @@
 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-/// The allowed values, for error messages.
-pub const ALLOWED_VALUES: &str = "must be a number from 0, or a percentage from 1% to 100%";
+use crate::field_error::FieldError;
+
+/// The path of the field.
+pub const FIELD: &str = "spec.maxUnavailable";
+const ALLOWED_VALUES: &str = "must be a number from 0, or a percentage from 1% to 100%";
 
 /// How many nodes of a pool may drain at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,17 +18,21 @@ pub enum MaxUnavailable {
 }
 
 impl MaxUnavailable {
-    /// Parses a value. Returns `None` if the value is not allowed.
-    pub fn parse(value: &IntOrString) -> Option<Self> {
-        match value {
+    pub fn parse(value: &IntOrString) -> Result<Self, FieldError> {
+        let parsed = match value {
             IntOrString::Int(number) => usize::try_from(*number).ok().map(Self::Nodes),
-            IntOrString::String(text) => {
-                let percent = text.strip_suffix('%')?.parse().ok()?;
-                (1..=100)
-                    .contains(&percent)
-                    .then_some(Self::Percent(percent))
+            IntOrString::String(text) if text.parse::<u32>().is_ok() => {
+                let detail = format!("{ALLOWED_VALUES}; write a number without quotes");
+                return Err(FieldError::invalid(FIELD, value, detail));
             }
-        }
+            IntOrString::String(text) => {
+                let percent = text.strip_suffix('%').and_then(|text| text.parse().ok());
+                percent
+                    .filter(|percent| (1..=100).contains(percent))
+                    .map(Self::Percent)
+            }
+        };
+        parsed.ok_or_else(|| FieldError::invalid(FIELD, value, ALLOWED_VALUES))
     }
 
     /// Returns the number of nodes for a pool of `size` nodes. A percentage is rounded down, but allows at least one node,

@@ -19,7 +19,7 @@ const MAX_COMPARISONS: usize = 20_000;
 pub struct Pool {
     name: Arc<str>,
     selector: Result<Selector, Vec<FieldError>>,
-    max_unavailable: Result<Option<MaxUnavailable>, String>,
+    max_unavailable: Result<Option<MaxUnavailable>, FieldError>,
     rdma_mode: Option<Box<str>>,
     rollout: Arc<RolloutSettings>,
 }
@@ -31,9 +31,7 @@ impl Pool {
             return None;
         }
         let rdma_mode = spec.rdma_mode.as_deref();
-        let max_unavailable = spec.max_unavailable.as_ref().map(|value| {
-            MaxUnavailable::parse(value).ok_or_else(|| serde_json::json!(value).to_string())
-        });
+        let max_unavailable = spec.max_unavailable.as_ref().map(MaxUnavailable::parse);
         Some(Self {
             name: name.into(),
             selector: Selector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
@@ -74,14 +72,14 @@ impl Pool {
             .filter(|node| self.selects(|key| node.label(key)))
     }
 
-    /// Returns how many nodes may drain at the same time, or the text of an invalid value. `usize::MAX` means all nodes. `size`
+    /// Returns how many nodes may drain at the same time, or the error of an invalid value. `usize::MAX` means all nodes. `size`
     /// counts the nodes of the pool, which only a percentage needs.
-    pub fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &str> {
+    pub fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &FieldError> {
         match &self.max_unavailable {
             Ok(None) => Ok(usize::MAX),
             Ok(Some(MaxUnavailable::Nodes(count))) => Ok(*count),
             Ok(Some(percentage)) => Ok(percentage.node_count(size())),
-            Err(value) => Err(value),
+            Err(error) => Err(error),
         }
     }
 

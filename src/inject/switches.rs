@@ -9,8 +9,9 @@ use serde_json::{Map, Value};
 
 use super::resources::INJECTED_RESOURCES;
 use crate::{
+    field_error::{FieldError, entry_path},
     names::check_label_key,
-    text::{json_error, quote},
+    text::json_error,
 };
 
 /// The key of the ConfigMap's data.
@@ -37,8 +38,8 @@ pub struct ControlSwitches {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LoadedControlSwitches {
     pub switches: ControlSwitches,
-    /// One line for each ignored entry, for the log and an Event: the entry, its value and what is allowed.
-    pub ignored: Vec<String>,
+    /// The error of each ignored entry.
+    pub ignored: Vec<FieldError>,
 }
 
 impl LoadedControlSwitches {
@@ -59,101 +60,104 @@ impl LoadedControlSwitches {
                 loaded.read_features(sections.get(FEATURES));
                 loaded.read_injections(sections.get(INJECTIONS));
             }
-            Err(error) => loaded.ignored.push(format!(
-                "{CONFIG_KEY} is not a JSON object: {}",
-                json_error(&error)
-            )),
+            Err(error) => {
+                let detail = format!("must be a JSON object: {}", json_error(&error));
+                loaded
+                    .ignored
+                    .push(FieldError::invalid(CONFIG_KEY, text, detail));
+            }
         }
         loaded
     }
 
     fn read_features(&mut self, section: Option<&Value>) {
-        for (name, value) in self.section(FEATURES, section) {
-            let Some(value) = value.as_bool() else {
-                self.ignore(
-                    FEATURES,
+        for (path, name, value) in self.section(FEATURES, section) {
+            match (name.as_str(), value.as_bool()) {
+                (HUGEPAGES, Some(value)) => self.switches.hugepages = value,
+                (HONOR_EXISTING, Some(value)) => self.switches.honor_existing = value,
+                (HUGEPAGES | HONOR_EXISTING, None) => {
+                    self.ignored
+                        .push(FieldError::invalid(path, value, "must be true or false"));
+                }
+                _ => self.ignored.push(FieldError::not_supported(
+                    path,
                     name,
-                    &format!("{} must be true or false", quote(&value.to_string())),
-                );
-                continue;
-            };
-            match name.as_str() {
-                HUGEPAGES => self.switches.hugepages = value,
-                HONOR_EXISTING => self.switches.honor_existing = value,
-                _ => self.ignore(
-                    FEATURES,
-                    name,
-                    &format!(
-                        "unknown feature; the known features are {HUGEPAGES} and {HONOR_EXISTING}"
-                    ),
-                ),
+                    &[HUGEPAGES, HONOR_EXISTING],
+                )),
             }
         }
     }
 
     fn read_injections(&mut self, section: Option<&Value>) {
-        for (label, entry) in self.section(INJECTIONS, section) {
-            match parse_injection(label, entry) {
+        for (path, label, entry) in self.section(INJECTIONS, section) {
+            match parse_injection(&path, label, entry) {
                 Ok(annotations) => {
                     self.switches.injections.insert(label.clone(), annotations);
                 }
-                Err(reason) => self.ignore(INJECTIONS, label, &reason),
+                Err(error) => self.ignored.push(error),
             }
         }
     }
 
-    /// Returns the entries of a section, which can be missing or null.
+    /// Returns the path, the key and the value of each entry of a section, which can be missing or null.
     fn section<'s>(
         &mut self,
         name: &str,
         section: Option<&'s Value>,
-    ) -> impl Iterator<Item = (&'s String, &'s Value)> + use<'s> {
-        let entries = section.and_then(Value::as_object);
-        if entries.is_none() && section.is_some_and(|section| !section.is_null()) {
+    ) -> impl Iterator<Item = (String, &'s String, &'s Value)> + use<'s> {
+        let path = format!("{CONFIG_KEY}: {name}");
+        if let Some(section) = section.filter(|section| !section.is_null() && !section.is_object())
+        {
             self.ignored
-                .push(format!("{CONFIG_KEY}: {name} is not a JSON object"));
+                .push(FieldError::invalid(&path, section, "must be a JSON object"));
         }
-        entries.into_iter().flatten()
-    }
-
-    fn ignore(&mut self, section: &str, entry: &str, reason: &str) {
-        self.ignored.push(format!(
-            "{CONFIG_KEY}: {section}[{}]: {reason}",
-            quote(entry)
-        ));
+        let entries = section.and_then(Value::as_object).into_iter().flatten();
+        entries.map(move |(key, value)| (entry_path(&path, key), key, value))
     }
 }
 
-/// Returns the annotations of an injection, or the reason why the injection is invalid.
-fn parse_injection(label: &str, entry: &Value) -> Result<BTreeMap<String, String>, String> {
-    if check_label_key(label).is_err() {
-        return Err("the key is not a valid label key".to_owned());
+/// Returns the annotations of the injection at `path`.
+fn parse_injection(
+    path: &str,
+    label: &str,
+    entry: &Value,
+) -> Result<BTreeMap<String, String>, FieldError> {
+    check_label_key(label).map_err(|reason| FieldError::invalid(path, label, reason))?;
+    if !entry.is_object() {
+        return Err(FieldError::invalid(
+            path,
+            entry,
+            "must be a JSON object with op, path and value",
+        ));
     }
-    let entry = entry
-        .as_object()
-        .ok_or("not a JSON object of op, path and value")?;
     for (field, expected) in [("op", "add"), ("path", ANNOTATIONS)] {
-        let value = entry.get(field).unwrap_or(&Value::Null);
-        if value.as_str() != Some(expected) {
-            return Err(format!(
-                "{field}: {} is not {}",
-                quote(&value.to_string()),
-                quote(expected)
+        if entry[field] != expected {
+            let detail = format!("must be {expected:?}");
+            return Err(FieldError::invalid(
+                format!("{path}.{field}"),
+                &entry[field],
+                detail,
             ));
         }
     }
-    let value = entry.get("value").and_then(Value::as_object);
-    let annotations = value.ok_or("value: not a JSON object of annotations")?;
+    let (path, value) = (format!("{path}.value"), &entry["value"]);
+    let Some(annotations) = value.as_object() else {
+        return Err(FieldError::invalid(
+            path,
+            value,
+            "must be a JSON object of annotations",
+        ));
+    };
     let read = annotations.iter().map(|(key, value)| match value {
-        _ if key == INJECTED_RESOURCES => Err(format!(
-            "value[{}]: only the injector sets this annotation",
-            quote(key)
+        _ if key == INJECTED_RESOURCES => Err(FieldError::forbidden(
+            entry_path(&path, key),
+            "only the injector sets this annotation",
         )),
         Value::String(value) => Ok((key.clone(), value.clone())),
-        other => Err(format!(
-            "value[{}]: {} is not a string",
-            quote(key),
-            quote(&other.to_string())
+        other => Err(FieldError::invalid(
+            entry_path(&path, key),
+            other,
+            "must be a string",
         )),
     });
     read.collect()
@@ -227,28 +231,28 @@ mod tests {
         for (bad, reason) in [
             (
                 r#""bad":5"#,
-                r#"user-defined-injections["bad"]: not a JSON object of op, path and value"#,
+                r#"user-defined-injections[bad]: Invalid value: 5: must be a JSON object"#,
             ),
             (
                 r#""bad":{"op":"remove","path":"/metadata/annotations","value":{}}"#,
-                r#"op: "\"remove\"" is not "add""#,
+                r#"op: Invalid value: "remove": must be "add""#,
             ),
             (
                 r#""bad":{"path":"/metadata/annotations","value":{}}"#,
-                r#"op: "null" is not "add""#,
+                r#"op: Invalid value: null: must be "add""#,
             ),
             (r#""bad":{"op":"add","path":"/spec","value":{}}"#, "path: "),
             (
                 r#""bad":{"op":"add","path":"/metadata/annotations"}"#,
-                "value: not a JSON object of annotations",
+                "must be a JSON object of annotations",
             ),
             (
                 r#""bad":{"op":"add","path":"/metadata/annotations","value":"x"}"#,
-                "value: not a JSON object of annotations",
+                "must be a JSON object of annotations",
             ),
             (
                 r#""bad":{"op":"add","path":"/metadata/annotations","value":{"team":5}}"#,
-                r#"value["team"]: "5" is not a string"#,
+                r#"value[team]: Invalid value: 5: must be a string"#,
             ),
             (
                 r#""bad":{"op":"add","path":"/metadata/annotations","value":{"sriovnetwork.openshift.io/injected-resources":"{}"}}"#,
@@ -256,7 +260,7 @@ mod tests {
             ),
             (
                 r#""-bad":{"op":"add","path":"/metadata/annotations","value":{}}"#,
-                r#"["-bad"]: the key is not a valid label key"#,
+                r#"[-bad]: Invalid value: "-bad""#,
             ),
         ] {
             let loaded = load(&format!("{{\"user-defined-injections\":{{{bad},{good}}}}}"));
@@ -267,7 +271,7 @@ mod tests {
             );
             assert_eq!(loaded.ignored.len(), 1, "{bad}");
             assert!(
-                loaded.ignored[0].contains(reason),
+                loaded.ignored[0].to_string().contains(reason),
                 "{bad}: {:?}",
                 loaded.ignored
             );
@@ -276,8 +280,8 @@ mod tests {
             load(r#"{"features":{"enableHugePageDownApi":false},"user-defined-injections":[]}"#);
         assert!(!loaded.switches.hugepages && loaded.switches.injections.is_empty());
         assert_eq!(
-            loaded.ignored,
-            ["config.json: user-defined-injections is not a JSON object"]
+            loaded.ignored[0].to_string(),
+            "config.json: user-defined-injections: Invalid value: []: must be a JSON object"
         );
     }
 

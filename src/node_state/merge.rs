@@ -6,6 +6,7 @@ use crate::{
         nic_selector::Nic,
         vf_range::{Claim, VfRange},
     },
+    field_error::FieldError,
     text::non_empty,
 };
 
@@ -36,8 +37,7 @@ pub(crate) struct Group<'a> {
 pub struct PolicyProblem {
     /// The name of the policy.
     pub policy: Box<str>,
-    /// The reason in one line, which begins with the field.
-    pub text: String,
+    pub error: FieldError,
 }
 
 /// Merges the policies, of which the weakest comes first. Returns the NICs in the order in which the policies select them.
@@ -76,12 +76,11 @@ fn groups<'a>(
                 if ranges.iter().any(|range| range.overlaps(claim.range)) {
                     problems.push(PolicyProblem {
                         policy: policy.name().into(),
-                        text: format!(
-                            "{} has no effect, because an earlier entry contains some of the VFs {} of interface {}",
-                            claim.entry.path(),
+                        error: FieldError::forbidden(claim.entry.path(), format!(
+                            "the entry has no effect, because an earlier entry contains some of the VFs {} of interface {}",
                             claim.range,
                             nic.label()
-                        ),
+                        )),
                     });
                 } else {
                     ranges.push(claim.range);
@@ -147,9 +146,13 @@ impl<'a> MergedNic<'a> {
                 {
                     problems.push(PolicyProblem {
                         policy: policy.name().into(),
-                        text: format!(
-                            "spec.{field} {own} of interface {} overrides {other} of another policy",
-                            nic.label()
+                        error: FieldError::invalid(
+                            format!("spec.{field}"),
+                            own,
+                            format!(
+                                "it overrides {other} of another policy on interface {}",
+                                nic.label()
+                            ),
                         ),
                     });
                 }

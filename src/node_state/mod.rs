@@ -43,6 +43,7 @@ use crate::{
         node_state::{Bridges, Interface, System, VfGroup},
     },
     cluster::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
+    field_error::FieldError,
     names::check_resource_name,
     text::quote,
 };
@@ -102,27 +103,32 @@ fn ordered<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
 }
 
 /// Returns the parts of a policy that have no effect on any node, with the reasons.
-pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<String> {
+pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<FieldError> {
     let spec = policy.spec();
     let mut problems = Vec::new();
     if policy.name() == DEFAULT_POLICY_NAME {
         return problems;
     }
     if policy.vf_count() == 0 {
-        problems.push("spec.numVfs is 0: the policy has no effect".to_owned());
+        problems.push(FieldError::invalid(
+            "spec.numVfs",
+            0,
+            "must be at least 1; the policy has no effect",
+        ));
     }
     if !policy.nics().can_match() {
-        problems.push("spec.nicSelector is empty or invalid: the policy has no effect".to_owned());
+        problems.push(FieldError::required(
+            "spec.nicSelector",
+            "must select NICs by a valid value; the policy has no effect",
+        ));
     }
     if let Err(error) = check_resource_name(&spec.resource_name) {
-        problems.push(format!(
-            "spec.resourceName {} {error}: the virtual functions are created, but not offered",
-            quote(&spec.resource_name)
-        ));
+        let error = FieldError::invalid("spec.resourceName", &spec.resource_name, error);
+        problems.push(error.with_effect("the virtual functions are created, but not offered"));
     }
     if bridges {
         for error in bridge_errors(spec) {
-            problems.push(format!("{error}; the bridge is not changed"));
+            problems.push(error.with_effect("the bridge is not changed"));
         }
     }
     problems

@@ -13,7 +13,7 @@ use crate::{
         ClusterView, Node,
         drain_timeout::DrainTimeoutSettings,
         label_selector::Selector,
-        max_unavailable::{ALLOWED_VALUES, MaxUnavailable},
+        max_unavailable::{self, MaxUnavailable},
         pool::{Pool, common_drain_limit},
     },
     field_error::FieldError,
@@ -126,18 +126,12 @@ fn check_offload_pool(name: &str, validation: &mut Validation) {
 }
 
 fn check_max_unavailable(value: &IntOrString, validation: &mut Validation) {
-    let field = "spec.maxUnavailable";
-    match (MaxUnavailable::parse(value), value) {
-        (Some(MaxUnavailable::Nodes(0)), _) => validation.add_warning(format!(
-            "{field}: with 0, no node of the pool drains, so that changes that need a drain never apply"
+    match MaxUnavailable::parse(value) {
+        Ok(MaxUnavailable::Nodes(0)) => validation.add_warning(format!(
+            "{}: with 0, no node of the pool drains, so that changes that need a drain never apply",
+            max_unavailable::FIELD
         )),
-        (Some(_), _) => {}
-        (None, IntOrString::String(text)) if text.parse::<u32>().is_ok() => {
-            let detail = format!("{ALLOWED_VALUES}; write a number without quotes");
-            validation.add_error(FieldError::invalid(field, text, detail));
-        }
-        (None, value) => {
-            validation.add_error(FieldError::invalid(field, value, ALLOWED_VALUES));
-        }
+        Ok(_) => {}
+        Err(error) => validation.add_error(error),
     }
 }

@@ -5,8 +5,8 @@ use std::{fmt, time::Duration};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
-use super::object::CA_SECRET;
 use crate::{
+    api::CA_SECRET,
     certs::{
         bundle::Bundle,
         ca::CaError,

@@ -140,7 +140,8 @@ impl ClusterState {
                 let text = object["data"][CONFIG_KEY].as_str();
                 let loaded = LoadedControlSwitches::parse(text, &start_up_switches(injector));
                 self.switches = loaded.switches;
-                self.ignored.extend(loaded.ignored);
+                self.ignored
+                    .extend(loaded.ignored.iter().map(ToString::to_string));
             }
             "ConfigMap" if namespace == self.namespace && name == DEVICE_PLUGIN_CONFIG.name => {
                 self.plugins = PluginMap::deserialize(object).ok();

@@ -124,7 +124,7 @@ fn preview(planner: &NodeStatePlanner<'_>, name: &str) -> Option<NodeStatePrevie
     let (plan, rdma_note) = planner.plan(name)?;
     let stored = planner.state.node_state_spec(name);
     let problems = plan.problems.into_iter();
-    let problems = problems.map(|it| format!("policy {}: {}", it.policy, it.text));
+    let problems = problems.map(|it| format!("policy {}: {}", it.policy, it.error));
     let device_plugin = plan.resources.map(|it| text(&it, PluginFormat::Full));
     Some(NodeStatePreview {
         node: name.to_owned(),

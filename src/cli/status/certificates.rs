@@ -10,12 +10,12 @@ use super::{
     webhooks::{ca_bundle, common_name},
 };
 use crate::{
+    api::CA_SECRET,
     certs::{
         bundle::Bundle,
         key::CertificateWithKey,
         names::{Endpoint, endpoints},
         published::WebhookConfiguration,
-        secrets::CA_SECRET,
         serving_certificate::CA_CRT,
     },
     cli::part::{Part, find},

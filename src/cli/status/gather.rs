@@ -19,11 +19,12 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::{
+    api::CA_SECRET,
     api::{
         DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovOperatorConfig,
     },
-    certs::{published::WebhookConfiguration, secrets::CA_SECRET},
+    certs::published::WebhookConfiguration,
     cli::{
         client::ConnectedCluster,
         config_daemon::{

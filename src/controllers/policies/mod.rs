@@ -341,10 +341,9 @@ impl NodePolicies {
         let errors = match &stored.parsed {
             Ok(policy) => {
                 let config = self.config();
-                node_state::policy_problems(
-                    policy,
-                    config.is_some_and(|config| has_managed_bridges(&config)),
-                )
+                let has_bridges = config.is_some_and(|config| has_managed_bridges(&config));
+                let errors = node_state::policy_problems(policy, has_bridges);
+                errors.iter().map(ToString::to_string).collect()
             }
             Err(error) => vec![format!("{error}: the policy has no effect")],
         };

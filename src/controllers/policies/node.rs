@@ -278,7 +278,7 @@ impl NodePolicies {
         }
         for problem in &plan.problems {
             if let Some(about) = self.policy_reference(&problem.policy) {
-                let note = format!("node {name}: {}", problem.text);
+                let note = format!("node {name}: {}", problem.error);
                 self.events
                     .record_once(&about, Reason::PolicyConflict, &note);
             }

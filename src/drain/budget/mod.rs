@@ -11,9 +11,9 @@ use std::{
 
 use serde::{Deserialize, Deserializer};
 
-use crate::cluster::{
-    max_unavailable::ALLOWED_VALUES,
-    pool::{Pool, WITHOUT_POOL},
+use crate::{
+    cluster::pool::{Pool, WITHOUT_POOL},
+    field_error::FieldError,
 };
 
 /// How many names a message lists.
@@ -67,7 +67,7 @@ pub enum DrainDenial {
     /// More than one pool selects the node.
     SeveralPools(Vec<Name>),
     /// `maxUnavailable` of the pool is invalid.
-    Invalid { pool: Name, value: String },
+    Invalid { pool: Name, error: FieldError },
     /// The node does not exist.
     NoNode,
 }
@@ -108,12 +108,7 @@ impl fmt::Display for DrainDenial {
                 "pools {} all select the node: change their selectors so that only one selects it",
                 pools.join(", ")
             ),
-            Self::Invalid { pool, value } => {
-                write!(
-                    f,
-                    "spec.maxUnavailable of pool {pool} is {value}: it {ALLOWED_VALUES}"
-                )
-            }
+            Self::Invalid { pool, error } => write!(f, "pool {pool}: {error}"),
             Self::NoNode => f.write_str("the node does not exist"),
         }
     }
@@ -320,9 +315,9 @@ pub(super) fn drain_limit(pool: Option<&Pool>, size: usize) -> Result<usize, Dra
     match pool.drain_limit(|| size) {
         Ok(0) => Err(DrainDenial::Never(Arc::clone(pool.name()))),
         Ok(limit) => Ok(limit),
-        Err(value) => Err(DrainDenial::Invalid {
+        Err(error) => Err(DrainDenial::Invalid {
             pool: Arc::clone(pool.name()),
-            value: value.to_owned(),
+            error: error.clone(),
         }),
     }
 }

@@ -154,7 +154,7 @@ fn a_denial_names_the_pool_and_the_limit() {
         ),
         (
             vec![("p", of("bm", json!("x")))],
-            r#"spec.maxUnavailable of pool p is "x": it must be"#,
+            r#"pool p: spec.maxUnavailable: Invalid value: "x": must be"#,
             true,
         ),
         (

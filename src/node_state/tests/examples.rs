@@ -174,9 +174,8 @@ fn the_weaker_policy_sets_fields_that_the_stronger_one_leaves_empty() {
     assert_eq!(plan.problems.len(), 1);
     assert_eq!(&*plan.problems[0].policy, "b");
     assert!(
-        plan.problems[0]
-            .text
-            .starts_with("spec.eSwitchMode legacy of interface ens1f0 overrides switchdev")
+        plan.problems[0].error.to_string()
+            .starts_with("spec.eSwitchMode: Invalid value: \"legacy\": it overrides switchdev of another policy on interface ens1f0")
     );
 }
 
@@ -223,7 +222,8 @@ fn several_names_of_a_nic_select_the_same_nic() {
     );
     assert!(
         plan.problems[0]
-            .text
+            .error
+            .to_string()
             .ends_with("an earlier entry contains some of the VFs 0-3 of interface ens1f0")
     );
     let plan = planned(&[policy("10/a", json!(["lan-a", "ens1f0"]), 6, "r1", none())]);
@@ -396,7 +396,7 @@ fn problems_name_the_fields_without_an_effect() {
         (
             whole("10/a", 4, "a.b", none()),
             false,
-            Some("spec.resourceName \"a.b\""),
+            Some("spec.resourceName: Invalid value: \"a.b\""),
         ),
         (bridge(none()), true, None),
         (
@@ -423,7 +423,7 @@ fn problems_name_the_fields_without_an_effect() {
             "{policy}: {found:?}"
         );
         assert!(
-            says.is_none_or(|says| found[0].starts_with(says)),
+            says.is_none_or(|says| found[0].to_string().starts_with(says)),
             "{found:?}"
         );
     }

@@ -13,6 +13,7 @@ use super::{
     stored_nad::StoredNad,
 };
 use crate::{
+    field_error::join_errors,
     inject::{ControlSwitches, LoadedControlSwitches, Nads},
     k8s::cache::{Cache, Subscription},
 };
@@ -56,7 +57,7 @@ impl PodStores {
                 let loaded = change.after.map(|loaded| loaded.body.clone());
                 let loaded = loaded.map_or_else(|| Arc::clone(&defaults), Arc::new);
                 if !loaded.ignored.is_empty() {
-                    cache.report_ignored(change.key, &loaded.ignored.join("; "));
+                    cache.report_ignored(change.key, &join_errors(&loaded.ignored, 0));
                 }
                 sender.send_if_modified(|before| {
                     let has_changed = *before != loaded;

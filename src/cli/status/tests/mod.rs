@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::{StatusObjects, StatusReport};
 use crate::{
+    api::CA_SECRET,
     certs::{
         bundle::Bundle,
         published::WebhookConfiguration,
-        secrets::CA_SECRET,
         testing::{HOUR, ca, now, serving_certificate},
     },
     cli::part::{Part, UNKNOWN_KIND},
