@@ -17,7 +17,7 @@ use crate::{
     names::MAX_SUBDOMAIN,
     render::MUTATING_PATH,
     render::VALIDATING_PATH,
-    stores::{ClusterStores, Unavailable},
+    stores::{ClusterStores, StoreUnavailable},
     text::{json_error, shorten},
     validate::{self, ResourceKind, Subject, Validation, ValidationSettings},
 };
@@ -50,11 +50,11 @@ impl AdmissionWebhook for DefaultingWebhook {
 /// Validates new and changed custom resources.
 pub struct ValidatingWebhook {
     stores: Arc<ClusterStores>,
-    rules: ValidationSettings,
+    settings: ValidationSettings,
 }
 
 impl ValidatingWebhook {
-    pub fn new(stores: Arc<ClusterStores>, rules: ValidationSettings) -> Self {
+    pub fn new(stores: Arc<ClusterStores>, settings: ValidationSettings) -> Self {
         Self { stores, rules }
     }
 
@@ -77,7 +77,7 @@ impl ValidatingWebhook {
         &self,
         request: &AdmissionRequest<'_>,
         is_listed: bool,
-    ) -> Result<Option<Decision>, Unavailable> {
+    ) -> Result<Option<Decision>, StoreUnavailable> {
         let resource = match CustomResource::new(request) {
             Some(Ok(resource)) => resource,
             Some(Err(denial)) => return Ok(Some(Decision::deny(denial))),
@@ -277,11 +277,11 @@ mod tests {
             .unwrap_or_else(|_| panic!());
         let subject = resource.subject();
         let cluster = Cluster::default();
-        let rules = ValidationSettings {
+        let settings = ValidationSettings {
             namespace: "sriov-network-operator".into(),
             dev_mode: false,
         };
-        let validation = validate::validate(&subject, ClusterView::from(&cluster), &rules);
+        let validation = validate::validate(&subject, ClusterView::from(&cluster), &settings);
         let Decision::Deny { denial, .. } = Decision::from_validation(&subject, &validation) else {
             panic!("allowed");
         };

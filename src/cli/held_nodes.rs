@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::{
     check::{cluster_state::ClusterState, live, node_states::NodeStatePlanner, operator_settings},
     client::ConnectedCluster,
-    part::READ_TIMEOUT,
+    readable::READ_TIMEOUT,
 };
 use crate::{
     api::{

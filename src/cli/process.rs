@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// How long one stage of the shutdown may take.
-const DRAIN: Duration = Duration::from_secs(35);
+const TASK_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// A process that runs until a signal or a failure.
 pub(crate) struct Process {
@@ -110,7 +110,7 @@ impl Process {
     pub(crate) async fn run(self) -> Result<()> {
         let stop = Stop {
             delay: self.settings.shutdown_delay,
-            drain: DRAIN,
+            timeout: TASK_TIMEOUT,
         };
         self.supervisor.run(self.signals, stop).await?;
         info!("stopped");

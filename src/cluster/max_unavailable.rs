@@ -71,7 +71,9 @@ mod tests {
             (text("99999999999999999."), 10, None),
             (text(""), 10, None),
         ] {
-            let nodes = MaxUnavailable::parse(&value).map(|most| most.node_count(size));
+            let nodes = MaxUnavailable::parse(&value)
+                .ok()
+                .map(|most| most.node_count(size));
             assert_eq!(nodes, expected, "{value:?} of {size}");
         }
     }

@@ -6,7 +6,7 @@ use futures::future;
 use kube::Client;
 use tokio::sync::watch;
 
-use super::{inputs::Inputs, node_delays::NodeDelays, queue::Outcome};
+use super::{inputs::Inputs, node_delays::NodeDelays, queue::ReconcileOutcome};
 pub use crate::k8s::call::CallError as Error;
 use crate::{
     certs::{published::PublishedWebhooks, serving::ServingStore},
@@ -83,5 +83,8 @@ pub trait Controller: Sized + Send + Sync + 'static {
     }
 
     /// Brings the cluster to the wanted state as far as `key` is concerned. Never runs twice at a time for one key.
-    fn reconcile(&self, key: &Self::Key) -> impl Future<Output = Result<Outcome, Error>> + Send;
+    fn reconcile(
+        &self,
+        key: &Self::Key,
+    ) -> impl Future<Output = Result<ReconcileOutcome, Error>> + Send;
 }

@@ -17,7 +17,7 @@ use tracing::{debug, info, warn};
 use super::{
     controller::Controller,
     inputs::Inputs,
-    queue::{Outcome, Queue},
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::{k8s::lease::Leadership, metrics::Metrics};
 
@@ -89,17 +89,17 @@ async fn reconcile<C: Controller>(
         Ok(outcome) => outcome,
         Err(error) if error.is_outdated() => {
             debug!(controller = C::NAME, ?key, %error, "the cluster has changed meanwhile");
-            Outcome::Retry
+            ReconcileOutcome::Retry
         }
         Err(error) => {
             warn!(controller = C::NAME, ?key, %error, "failed to reconcile");
-            Outcome::Retry
+            ReconcileOutcome::Retry
         }
     };
     let result = match outcome {
-        Outcome::Done => "success",
-        Outcome::RequeueAfter(_) => "requeue_after",
-        Outcome::Retry => "error",
+        ReconcileOutcome::Done => "success",
+        ReconcileOutcome::RequeueAfter(_) => "requeue_after",
+        ReconcileOutcome::Retry => "error",
     };
     let took = started.elapsed();
     metrics.record_reconcile(C::NAME, result, took);
@@ -145,10 +145,10 @@ mod tests {
             }
         }
 
-        async fn reconcile(&self, name: &Box<str>) -> Result<Outcome, Error> {
+        async fn reconcile(&self, name: &Box<str>) -> Result<ReconcileOutcome, Error> {
             let size = self.things.get("", name).map(|thing| thing["size"].clone());
             self.reconciled.lock().push(format!("{name} {size:?}"));
-            Ok(Outcome::Done)
+            Ok(ReconcileOutcome::Done)
         }
     }
 

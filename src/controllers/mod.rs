@@ -41,7 +41,7 @@ pub use self::{
     inputs::{FirstLists, Inputs},
     leader::run,
     node_delays::NodeDelays,
-    queue::{Outcome, Queue},
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::k8s::lease::Leadership;
 

@@ -21,7 +21,7 @@ const FIRST_RETRY: Duration = Duration::from_millis(200);
 
 /// The result of a reconcile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum ReconcileOutcome {
     /// Nothing to do until a cache changes.
     Done,
     /// Reconcile again after this time, even if no cache changes.
@@ -142,18 +142,18 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     }
 
     /// Records the outcome of a reconcile.
-    pub(crate) fn done(&self, key: K, outcome: Outcome) {
+    pub(crate) fn done(&self, key: K, outcome: ReconcileOutcome) {
         let mut state = self.0.state.lock();
         let added = state.running.remove(&key).flatten();
         let pause = match outcome {
-            Outcome::Done | Outcome::RequeueAfter(_) => {
+            ReconcileOutcome::Done | ReconcileOutcome::RequeueAfter(_) => {
                 state.failures.remove(&key);
                 match outcome {
-                    Outcome::RequeueAfter(pause) => Some(pause),
+                    ReconcileOutcome::RequeueAfter(pause) => Some(pause),
                     _ => None,
                 }
             }
-            Outcome::Retry => {
+            ReconcileOutcome::Retry => {
                 let failures = state.failures.entry(key.clone()).or_default();
                 *failures = failures.saturating_add(1);
                 Some(retry_after(*failures).min(self.0.longest_retry))
@@ -225,9 +225,9 @@ mod tests {
         assert_eq!(now(&queue), Some(1));
         queue.add(1);
         assert_eq!(now(&queue), None, "it is being worked on");
-        queue.done(1, Outcome::Done);
+        queue.done(1, ReconcileOutcome::Done);
         assert_eq!(now(&queue), Some(1), "it changed meanwhile");
-        queue.done(1, Outcome::Done);
+        queue.done(1, ReconcileOutcome::Done);
         assert_eq!(now(&queue), None);
     }
 
@@ -240,10 +240,10 @@ mod tests {
         assert_eq!(unsettled(), (true, true));
         assert_eq!(now(&queue), Some(1));
         assert_eq!(unsettled(), (true, true), "it is being worked on");
-        queue.done(1, Outcome::Retry);
+        queue.done(1, ReconcileOutcome::Retry);
         assert_eq!(unsettled(), (true, true), "it has failed");
         assert_eq!(queue.next().await, 1);
-        queue.done(1, Outcome::RequeueAfter(Duration::from_secs(9)));
+        queue.done(1, ReconcileOutcome::RequeueAfter(Duration::from_secs(9)));
         assert_eq!(unsettled(), (false, false), "it is planned for later");
         let weak = queue.downgrade();
         assert!(weak.upgrade().is_some());
@@ -258,15 +258,15 @@ mod tests {
         assert_eq!(queue.next().await, 1);
         for pause in [200, 400, 800, 1600, 2000, 2000] {
             let failed = Instant::now();
-            queue.done(1, Outcome::Retry);
+            queue.done(1, ReconcileOutcome::Retry);
             assert_eq!(queue.next().await, 1);
             assert_eq!(failed.elapsed().as_millis() / 10, pause / 10);
         }
-        queue.done(1, Outcome::Done);
+        queue.done(1, ReconcileOutcome::Done);
         queue.add(1);
         assert_eq!(queue.next().await, 1);
         let failed = Instant::now();
-        queue.done(1, Outcome::Retry);
+        queue.done(1, ReconcileOutcome::Retry);
         assert_eq!(queue.next().await, 1);
         assert_eq!(failed.elapsed().as_millis() / 10, 20, "after a success");
     }
@@ -276,7 +276,7 @@ mod tests {
         let queue = Queue::new(LONGEST_RETRY);
         queue.add(1);
         assert_eq!(now(&queue), Some(1));
-        queue.done(1, Outcome::Retry);
+        queue.done(1, ReconcileOutcome::Retry);
         assert_eq!(now(&queue), None);
         queue.add(1);
         assert_eq!(now(&queue), Some(1));
@@ -292,7 +292,7 @@ mod tests {
         assert_eq!(queue.next().await, 1);
         assert_eq!(start.elapsed().as_secs(), 5);
         queue.add_after(1, Duration::from_secs(9));
-        queue.done(1, Outcome::RequeueAfter(Duration::from_secs(7)));
+        queue.done(1, ReconcileOutcome::RequeueAfter(Duration::from_secs(7)));
         assert_eq!(queue.next().await, 1);
         assert_eq!(start.elapsed().as_secs(), 12);
     }
@@ -307,7 +307,7 @@ mod tests {
         tokio::time::advance(FIRST_RETRY).await;
         assert!(queue.has_backlog(2) && !queue.has_backlog(3));
         for _ in 0..3 {
-            queue.done(queue.next().await, Outcome::Retry);
+            queue.done(queue.next().await, ReconcileOutcome::Retry);
         }
         tokio::time::advance(FIRST_RETRY).await;
         assert!(!queue.has_backlog(2));

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! events.publish(&object, Reason::DriftRepaired, "Service a was deleted and is repaired");   // it has just happened
-//! events.record_once(&object, Reason::DrainBlocked, &note);                                  // it holds
-//! events.record_new(&object, Reason::UnknownFeatureGate, &notes);                            // only these notes hold
+//! events.publish_once(&object, Reason::DrainBlocked, &note);                                  // it holds
+//! events.publish_current(&object, Reason::UnknownFeatureGate, &notes);                            // only these notes hold
 //! ```
 //!
 //! Call the last two at each reconcile: they publish a note once.
@@ -208,17 +208,22 @@ impl Events {
     }
 
     /// Publishes a lasting state of an object, unless it is published already.
-    pub fn record_once(&self, object: &ObjectReference, reason: Reason, note: &str) {
-        self.record(object, reason, &[note], false);
+    pub fn publish_once(&self, object: &ObjectReference, reason: Reason, note: &str) {
+        self.publish_new(object, reason, &[note], false);
     }
 
     /// Publishes those notes that the last call for this object and reason did not have. `notes` are all that apply now, so that
     /// a note that ends and begins again is published again.
-    pub fn record_new(&self, object: &ObjectReference, reason: Reason, notes: &[impl AsRef<str>]) {
-        self.record(object, reason, notes, true);
+    pub fn publish_current(
+        &self,
+        object: &ObjectReference,
+        reason: Reason,
+        notes: &[impl AsRef<str>],
+    ) {
+        self.publish_new(object, reason, notes, true);
     }
 
-    fn record(
+    fn publish_new(
         &self,
         object: &ObjectReference,
         reason: Reason,
@@ -327,7 +332,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_lasting_note_is_published_once_until_its_event_is_deleted() {
         let (events, mut waiting) = unsent();
-        let blocked = |uid| events.record_once(&object(uid), Reason::DrainBlocked, "a budget");
+        let blocked = |uid| events.publish_once(&object(uid), Reason::DrainBlocked, "a budget");
         (0..3).for_each(|_| blocked("u"));
         assert_eq!(notes(&mut waiting), ["a budget"]);
         blocked("v");
@@ -336,7 +341,7 @@ mod tests {
         blocked("u");
         assert_eq!(notes(&mut waiting), ["a budget"]);
         for node in 0..MAX_NOTES * 2 {
-            events.record_once(&object("p"), Reason::PolicyConflict, &node.to_string());
+            events.publish_once(&object("p"), Reason::PolicyConflict, &node.to_string());
         }
         assert_eq!(notes(&mut waiting).len(), MAX_NOTES);
     }
@@ -345,7 +350,7 @@ mod tests {
     async fn a_dropped_note_does_not_count_as_published() {
         let (events, mut waiting) = unsent();
         (0..QUEUE).for_each(|_| events.publish(&object("u"), Reason::DrainStarted, "other"));
-        let blocked = || events.record_once(&object("u"), Reason::DrainBlocked, "a budget");
+        let blocked = || events.publish_once(&object("u"), Reason::DrainBlocked, "a budget");
         blocked();
         assert_eq!(notes(&mut waiting).len(), QUEUE);
         blocked();
@@ -363,7 +368,7 @@ mod tests {
             (&[], &[]),
             (&["a"], &["a"]),
         ] {
-            events.record_new(&object("u"), Reason::UnknownFeatureGate, current);
+            events.publish_current(&object("u"), Reason::UnknownFeatureGate, current);
             assert_eq!(notes(&mut waiting), recorded, "{current:?}");
         }
     }

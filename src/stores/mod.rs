@@ -31,7 +31,7 @@ pub use crate::k8s::{
     object::Key,
 };
 pub use caches::Caches;
-pub use cluster::{ClusterStores, Unavailable};
+pub use cluster::{ClusterStores, StoreUnavailable};
 pub use matched_nodes::StoredStatus;
 pub use nad_list::NadListError;
 pub use namespaces::NamespaceSummary;

@@ -47,13 +47,13 @@ pub struct Stop {
     /// Time for which an unready process still serves, so that the endpoints of the Services can change first.
     pub delay: Duration,
     /// Time limit of each stage.
-    pub drain: Duration,
+    pub timeout: Duration,
 }
 
 /// The limits after a task has failed. There is no delay, and enough time to release the Lease.
 const STOP_AFTER_FAILURE: Stop = Stop {
     delay: Duration::ZERO,
-    drain: Duration::from_secs(2),
+    timeout: Duration::from_secs(2),
 };
 
 /// Why the process exits with an error.
@@ -203,7 +203,7 @@ impl Supervisor {
                 outcome = outcome.and(lingered);
             }
             self.stopping(stage).cancel();
-            let ended = self.drain(stage, stop.drain).await;
+            let ended = self.wait_for_stage(stage, stop.timeout).await;
             outcome = outcome.and(ended);
         }
         outcome
@@ -221,7 +221,11 @@ impl Supervisor {
     }
 
     /// Waits until no task of the stage runs. It is a failure if a task of a later stage exits.
-    async fn drain(&mut self, stage: ShutdownStage, within: Duration) -> Result<(), TaskFailure> {
+    async fn wait_for_stage(
+        &mut self,
+        stage: ShutdownStage,
+        within: Duration,
+    ) -> Result<(), TaskFailure> {
         let deadline = Instant::now() + within;
         let mut outcome = Ok(());
         while self.names.values().any(|(_, of)| *of <= stage) {

@@ -9,7 +9,7 @@ use super::*;
 
 const STOP: Stop = Stop {
     delay: Duration::from_secs(5),
-    drain: Duration::from_secs(20),
+    timeout: Duration::from_secs(20),
 };
 
 /// The events in order, with the seconds since the start.

@@ -34,7 +34,7 @@ use crate::{
 pub fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
 ) -> Validation {
     let mut validation = Validation::default();
     if subject.is_being_deleted {
@@ -61,17 +61,17 @@ pub fn validate(
     };
     let result = &mut validation;
     match subject.kind {
-        ResourceKind::OperatorConfig => operator_config::validate(subject, view, rules, result),
-        ResourceKind::NodePolicy => node_policy::validate(subject, view, rules, result),
-        ResourceKind::PoolConfig => pool_config::validate(subject, view, rules, result),
+        ResourceKind::OperatorConfig => operator_config::validate(subject, view, settings, result),
+        ResourceKind::NodePolicy => node_policy::validate(subject, view, settings, result),
+        ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),
         ResourceKind::Network => {
-            network::validate::<SriovNetworkSpec>(NetworkKind::Sriov, subject, rules, result);
+            network::validate::<SriovNetworkSpec>(NetworkKind::Sriov, subject, settings, result);
         }
         ResourceKind::IbNetwork => {
-            network::validate::<SriovIBNetworkSpec>(NetworkKind::Ib, subject, rules, result);
+            network::validate::<SriovIBNetworkSpec>(NetworkKind::Ib, subject, settings, result);
         }
         ResourceKind::OvsNetwork => {
-            network::validate::<OVSNetworkSpec>(NetworkKind::Ovs, subject, rules, result);
+            network::validate::<OVSNetworkSpec>(NetworkKind::Ovs, subject, settings, result);
         }
     }
     validation

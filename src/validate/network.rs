@@ -22,7 +22,7 @@ const RESOURCE_NAME: (&str, &str) = (
 pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     kind: NetworkKind,
     subject: &Subject<'_>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
     // The CRDs do not require a spec, and a missing spec contains no error.
@@ -48,6 +48,6 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
         namespace: subject.namespace.to_owned(),
         name: subject.name.to_owned(),
     };
-    let result = check_spec(&network, &spec, &rules.namespace);
+    let result = check_spec(&network, &spec, &settings.namespace);
     validation.add_errors(result.err().into_iter().flatten());
 }

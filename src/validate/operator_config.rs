@@ -22,10 +22,10 @@ use crate::{
 pub(crate) fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
-    check_identity(subject, rules, validation);
+    check_identity(subject, settings, validation);
     let Some(spec) = subject.decode::<SriovOperatorConfigSpec>(&[], validation) else {
         return;
     };
@@ -71,15 +71,19 @@ fn warn_about_restarts(
 }
 
 /// Denies every config except the one that the operator reads.
-fn check_identity(subject: &Subject<'_>, rules: &ValidationSettings, validation: &mut Validation) {
+fn check_identity(
+    subject: &Subject<'_>,
+    settings: &ValidationSettings,
+    validation: &mut Validation,
+) {
     for (field, value, expected) in [
         ("metadata.name", subject.name, DEFAULT_CONFIG_NAME),
-        ("metadata.namespace", subject.namespace, &rules.namespace),
+        ("metadata.namespace", subject.namespace, &settings.namespace),
     ] {
         if value != expected {
             let detail = format!(
                 "the operator reads only the SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {:?}",
-                rules.namespace
+                settings.namespace
             );
             validation.add_error(FieldError::invalid(field, value, detail));
         }

@@ -27,13 +27,13 @@ const MAX_COMPARED: usize = 2_000;
 pub(crate) fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
     let Some(spec) = subject.decode::<SriovNetworkPoolConfigSpec>(&[], validation) else {
         return;
     };
-    subject.warn_outside_operator_namespace("pools", rules, validation);
+    subject.warn_outside_operator_namespace("pools", settings, validation);
     if let Some(name) = spec.offload_pool() {
         check_offload_pool(name, validation);
         let excluded = [
@@ -50,7 +50,7 @@ pub(crate) fn validate(
     }
     let selector = Selector::parse("spec.nodeSelector", spec.node_selector.as_ref());
     validation.add_errors(selector.err().into_iter().flatten());
-    if validation.is_allowed() && subject.namespace == rules.namespace {
+    if validation.is_allowed() && subject.namespace == settings.namespace {
         warn_about_restarts(subject, &spec, view, validation);
     }
 }

@@ -36,13 +36,13 @@ mod tests {
             })
         };
         let (object, stored) = (object(annotations), stored.map(object));
-        let rules = ValidationSettings {
+        let settings = ValidationSettings {
             namespace: "sriov".to_owned(),
             dev_mode: false,
         };
         let subject = Subject::new(kind, &object, stored.as_ref());
         let cluster = Cluster::default();
-        validate(&subject, (&cluster).into(), &rules).status_message()
+        validate(&subject, (&cluster).into(), &settings).status_message()
     }
 
     #[test]

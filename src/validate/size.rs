@@ -131,7 +131,7 @@ mod tests {
     fn a_policy_that_is_too_large_reaches_no_other_rule() {
         let long = "x".repeat(MAX_TEXT + 1);
         let labels: Value = (0..101).map(|key| (key.to_string(), "")).collect();
-        let rules = ValidationSettings {
+        let settings = ValidationSettings {
             namespace: "sriov".into(),
             dev_mode: false,
         };
@@ -150,7 +150,7 @@ mod tests {
             ),
         ] {
             let subject = Subject::new(ResourceKind::NodePolicy, &object, None);
-            let causes = validate(&subject, (&Cluster::default()).into(), &rules).causes();
+            let causes = validate(&subject, (&Cluster::default()).into(), &settings).causes();
             let fields: Vec<&str> = causes.iter().map(|cause| &*cause.field).collect();
             assert_eq!(fields, [field]);
         }
@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn every_kind_has_limits() {
-        let rules = ValidationSettings {
+        let settings = ValidationSettings {
             namespace: "sriov".into(),
             dev_mode: false,
         };
@@ -188,7 +188,7 @@ mod tests {
         ] {
             for kind in ResourceKind::ALL {
                 let subject = Subject::new(kind, &object, None);
-                let causes = validate(&subject, (&Cluster::default()).into(), &rules).causes();
+                let causes = validate(&subject, (&Cluster::default()).into(), &settings).causes();
                 let fields: Vec<&str> = causes.iter().map(|cause| &*cause.field).collect();
                 assert_eq!(fields, [field], "{kind:?}");
             }

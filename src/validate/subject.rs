@@ -95,13 +95,13 @@ impl<'a> Subject<'a> {
     pub(super) fn warn_outside_operator_namespace(
         &self,
         objects: &str,
-        rules: &ValidationSettings,
+        settings: &ValidationSettings,
         validation: &mut Validation,
     ) {
-        if self.namespace != rules.namespace {
+        if self.namespace != settings.namespace {
             validation.add_warning(format!(
                 "metadata.namespace: {objects} outside namespace {:?} have no effect",
-                rules.namespace
+                settings.namespace
             ));
         }
     }

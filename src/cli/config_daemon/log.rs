@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::known_errors::{self, KnownError};
 use crate::{
-    cli::part::{Part, read_part},
+    cli::readable::{Readable, read_part},
     render::CONFIG_DAEMON,
     text::{one_line, shorten},
 };
@@ -30,7 +30,7 @@ pub(crate) struct DaemonLog {
     /// The name of the pod.
     pub(crate) pod: String,
     /// The last different errors. The latest one comes first.
-    pub(crate) errors: Part<Vec<LoggedError>>,
+    pub(crate) errors: Readable<Vec<LoggedError>>,
 }
 
 /// An error in a log.
@@ -158,7 +158,7 @@ mod tests {
             (StatusCode::OK, format!("{LOG}\n{more}{end}").into_bytes())
         });
         let log = DaemonLog::read(&endless, "ns", "daemon-x").await;
-        assert_eq!(log.errors, Part::Read(last_errors(LOG)));
+        assert_eq!(log.errors, Readable::Read(last_errors(LOG)));
     }
 
     #[tokio::test]
@@ -169,6 +169,6 @@ mod tests {
         });
         let log = DaemonLog::read(&denying, "ns", "daemon-x").await;
         let unreadable = "you have no right to get pods/log in namespace ns".to_owned();
-        assert_eq!(log.errors, Part::Unreadable { unreadable });
+        assert_eq!(log.errors, Readable::Unreadable { unreadable });
     }
 }

@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
 
-use crate::cli::part::Part;
+use crate::cli::readable::Readable;
 
 /// Returns the last Event for which `is_wanted` returns true.
 pub(crate) fn last_event(
-    events: &Part<Vec<Event>>,
+    events: &Readable<Vec<Event>>,
     is_wanted: impl Fn(&Event) -> bool,
 ) -> Option<&Event> {
     let events = events.read()?.iter().filter(|event| is_wanted(event));

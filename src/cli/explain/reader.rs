@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use crate::cli::{
     client::ConnectedCluster,
-    part::{Part, read_part},
+    readable::{Readable, read_part},
 };
 
 /// The most objects of a list.
@@ -48,7 +48,7 @@ impl<'a> FactReader<'a> {
     }
 
     /// Reads an object.
-    pub(crate) async fn get<K>(&self, api: &Api<K>, name: &str) -> Part<Option<K>>
+    pub(crate) async fn get<K>(&self, api: &Api<K>, name: &str) -> Readable<Option<K>>
     where
         K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned,
     {
@@ -56,7 +56,7 @@ impl<'a> FactReader<'a> {
     }
 
     /// Reads the first objects of a collection.
-    pub(crate) async fn list<K>(&self, api: &Api<K>, params: ListParams) -> Part<Vec<K>>
+    pub(crate) async fn list<K>(&self, api: &Api<K>, params: ListParams) -> Readable<Vec<K>>
     where
         K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned,
     {
@@ -78,9 +78,9 @@ impl<'a> FactReader<'a> {
         &self,
         right: &str,
         request: impl Future<Output = Result<T, kube::Error>>,
-    ) -> Part<T> {
+    ) -> Readable<T> {
         let part = read_part(right, request).await;
-        if let Part::Unreadable { unreadable } = &part {
+        if let Readable::Unreadable { unreadable } = &part {
             self.record(unreadable.clone());
         }
         part

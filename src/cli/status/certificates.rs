@@ -18,7 +18,7 @@ use crate::{
         published::WebhookConfiguration,
         serving_certificate::CA_CRT,
     },
-    cli::part::{Part, find},
+    cli::readable::{Readable, find},
     render::Component,
     settings::OPERATOR_CA_CRT,
 };
@@ -27,7 +27,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct CertificateStatus {
     pub(crate) secret: String,
-    pub(crate) certificate: Part<Option<CertificateDetails>>,
+    pub(crate) certificate: Readable<Option<CertificateDetails>>,
     /// An enabled webhook uses the Secret. `None` for the CA, or if the config cannot be read.
     pub(crate) needed: Option<bool>,
 }
@@ -61,7 +61,7 @@ pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
             .flat_map(|container| container.env.iter().flatten());
         variables.any(|variable| variable.name == OPERATOR_CA_CRT)
     };
-    let has_secret = |secret: &Part<Option<Secret>>| secret.read().is_some_and(Option::is_some);
+    let has_secret = |secret: &Readable<Option<Secret>>| secret.read().is_some_and(Option::is_some);
     if annotated("cert-manager.io/inject-ca-from") {
         "cert-manager"
     } else if annotated("service.beta.openshift.io/inject-cabundle") {
@@ -69,7 +69,7 @@ pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
     } else if is_provided() {
         "provided"
     } else {
-        match gathered.secrets.get(CA_SECRET).and_then(Part::read) {
+        match gathered.secrets.get(CA_SECRET).and_then(Readable::read) {
             Some(Some(_)) => "self-signed",
             Some(None) if gathered.secrets.values().any(has_secret) => "provided",
             _ => "unknown",
@@ -96,11 +96,11 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
             WebhookConfiguration::Injector,
         ),
     ];
-    let ca = gathered.secrets.get(CA_SECRET).and_then(Part::read);
+    let ca = gathered.secrets.get(CA_SECRET).and_then(Readable::read);
     if let Some(Some(ca)) = ca {
         certificates.push(CertificateStatus {
             secret: CA_SECRET.to_owned(),
-            certificate: Part::Read(ca_details(ca, gathered.now)),
+            certificate: Readable::Read(ca_details(ca, gathered.now)),
             needed: None,
         });
     }

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::part::Part,
+    cli::readable::Readable,
     k8s::pod::{has_labels, is_ready, why_not_running},
     render::Component,
     stores::{has_no_node, node_selector},
@@ -23,7 +23,7 @@ pub(crate) struct ComponentStatus {
     pub(crate) name: &'static str,
     /// The config enables the component. `None` if the config cannot be read.
     pub(crate) enabled: Option<bool>,
-    pub(crate) workload: Part<Option<WorkloadStatus>>,
+    pub(crate) workload: Readable<Option<WorkloadStatus>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -52,7 +52,7 @@ pub(crate) struct FailingPod {
 
 impl FailingPod {
     /// Finds a failing pod of the workload with this selector.
-    fn find(pods: &Part<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
+    fn find(pods: &Readable<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
         let labels = selector?.match_labels.as_ref()?;
         let is_failing = |pod: &&Pod| {
             has_labels(pod, labels) && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
@@ -106,7 +106,7 @@ fn is_operator(deployment: &Deployment) -> bool {
     name.is_some_and(|name| name == "sriov-operator")
 }
 
-fn deployment(live: &Deployment, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
+fn deployment(live: &Deployment, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
     let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
     let status = live.status.clone().unwrap_or_default();
     let updated = status.updated_replicas.unwrap_or_default();
@@ -120,7 +120,7 @@ fn deployment(live: &Deployment, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
     }
 }
 
-fn daemon_set(live: &DaemonSet, pods: &Part<Vec<Pod>>) -> WorkloadStatus {
+fn daemon_set(live: &DaemonSet, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
     let status = live.status.clone().unwrap_or_default();
     let labels = node_selector(live).into_iter().flatten();
     let labels: Vec<String> = labels

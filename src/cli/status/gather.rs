@@ -32,7 +32,7 @@ use crate::{
             progress::{DaemonProgress, is_degraded},
         },
         held_nodes::{self, HeldGroup},
-        part::{Part, read_named_part},
+        readable::{Readable, read_named_part},
     },
     k8s::{apply::Kind, lease::LEASE_NAME, pod::find_pod},
     network_definition::NetworkKind,
@@ -49,28 +49,28 @@ pub(crate) struct StatusObjects {
     pub(crate) now: Timestamp,
     pub(crate) namespace: String,
     pub(crate) secret_names: SecretNames,
-    pub(crate) config: Part<Option<SriovOperatorConfig>>,
-    pub(crate) lease: Part<Option<Lease>>,
-    pub(crate) daemon_sets: Part<Vec<DaemonSet>>,
-    pub(crate) deployments: Part<Vec<Deployment>>,
-    pub(crate) pods: Part<Vec<Pod>>,
-    pub(crate) network_policies: Part<Vec<NetworkPolicy>>,
-    pub(crate) services: Part<Vec<Service>>,
-    pub(crate) policies: Part<Vec<SriovNetworkNodePolicy>>,
-    pub(crate) node_states: Part<Vec<SriovNetworkNodeState>>,
+    pub(crate) config: Readable<Option<SriovOperatorConfig>>,
+    pub(crate) lease: Readable<Option<Lease>>,
+    pub(crate) daemon_sets: Readable<Vec<DaemonSet>>,
+    pub(crate) deployments: Readable<Vec<Deployment>>,
+    pub(crate) pods: Readable<Vec<Pod>>,
+    pub(crate) network_policies: Readable<Vec<NetworkPolicy>>,
+    pub(crate) services: Readable<Vec<Service>>,
+    pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
+    pub(crate) node_states: Readable<Vec<SriovNetworkNodeState>>,
     /// The Secrets with the serving certificates and the CA, by name.
-    pub(crate) secrets: BTreeMap<String, Part<Option<Secret>>>,
-    pub(crate) configurations: BTreeMap<WebhookConfiguration, Part<Option<Value>>>,
+    pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
+    pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
     /// The networks of all namespaces.
-    pub(crate) networks: BTreeMap<NetworkKind, Part<Vec<DynamicObject>>>,
+    pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<DynamicObject>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
-    pub(crate) definitions: Part<Vec<Metadata>>,
-    pub(crate) machine_pools: Part<Vec<DynamicObject>>,
-    pub(crate) machine_configs: Part<Vec<Metadata>>,
+    pub(crate) definitions: Readable<Vec<Metadata>>,
+    pub(crate) machine_pools: Readable<Vec<DynamicObject>>,
+    pub(crate) machine_configs: Readable<Vec<Metadata>>,
     /// The logs of the config daemons that have failed or make no progress, by node.
     pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
     /// The nodes whose changes wait.
-    pub(crate) held_nodes: Part<Vec<HeldGroup>>,
+    pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
 }
 
 /// An object of which only the metadata is read.
@@ -154,8 +154,8 @@ pub(crate) async fn gather(
         machine_pools,
         machine_configs,
         held_nodes: match held_nodes {
-            Ok(held) => Part::Read(held),
-            Err(error) => Part::Unreadable {
+            Ok(held) => Readable::Read(held),
+            Err(error) => Readable::Unreadable {
                 unreadable: format!("{error:#}"),
             },
         },
@@ -166,8 +166,8 @@ pub(crate) async fn gather(
 async fn read_logs(
     cluster: &ConnectedCluster,
     now: Timestamp,
-    states: &Part<Vec<SriovNetworkNodeState>>,
-    pods: &Part<Vec<Pod>>,
+    states: &Readable<Vec<SriovNetworkNodeState>>,
+    pods: &Readable<Vec<Pod>>,
 ) -> BTreeMap<String, DaemonLog> {
     let (Some(states), Some(pods)) = (states.read(), pods.read()) else {
         return BTreeMap::new();
@@ -187,7 +187,7 @@ async fn read_logs(
     join_all(logs).await.into_iter().collect()
 }
 
-async fn get_own<K>(cluster: &ConnectedCluster, name: &str) -> Part<Option<K>>
+async fn get_own<K>(cluster: &ConnectedCluster, name: &str) -> Readable<Option<K>>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
         + Clone
@@ -198,7 +198,7 @@ where
     read_named_part(api.get_opt(name)).await
 }
 
-async fn list_own<K>(cluster: &ConnectedCluster) -> Part<Vec<K>>
+async fn list_own<K>(cluster: &ConnectedCluster) -> Readable<Vec<K>>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
         + Clone
@@ -208,14 +208,14 @@ where
     list(&Api::namespaced(cluster.client.clone(), &cluster.namespace)).await
 }
 
-async fn list<K: Clone + Debug + DeserializeOwned>(api: &Api<K>) -> Part<Vec<K>> {
+async fn list<K: Clone + Debug + DeserializeOwned>(api: &Api<K>) -> Readable<Vec<K>> {
     let params = ListParams::default();
     read_named_part(api.list(&params))
         .await
         .map(|list| list.items)
 }
 
-async fn list_metadata(api: &Api<DynamicObject>) -> Part<Vec<Metadata>> {
+async fn list_metadata(api: &Api<DynamicObject>) -> Readable<Vec<Metadata>> {
     let params = ListParams::default();
     read_named_part(api.list_metadata(&params))
         .await

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::part::{Part, UNKNOWN_KIND},
+    cli::readable::{Readable, UNKNOWN_KIND},
     drain::{STATE, pause::PAUSED},
     machine_config::machine_config_name,
 };
@@ -19,11 +19,11 @@ pub(crate) struct MachinePoolStatus {
     /// The operator has paused the pool for a drain.
     paused_for_drain: bool,
     /// A MachineConfig configures OVS hardware offload for the pool.
-    hardware_offload: Part<bool>,
+    hardware_offload: Readable<bool>,
 }
 
 /// Returns the pools, or `None` if the API server does not know the kind.
-pub(crate) fn all(gathered: &StatusObjects) -> Option<Part<Vec<MachinePoolStatus>>> {
+pub(crate) fn all(gathered: &StatusObjects) -> Option<Readable<Vec<MachinePoolStatus>>> {
     let status = |pool: &DynamicObject| {
         let name = pool.name_any();
         let offload = machine_config_name(&name);
@@ -36,7 +36,7 @@ pub(crate) fn all(gathered: &StatusObjects) -> Option<Part<Vec<MachinePoolStatus
         }
     };
     match &gathered.machine_pools {
-        Part::Unreadable { unreadable } if unreadable == UNKNOWN_KIND => None,
+        Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND => None,
         pools => Some(
             pools
                 .as_ref()

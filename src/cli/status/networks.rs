@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::gather::Metadata;
 use crate::{
-    cli::part::Part,
+    cli::readable::Readable,
     network_definition::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
 };
 
@@ -22,7 +22,7 @@ pub(crate) struct NetworkStatus {
     /// The namespace of its `NetworkAttachmentDefinition`.
     pub network_namespace: String,
     /// Its `NetworkAttachmentDefinition`s, as `namespace/name`.
-    pub definitions: Part<Vec<String>>,
+    pub definitions: Readable<Vec<String>>,
     /// The status of the condition `Ready`. Empty if the operator has not reconciled the network.
     pub ready: String,
     /// The message of the condition `Ready`.
@@ -31,26 +31,26 @@ pub(crate) struct NetworkStatus {
 
 /// Returns the networks of all kinds.
 pub(crate) fn all(
-    read: &BTreeMap<NetworkKind, Part<Vec<DynamicObject>>>,
-    definitions: &Part<Vec<Metadata>>,
-) -> Part<Vec<NetworkStatus>> {
+    read: &BTreeMap<NetworkKind, Readable<Vec<DynamicObject>>>,
+    definitions: &Readable<Vec<Metadata>>,
+) -> Readable<Vec<NetworkStatus>> {
     let mut networks = Vec::new();
     for (kind, part) in read {
         match part {
-            Part::Read(all) => {
+            Readable::Read(all) => {
                 networks.extend(all.iter().map(|it| network(*kind, it, definitions)));
             }
             // A user has the same rights for all kinds.
-            Part::Unreadable { .. } => return part.as_ref().map(|_| Vec::new()),
+            Readable::Unreadable { .. } => return part.as_ref().map(|_| Vec::new()),
         }
     }
-    Part::Read(networks)
+    Readable::Read(networks)
 }
 
 fn network(
     kind: NetworkKind,
     object: &DynamicObject,
-    definitions: &Part<Vec<Metadata>>,
+    definitions: &Readable<Vec<Metadata>>,
 ) -> NetworkStatus {
     let own = NetworkRef {
         kind,

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::cli::{
     config_daemon::{known_errors, log::DaemonLog},
-    part::{Part, UNKNOWN_KIND},
+    readable::{Readable, UNKNOWN_KIND},
 };
 
 /// Returns the problems that a report shows.
@@ -47,9 +47,9 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
 /// Returns false if the cluster has no CRDs, no workload and no webhook of the operator.
 fn is_installed(report: &StatusReport) -> bool {
     let (mut components, mut webhooks) = (report.components.iter(), report.webhooks.iter());
-    !matches!(&report.config, Part::Unreadable { unreadable } if unreadable == UNKNOWN_KIND)
-        || components.any(|component| component.workload != Part::Read(None))
-        || webhooks.any(|webhook| webhook.registered != Part::Read(None))
+    !matches!(&report.config, Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND)
+        || components.any(|component| component.workload != Readable::Read(None))
+        || webhooks.any(|webhook| webhook.registered != Readable::Read(None))
 }
 
 struct Problems<'a> {
@@ -70,19 +70,19 @@ impl Problems<'_> {
 
     fn check_config(&mut self) {
         match &self.report.config {
-            Part::Unreadable { unreadable } if unreadable == UNKNOWN_KIND => self.add(
+            Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND => self.add(
                 "the CRDs are not installed",
                 "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -",
             ),
-            Part::Unreadable { .. } => {}
-            Part::Read(None) => self.add(
+            Readable::Unreadable { .. } => {}
+            Readable::Read(None) => self.add(
                 format!(
                     "there is no SriovOperatorConfig default in namespace {}, so the operator deploys nothing",
                     self.report.namespace
                 ),
                 "create it, or name the namespace of the operator with --namespace",
             ),
-            Part::Read(Some(config)) => match config.deleting_since {
+            Readable::Read(Some(config)) => match config.deleting_since {
                 Some(since) => {
                     let finalizers = config.finalizers.join(", ");
                     let leader = self.report.leader.read().and_then(Option::as_ref);
@@ -145,7 +145,7 @@ impl Problems<'_> {
     }
 
     fn check_leader(&mut self) {
-        let Part::Read(leader) = &self.report.leader else {
+        let Readable::Read(leader) = &self.report.leader else {
             return;
         };
         let reason = match leader {
@@ -171,8 +171,8 @@ impl Problems<'_> {
     fn check_webhook(&mut self, webhook: &WebhookStatus) {
         let configuration = &webhook.configuration;
         let registered = match &webhook.registered {
-            Part::Read(Some(registered)) => registered,
-            Part::Read(None) if webhook.wanted == Some(true) => {
+            Readable::Read(Some(registered)) => registered,
+            Readable::Read(None) if webhook.wanted == Some(true) => {
                 return self.add(
                     format!("{configuration} is enabled, but not registered"),
                     "the condition Ready names the reason",
@@ -216,8 +216,8 @@ impl Problems<'_> {
         let (secret, mode) = (&certificate.secret, self.report.certificate_mode);
         let kubectl = self.kubectl.clone();
         let details = match &certificate.certificate {
-            Part::Read(Some(details)) => details,
-            Part::Read(None) if certificate.needed == Some(true) => {
+            Readable::Read(Some(details)) => details,
+            Readable::Read(None) if certificate.needed == Some(true) => {
                 let remedy = match mode {
                     "cert-manager" => {
                         format!("{kubectl} get certificates. One must have the name of the Secret")
@@ -261,7 +261,7 @@ impl Problems<'_> {
 
     fn check_components(&mut self) {
         for component in &self.report.components {
-            let Part::Read(Some(workload)) = &component.workload else {
+            let Readable::Read(Some(workload)) = &component.workload else {
                 continue;
             };
             let (name, ready, desired) = (&workload.name, workload.ready, workload.desired);
@@ -327,16 +327,16 @@ impl Problems<'_> {
         };
         let mut known = error.and_then(|error| known_errors::find(error));
         match log.map(|log| &log.errors) {
-            Some(Part::Read(errors)) if errors.is_empty() && error.is_none() => return,
-            Some(Part::Read(errors)) if !errors.is_empty() => {
+            Some(Readable::Read(errors)) if errors.is_empty() && error.is_none() => return,
+            Some(Readable::Read(errors)) if !errors.is_empty() => {
                 let texts: Vec<&str> = errors.iter().map(|error| &*error.text).collect();
                 what = format!("{what}. Its log says: {}", texts.join("; "));
                 known = known.or_else(|| errors.iter().find_map(|error| error.known));
             }
-            Some(Part::Unreadable { unreadable }) => {
+            Some(Readable::Unreadable { unreadable }) => {
                 what = format!("{what}. Its log is not shown: {unreadable}");
             }
-            Some(Part::Read(_)) | None => {}
+            Some(Readable::Read(_)) | None => {}
         }
         let remedy = match known {
             Some(known) => known.advice(),

@@ -20,7 +20,7 @@ use crate::{
         SriovNetworkNodePolicy, SriovOperatorConfig,
         features::{Feature, Features},
     },
-    cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, part::Part},
+    cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
     k8s::lease::current_holder,
     rollout_hold::rollout_settings,
 };
@@ -30,28 +30,28 @@ use crate::{
 pub(crate) struct StatusReport {
     pub(crate) namespace: String,
     pub(crate) observed_at: Timestamp,
-    pub(crate) config: Part<Option<ConfigStatus>>,
+    pub(crate) config: Readable<Option<ConfigStatus>>,
     /// `None` without a Lease.
-    pub(crate) leader: Part<Option<LeaderStatus>>,
+    pub(crate) leader: Readable<Option<LeaderStatus>>,
     /// `None` if the operator has no pod.
-    pub(crate) webhook_access: Part<Option<WebhookAccess>>,
+    pub(crate) webhook_access: Readable<Option<WebhookAccess>>,
     /// The components. The first one is the operator.
     pub(crate) components: Vec<ComponentStatus>,
     pub(crate) webhooks: Vec<WebhookStatus>,
     pub(crate) certificate_mode: &'static str,
     pub(crate) certificates: Vec<CertificateStatus>,
     /// The policies in the order in which they apply. A later policy overrides an earlier one.
-    pub(crate) policies: Part<Vec<PolicyStatus>>,
-    pub(crate) nodes: Part<NodesStatus>,
+    pub(crate) policies: Readable<Vec<PolicyStatus>>,
+    pub(crate) nodes: Readable<NodesStatus>,
     /// The nodes whose changes wait because of a pause, a canary or a maintenance window.
-    pub(crate) held_nodes: Part<Vec<HeldGroup>>,
+    pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
     /// The last errors of the config daemons that have failed or make no progress, by node.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
-    pub(crate) networks: Part<Vec<NetworkStatus>>,
+    pub(crate) networks: Readable<Vec<NetworkStatus>>,
     /// `None` outside of OpenShift.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) machine_config_pools: Option<Part<Vec<MachinePoolStatus>>>,
+    pub(crate) machine_config_pools: Option<Readable<Vec<MachinePoolStatus>>>,
     pub(crate) problems: Vec<StatusProblem>,
 }
 
@@ -93,7 +93,7 @@ impl StatusReport {
         let without_times = |report: &Self| {
             let mut report = report.clone();
             report.observed_at = Timestamp::UNIX_EPOCH;
-            if let Part::Read(Some(leader)) = &mut report.leader {
+            if let Readable::Read(Some(leader)) = &mut report.leader {
                 leader.renewed = None;
             }
             report

@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    cli::part::{Part, find},
+    cli::readable::{Readable, find},
     k8s::pod::{has_labels, is_ready},
     render::Component,
     render::INJECTOR_SERVICE,
@@ -29,8 +29,8 @@ pub(crate) struct WebhookStatus {
     pub(crate) configuration: String,
     /// The config enables the webhook. `None` if the config cannot be read.
     pub(crate) wanted: Option<bool>,
-    pub(crate) registered: Part<Option<RegisteredWebhook>>,
-    pub(crate) served_by: Part<WebhookBackend>,
+    pub(crate) registered: Readable<Option<RegisteredWebhook>>,
+    pub(crate) served_by: Readable<WebhookBackend>,
     #[serde(skip)]
     pub(crate) service: &'static str,
 }
@@ -117,7 +117,7 @@ pub(crate) fn common_name(name: &str) -> String {
     if name.is_empty() { "unnamed" } else { name }.to_owned()
 }
 
-fn backend(gathered: &StatusObjects, name: &str) -> Part<WebhookBackend> {
+fn backend(gathered: &StatusObjects, name: &str) -> Readable<WebhookBackend> {
     gathered.services.as_ref().and_then(|services| {
         let is_called = |service: &&Service| service.metadata.name.as_deref() == Some(name);
         let service = services.iter().find(is_called);
@@ -139,7 +139,7 @@ fn backend(gathered: &StatusObjects, name: &str) -> Part<WebhookBackend> {
 }
 
 /// Returns who can connect to the pods that serve webhooks, or `None` if there is no such pod.
-pub(crate) fn access(gathered: &StatusObjects) -> Part<Option<WebhookAccess>> {
+pub(crate) fn access(gathered: &StatusObjects) -> Readable<Option<WebhookAccess>> {
     gathered.network_policies.as_ref().and_then(|policies| {
         gathered.pods.as_ref().map(|pods| {
             let serving = pods.iter().filter(|pod| webhook_port(pod).is_some());

@@ -137,7 +137,7 @@ impl ConfigController {
         }
         let unusable = self.certificates.unusable(&config.spec);
         self.events
-            .record_new(config, Reason::InvalidCertificate, &unusable);
+            .publish_current(config, Reason::InvalidCertificate, &unusable);
         let issued = Some(Arc::new(issued));
         let has_changed = {
             let mut progress = self.progress.lock();

@@ -36,14 +36,14 @@ impl ConfigEvents {
     }
 
     /// Records those notes that the last call with this reason did not have. `notes` are all that hold now.
-    pub(crate) fn record_new(
+    pub(crate) fn publish_current(
         &self,
         config: &SriovOperatorConfig,
         reason: Reason,
         notes: &[String],
     ) {
         self.events
-            .record_new(&config.object_ref(&()), reason, notes);
+            .publish_current(&config.object_ref(&()), reason, notes);
     }
 
     /// Records a change of the condition `Ready`. A new generation alone is no change.

@@ -51,7 +51,7 @@ use self::{
 use super::{
     controller::{Context, Controller, Error},
     inputs::{FirstLists, Inputs},
-    queue::{Outcome, Queue},
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::SriovOperatorConfig,
@@ -82,12 +82,12 @@ pub struct ConfigController {
 
 impl ConfigController {
     /// Writes the conditions while the components are deployed.
-    async fn report(&self, config: &SriovOperatorConfig) -> Result<Outcome, Error> {
+    async fn report(&self, config: &SriovOperatorConfig) -> Result<ReconcileOutcome, Error> {
         let (mut report, missing, since) = self.progress.lock().summarize(config);
         let rest = REPORT_TIMEOUT.saturating_sub(since);
         let is_complete = missing.is_empty() && self.status.pods.is_listed();
         if !(rest.is_zero() || is_complete) {
-            return Ok(Outcome::RequeueAfter(rest));
+            return Ok(ReconcileOutcome::RequeueAfter(rest));
         }
         for key in missing {
             report.wait_for(key, "an answer of the API server");
@@ -96,12 +96,15 @@ impl ConfigController {
     }
 
     /// Writes the conditions of a config that is being deleted, if something cannot be deleted.
-    async fn report_removal(&self, config: &SriovOperatorConfig) -> Result<Outcome, Error> {
+    async fn report_removal(
+        &self,
+        config: &SriovOperatorConfig,
+    ) -> Result<ReconcileOutcome, Error> {
         let (report, ..) = self.progress.lock().summarize(config);
         if !report.is_ready() {
             self.status.write(config, &report).await?;
         }
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     /// Triggers [`ConfigKey::Status`] if the conditions do not name the rights that the operator lacks now.
@@ -192,10 +195,10 @@ impl Controller for ConfigController {
         );
     }
 
-    async fn reconcile(&self, key: &ConfigKey) -> Result<Outcome, Error> {
+    async fn reconcile(&self, key: &ConfigKey) -> Result<ReconcileOutcome, Error> {
         let goal = self.caches.goal();
         let (config, report) = match &goal {
-            ConfigGoal::Unknown => return Ok(Outcome::Done),
+            ConfigGoal::Unknown => return Ok(ReconcileOutcome::Done),
             ConfigGoal::Deploy(config) if *key == ConfigKey::Status => {
                 return self.report(config).await;
             }
@@ -208,7 +211,7 @@ impl Controller for ConfigController {
             }
         };
         let Some(report) = report else {
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         let outcome = report.outcome();
         if let Some(config) = config {

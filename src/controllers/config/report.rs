@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, time::Duration};
 
-use crate::controllers::Outcome;
+use crate::controllers::ReconcileOutcome;
 
 /// The longest time that a key waits if it asks for another reconcile.
 const LONGEST_REQUEUE: Duration = Duration::from_secs(300);
@@ -119,12 +119,12 @@ impl KeyReport {
     }
 
     /// When the key is reconciled again.
-    pub(crate) fn outcome(&self) -> Outcome {
+    pub(crate) fn outcome(&self) -> ReconcileOutcome {
         if self.has_to_retry {
-            return Outcome::Retry;
+            return ReconcileOutcome::Retry;
         }
-        self.requeue_after.map_or(Outcome::Done, |pause| {
-            Outcome::RequeueAfter(pause.min(LONGEST_REQUEUE))
+        self.requeue_after.map_or(ReconcileOutcome::Done, |pause| {
+            ReconcileOutcome::RequeueAfter(pause.min(LONGEST_REQUEUE))
         })
     }
 }
@@ -177,12 +177,12 @@ mod tests {
         assert_eq!(report.warnings(), ["w"]);
         assert_eq!(
             report.outcome(),
-            Outcome::RequeueAfter(Duration::from_secs(3))
+            ReconcileOutcome::RequeueAfter(Duration::from_secs(3))
         );
         let mut failed = KeyReport::default();
         failed.add_error("c", "z");
         report.merge(failed);
-        assert_eq!(report.outcome(), Outcome::Retry);
+        assert_eq!(report.outcome(), ReconcileOutcome::Retry);
     }
 
     #[test]
@@ -191,13 +191,13 @@ mod tests {
         report.set_unsupported("x");
         report.add_lasting_error("a", "b");
         report.wait_for("a", "c");
-        assert_eq!(report.outcome(), Outcome::Done);
+        assert_eq!(report.outcome(), ReconcileOutcome::Done);
         report.requeue_within(Duration::from_secs(2));
         assert_eq!(
             report.outcome(),
-            Outcome::RequeueAfter(Duration::from_secs(2))
+            ReconcileOutcome::RequeueAfter(Duration::from_secs(2))
         );
         report.add_error("a", "d");
-        assert_eq!(report.outcome(), Outcome::Retry);
+        assert_eq!(report.outcome(), ReconcileOutcome::Retry);
     }
 }

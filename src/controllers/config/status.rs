@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     api::{Condition, SriovOperatorConfig, condition::READY, features::Features},
-    controllers::{Context, Outcome, calls::ResourceRef},
+    controllers::{Context, ReconcileOutcome, calls::ResourceRef},
     k8s::{apply::FIELD_MANAGER, call::CallError, events::Reason},
 };
 
@@ -40,17 +40,19 @@ impl ConfigStatusWriter {
         &self,
         config: &SriovOperatorConfig,
         mut report: KeyReport,
-    ) -> Result<Outcome, CallError> {
+    ) -> Result<ReconcileOutcome, CallError> {
         self.add_warnings(config, &mut report);
         self.events
-            .record_new(config, Reason::FieldManagerConflict, report.conflicts());
+            .publish_current(config, Reason::FieldManagerConflict, report.conflicts());
         let was_ready = is_ready(config);
         let pods = self.pods.check(was_ready, Timestamp::now()).await;
         for (component, text) in pods.failing {
             report.add_lasting_error(component, text);
         }
         self.write(config, &report).await?;
-        Ok(pods.changes_in.map_or(Outcome::Done, Outcome::RequeueAfter))
+        Ok(pods
+            .changes_in
+            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
     /// Adds the warnings about the rights of the operator, the config, the injector and the TLS settings.
@@ -63,7 +65,7 @@ impl ConfigStatusWriter {
         } = &self.context;
         let unknown_gates = unknown_gates(config);
         self.events
-            .record_new(config, Reason::UnknownFeatureGate, &unknown_gates);
+            .publish_current(config, Reason::UnknownFeatureGate, &unknown_gates);
         let missing_rights = caches.missing_rights();
         self.missing_rights.lock().clone_from(&missing_rights);
         for warning in missing_rights.into_iter().chain(unknown_gates) {
@@ -75,7 +77,7 @@ impl ConfigStatusWriter {
             .map(|entry| format!("ConfigMap nri-control-switches: {entry}"))
             .collect();
         self.events
-            .record_new(config, Reason::InvalidSwitches, &invalid);
+            .publish_current(config, Reason::InvalidSwitches, &invalid);
         // The TLS profile of the cluster replaces the settings.
         let profile = caches
             .platform(settings.components.cluster_type)

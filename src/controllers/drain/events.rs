@@ -50,7 +50,7 @@ impl DrainEvents {
         if reason == Reason::DrainEnded {
             // The next drain gets its own Events, even for the same cause.
             for cause in [Reason::DrainBlocked, Reason::DrainWaiting] {
-                self.events.record_new(&about, cause, &[""; 0]);
+                self.events.publish_current(&about, cause, &[""; 0]);
             }
         }
     }
@@ -67,7 +67,7 @@ impl DrainEvents {
             self.set_blocked(node, (reason == Reason::DrainBlocked).then_some(note));
         }
         let about = self.reference(node, state);
-        self.events.record_new(&about, reason, &[note]);
+        self.events.publish_current(&about, reason, &[note]);
     }
 
     /// Records that the node can drain, or does not need to.
@@ -78,7 +78,7 @@ impl DrainEvents {
     /// Records the invalid annotations of a pool. Call this at each change.
     pub(crate) fn record_errors(&self, pool: &ObjectReference, errors: &[String]) {
         self.events
-            .record_new(pool, Reason::InvalidDrainTimeout, errors);
+            .publish_current(pool, Reason::InvalidDrainTimeout, errors);
     }
 
     fn reference(&self, node: &str, state: &Cached<NodeStateSummary>) -> ObjectReference {

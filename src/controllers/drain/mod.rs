@@ -48,7 +48,7 @@ use super::{
     inputs::Inputs,
     leader::LEADER_SETTLE,
     node_delays::NodeDelays,
-    queue::{Outcome, Queue},
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::DEFAULT_CONFIG_NAME,
@@ -112,28 +112,32 @@ impl Controller for Drains {
         }
     }
 
-    async fn reconcile(&self, key: &DrainKey) -> Result<Outcome, Error> {
+    async fn reconcile(&self, key: &DrainKey) -> Result<ReconcileOutcome, Error> {
         match key {
             DrainKey::Node(name) => self.reconcile_node(name).await,
             DrainKey::Pool(name) => {
                 self.reconcile_pool(name);
-                Ok(Outcome::Done)
+                Ok(ReconcileOutcome::Done)
             }
-            DrainKey::PausedPools => self.machine_pools.resume().await.map(|()| Outcome::Done),
+            DrainKey::PausedPools => self
+                .machine_pools
+                .resume()
+                .await
+                .map(|()| ReconcileOutcome::Done),
             DrainKey::Conditions => self.reconcile_conditions().await,
             DrainKey::Held => {
                 self.caches.add_held();
-                Ok(Outcome::Done)
+                Ok(ReconcileOutcome::Done)
             }
         }
     }
 }
 
 impl Drains {
-    async fn reconcile_node(&self, name: &str) -> Result<Outcome, Error> {
+    async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         let Some(node) = self.caches.nodes.get("", name) else {
             self.stop(name);
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         let state = self.caches.states.get(&self.namespace, name);
         let step = next(node.view(), state.as_ref().map(|state| state.view()));
@@ -142,7 +146,7 @@ impl Drains {
             if let DrainStep::End { cordon, .. } = step {
                 self.end_cordon(name, &node, cordon).await?;
             }
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         match step {
             DrainStep::Begin(request) => return self.begin(name, state, request).await,
@@ -197,7 +201,7 @@ impl Drains {
                     .record_cause(name, state, Reason::DrainBlocked, &note);
             }
         }
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     /// Returns true if Kubernetes will delete a node state, because its config is deleted.
@@ -221,24 +225,24 @@ impl Drains {
         name: &str,
         state: &Cached<NodeStateSummary>,
         request: DrainRequest,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         self.evictions.lock().remove(name);
         let left = LEADER_SETTLE.saturating_sub(self.started.elapsed());
         if !left.is_zero() {
-            return Ok(Outcome::RequeueAfter(left));
+            return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         if let Some(left) = self.retry_in(name, state) {
             self.caches.give_back(name);
-            return Ok(Outcome::RequeueAfter(left));
+            return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let now = Timestamp::now();
         if let Some((hold, until)) = self.caches.hold(name, now) {
             self.caches.record_held(name);
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, &hold.text);
-            return Ok(until.map_or(Outcome::Done, |until| {
+            return Ok(until.map_or(ReconcileOutcome::Done, |until| {
                 let pause = span(now, until);
-                Outcome::RequeueAfter(pause.max(BATCH_DELAY))
+                ReconcileOutcome::RequeueAfter(pause.max(BATCH_DELAY))
             }));
         }
         if self.delays.get(name).has_outdated_request() {
@@ -246,7 +250,7 @@ impl Drains {
             let note = "the policies have changed, so the drain waits until the node state has the new settings; see: sriov-operator status";
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, note);
-            return Ok(Outcome::RequeueAfter(OUTDATED_CHECK));
+            return Ok(ReconcileOutcome::RequeueAfter(OUTDATED_CHECK));
         }
         self.caches.held.lock().remove(name);
         if let Err(denial) = self.caches.budget(|budget| budget.claim(name)) {
@@ -260,7 +264,7 @@ impl Drains {
                 .record_cause(name, state, reason, &denial.to_string());
             // The conditions say how many nodes wait for a stalled node.
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         }
         match self.writer.start_drain(name, state).await {
             Ok(()) => {
@@ -274,7 +278,7 @@ impl Drains {
                 };
                 self.events
                     .record_step(name, state, Reason::DrainStarted, note);
-                Ok(Outcome::Done)
+                Ok(ReconcileOutcome::Done)
             }
             // An earlier attempt may have written the node state. The node counts as draining until the cache shows the result.
             Err(error) if error.is_conflict() || error.is_result_unknown() => Err(error),
@@ -292,31 +296,31 @@ impl Drains {
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
         request: DrainRequest,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         let pause = self.machine_pools.pause(name, node).await?;
         // The time limit does not contain the time for which the node waits for its MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
         if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;
-            return Ok(Outcome::RequeueAfter(Duration::ZERO));
+            return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
         }
         match pause {
             PoolPause::Paused => {}
             PoolPause::Updating(note) => {
                 self.events
                     .record_cause(name, state, Reason::DrainWaiting, &note);
-                return Ok(Outcome::Done);
+                return Ok(ReconcileOutcome::Done);
             }
             PoolPause::Blocked(note) => {
                 self.events
                     .record_cause(name, state, Reason::DrainBlocked, &note);
-                return Ok(Outcome::Done);
+                return Ok(ReconcileOutcome::Done);
             }
             PoolPause::Unknown(reason) => {
                 let note = format!("failed to find the MachineConfigPool of the node: {reason}");
                 self.events
                     .record_cause(name, state, Reason::DrainBlocked, &note);
-                return Ok(Outcome::Retry);
+                return Ok(ReconcileOutcome::Retry);
             }
         }
         let is_only_node = self.caches.nodes.read(|nodes| nodes.len() == 1);
@@ -343,7 +347,7 @@ impl Drains {
             .await;
         self.evictions.lock().insert(name.into(), evictions);
         match progress {
-            EvictionProgress::Listing => Ok(Outcome::RequeueAfter(evictions::RETRY_PAUSE)),
+            EvictionProgress::Listing => Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_PAUSE)),
             EvictionProgress::Done => self.complete(name, state, "the node is drained").await,
             EvictionProgress::Waiting { reason, again } => {
                 let reason = match exceeded {
@@ -364,7 +368,7 @@ impl Drains {
                     None => self.events.unblock(name),
                 }
                 let left = left.filter(|left| !left.is_zero());
-                Ok(Outcome::RequeueAfter(
+                Ok(ReconcileOutcome::RequeueAfter(
                     left.map_or(again, |left| again.min(left)),
                 ))
             }
@@ -376,11 +380,11 @@ impl Drains {
         name: &str,
         state: &Cached<NodeStateSummary>,
         note: &str,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         self.writer.complete_drain(name, state).await?;
         self.events
             .record_step(name, state, Reason::DrainCompleted, note);
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     async fn end_cordon(
@@ -397,11 +401,11 @@ impl Drains {
     }
 
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
-    async fn reconcile_conditions(&self) -> Result<Outcome, Error> {
+    async fn reconcile_conditions(&self) -> Result<ReconcileOutcome, Error> {
         // Only after this time, a new leader knows which nodes cannot drain.
         let left = (LEADER_SETTLE + BATCH_DELAY).saturating_sub(self.started.elapsed());
         if !left.is_zero() {
-            return Ok(Outcome::RequeueAfter(left));
+            return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let now = Timestamp::now();
         let stalled = self.stalled_nodes.find(now).await;
@@ -412,7 +416,7 @@ impl Drains {
         }
         let outcome = stalled
             .check_in
-            .map_or(Outcome::Done, Outcome::RequeueAfter);
+            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter);
         let config = self.caches.config.get(&self.namespace, DEFAULT_CONFIG_NAME);
         let Some(config) = config else {
             return Ok(outcome);

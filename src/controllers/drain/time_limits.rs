@@ -8,7 +8,7 @@ use super::{Drains, key::DrainKey};
 use crate::{
     cluster::drain_timeout::TimeoutAction,
     controllers::{
-        Error, Outcome,
+        Error, ReconcileOutcome,
         calls::{POOL, ResourceRef},
     },
     drain::{TimeLimit, protocol},
@@ -37,7 +37,7 @@ impl Drains {
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
         note: &str,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         self.evictions.lock().remove(name);
         self.end_cordon(name, node, protocol::undone_cordon(node.view()))
             .await?;
@@ -46,7 +46,7 @@ impl Drains {
         self.queue.add(DrainKey::PausedPools);
         self.events
             .record_step(name, state, Reason::DrainGivenUp, note);
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     /// Returns how long the node still waits because the operator has given up its drain.

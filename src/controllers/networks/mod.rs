@@ -32,7 +32,7 @@ use super::{
     controller::{Context, Controller, Error},
     drift::{Drift, WriteCause},
     inputs::Inputs,
-    queue::Outcome,
+    queue::ReconcileOutcome,
 };
 use crate::{
     api::{Condition, condition::READY},
@@ -78,7 +78,7 @@ impl Controller for Networks {
         }
     }
 
-    async fn reconcile(&self, network: &NetworkRef) -> Result<Outcome, Error> {
+    async fn reconcile(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
         self.turns
             .run(&network.namespace, || self.reconcile_network(network))
             .await
@@ -86,7 +86,7 @@ impl Controller for Networks {
 }
 
 impl Networks {
-    async fn reconcile_network(&self, network: &NetworkRef) -> Result<Outcome, Error> {
+    async fn reconcile_network(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
         let object = self
             .caches
             .networks(network.kind)
@@ -108,12 +108,16 @@ impl Networks {
     }
 
     /// Deletes what a deleted network has left, after the API server has confirmed that the network does not exist.
-    async fn clean_up(&self, network: &NetworkRef, plan: &NetworkPlan) -> Result<Outcome, Error> {
+    async fn clean_up(
+        &self,
+        network: &NetworkRef,
+        plan: &NetworkPlan,
+    ) -> Result<ReconcileOutcome, Error> {
         self.drift.forget(network);
         if !plan.delete.is_empty() && self.writer.is_deleted(network).await? {
             self.delete(network, &plan.delete).await?;
         }
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     async fn apply(
@@ -121,7 +125,7 @@ impl Networks {
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
         mut plan: NetworkPlan,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         if plan.finalizer == Some(FinalizerChange::Add) {
             let answer = self
                 .writer
@@ -153,17 +157,17 @@ impl Networks {
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
         plan: NetworkPlan,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         if plan.finalizer == Some(FinalizerChange::Remove) {
             let answer = self
                 .writer
                 .change_finalizer(network, object, FinalizerChange::Remove)
                 .await?;
             self.record_network(network, answer);
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         }
         let Some(ready) = &plan.ready else {
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         if let (Some(wanted), Some(write)) = (&plan.wanted, &plan.write) {
             match self.write_nad(network, object, wanted, write).await {
@@ -196,7 +200,7 @@ impl Networks {
             self.record_network(network, answer);
         }
         self.write_ready(network, object, ready).await?;
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     /// Tries to delete each object, and returns the first error.
@@ -222,7 +226,7 @@ impl Networks {
         object: &Cached<StoredNetwork>,
         wanted: &WantedNad,
         write: &NadWrite,
-    ) -> Result<Option<(NetworkReady, Outcome)>, Error> {
+    ) -> Result<Option<(NetworkReady, ReconcileOutcome)>, Error> {
         let (namespace, name) = (&wanted.namespace, &network.name);
         let fingerprint = fingerprint(wanted);
         let cause = match self.drift.find_cause(network, &fingerprint) {
@@ -232,7 +236,10 @@ impl Networks {
                     "field manager {} keeps changing NetworkAttachmentDefinition {namespace}/{name}",
                     conflict.manager
                 ));
-                return Ok(Some((ready, Outcome::RequeueAfter(conflict.retry_in))));
+                return Ok(Some((
+                    ready,
+                    ReconcileOutcome::RequeueAfter(conflict.retry_in),
+                )));
             }
         };
         let (answer, manager, repair) = match write {

@@ -49,7 +49,7 @@ use super::{
     drift::Drift,
     inputs::Inputs,
     node_delays::NodeDelays,
-    queue::{Outcome, Queue},
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::SriovOperatorConfig,
@@ -225,12 +225,12 @@ impl Controller for NodePolicies {
         }
     }
 
-    async fn reconcile(&self, key: &PolicyKey) -> Result<Outcome, Error> {
+    async fn reconcile(&self, key: &PolicyKey) -> Result<ReconcileOutcome, Error> {
         let outcome = match key {
             PolicyKey::All => self.reconcile_all().await,
             PolicyKey::Policy(name) => {
                 self.reconcile_policy(name);
-                Ok(Outcome::Done)
+                Ok(ReconcileOutcome::Done)
             }
             PolicyKey::Node(name) => self.reconcile_node(name).await,
             PolicyKey::Rollout => self.reconcile_rollout().await,
@@ -242,9 +242,9 @@ impl Controller for NodePolicies {
                 warn!(?key, %error, "failed to configure the device plugin");
                 if let Some(config) = self.config() {
                     let (about, reason) = (config.object_ref(&()), Reason::DevicePluginConfigFull);
-                    self.events.record_once(&about, reason, &error.to_string());
+                    self.events.publish_once(&about, reason, &error.to_string());
                 }
-                Ok(Outcome::Retry)
+                Ok(ReconcileOutcome::Retry)
             }
         }
     }
@@ -289,7 +289,7 @@ impl NodePolicies {
     }
 
     /// Adds a key for each node, node state and policy. Records errors in the node selectors of the config and the pools.
-    async fn reconcile_all(&self) -> Result<Outcome, NodeWriteError> {
+    async fn reconcile_all(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         let mut nodes: Vec<Box<str>> = self
             .cluster
             .read(|cluster| cluster.nodes().names().map(Box::from).collect());
@@ -309,22 +309,23 @@ impl NodePolicies {
         });
         let Some(config) = self.config() else {
             self.plugin.remove().await?;
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         if let Err(error) = daemon_selector(&config) {
             let note = format!("{error}; the operator does not change the nodes");
             let (about, reason) = (config.object_ref(&()), Reason::InvalidNodeSelector);
-            self.events.record_once(&about, reason, &note);
+            self.events.publish_once(&about, reason, &note);
         }
         for pool in self.pools.node_pools() {
             let stored = self.pools.get(&self.namespace, pool.name());
             if let (Some(error), Some(stored)) = (pool.selector_error(), stored) {
                 let about =
                     ResourceRef::new(POOL, &self.namespace, pool.name(), &stored.uid).for_events();
-                self.events.record_once(&about, Reason::InvalidPool, &error);
+                self.events
+                    .publish_once(&about, Reason::InvalidPool, &error);
             }
         }
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     fn policy_reference(&self, name: &str) -> Option<ObjectReference> {
@@ -348,7 +349,7 @@ impl NodePolicies {
             Err(error) => vec![format!("{error}: the policy has no effect")],
         };
         self.events
-            .record_new(&about, Reason::InvalidPolicy, &errors);
+            .publish_current(&about, Reason::InvalidPolicy, &errors);
     }
 
     /// Returns whether the config daemon runs on a node with this node state. A deleted node state counts, because the node still has its NICs.
@@ -374,7 +375,7 @@ impl NodePolicies {
         placement
     }
 
-    async fn reconcile_node(&self, name: &str) -> Result<Outcome, NodeWriteError> {
+    async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, NodeWriteError> {
         let state = self.states.get(&self.namespace, name);
         let known = state.clone().or_else(|| {
             // A subscriber records the deleted state. Without it, the node would get an empty spec.
@@ -391,14 +392,14 @@ impl NodePolicies {
             self.gate.forget_canary(name);
         }
         match placement {
-            DaemonPlacement::InvalidSelector => Ok(Outcome::Done),
+            DaemonPlacement::InvalidSelector => Ok(ReconcileOutcome::Done),
             DaemonPlacement::NoConfig { has_label } => {
                 self.drift.forget(&name.into());
                 self.deleted_states.forget(name);
                 if has_label {
                     self.writer.set_label(name, None).await?;
                 }
-                Ok(Outcome::Done)
+                Ok(ReconcileOutcome::Done)
             }
             DaemonPlacement::Unselected { has_label } => {
                 self.clean_up(name, has_label, state.as_deref()).await

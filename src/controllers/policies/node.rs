@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::{
-    BATCH_DELAY, NodePolicies, Outcome, PolicyKey, gate::Release, plugin_map::PluginEdit,
+    BATCH_DELAY, NodePolicies, PolicyKey, ReconcileOutcome, gate::Release, plugin_map::PluginEdit,
     writer::NodeWriteError,
 };
 use crate::{
@@ -52,7 +52,7 @@ impl NodePolicies {
         state: Option<&Cached<NodeStateSummary>>,
         known: Option<&Cached<NodeStateSummary>>,
         selected: &SelectedNode,
-    ) -> Result<Outcome, NodeWriteError> {
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
         let SelectedNode { label, owner, .. } = selected;
         // If the node reports no NICs, the plan keeps a part of the stored spec, which the cache does not contain.
         let stored = match state {
@@ -154,7 +154,7 @@ impl NodePolicies {
             write_config().await?;
         }
         self.restart_plugin(name, owner).await?;
-        Ok(retry_in.map_or(Outcome::Done, Outcome::RequeueAfter))
+        Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
     /// Tells the controller of drains if a new spec waits.
@@ -186,7 +186,7 @@ impl NodePolicies {
                         "another field manager keeps changing SriovNetworkNodeState {node}"
                     );
                     self.events
-                        .record_once(&about, Reason::FieldManagerConflict, &note);
+                        .publish_once(&about, Reason::FieldManagerConflict, &note);
                 }
                 retry_in
             })
@@ -227,10 +227,10 @@ impl NodePolicies {
         name: &str,
         state: Option<&Cached<NodeStateSummary>>,
         selected: &SelectedNode,
-    ) -> Result<Outcome, NodeWriteError> {
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
         if state.is_none() && selected.label.as_deref() == Some(PLUGIN_ENABLED) {
             // Without a node state, the config daemon changes nothing. With an empty one, it deletes the virtual functions.
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         }
         let owner = Some(selected.owner.clone());
         if let Some(state) = state {
@@ -259,7 +259,7 @@ impl NodePolicies {
             self.writer.set_label(name, Some(label)).await?;
         }
         self.restart_plugin(name, &selected.owner).await?;
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 
     /// Records the parts of policies and pools that have no effect on a node.
@@ -274,13 +274,13 @@ impl NodePolicies {
             let note = format!("the RDMA mode does not change: {note}");
             let about = self.state_reference(name, state);
             self.events
-                .record_once(&about, Reason::AmbiguousPools, &note);
+                .publish_once(&about, Reason::AmbiguousPools, &note);
         }
         for problem in &plan.problems {
             if let Some(about) = self.policy_reference(&problem.policy) {
                 let note = format!("node {name}: {}", problem.error);
                 self.events
-                    .record_once(&about, Reason::PolicyConflict, &note);
+                    .publish_once(&about, Reason::PolicyConflict, &note);
             }
         }
         for waiting in &plan.waiting {
@@ -289,7 +289,7 @@ impl NodePolicies {
                     "node {name}: {waiting}; the NIC is externally managed, so the operator uses them as soon as they exist"
                 );
                 self.events
-                    .record_once(&about, Reason::VirtualFunctionsMissing, &note);
+                    .publish_once(&about, Reason::VirtualFunctionsMissing, &note);
             }
         }
     }

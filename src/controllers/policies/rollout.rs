@@ -7,7 +7,7 @@ use kube::{Resource, ResourceExt};
 use tracing::warn;
 
 use super::{
-    BATCH_DELAY, Holder, NodePolicies, Outcome, PolicyKey, deleted_states::unknown_state,
+    BATCH_DELAY, Holder, NodePolicies, PolicyKey, ReconcileOutcome, deleted_states::unknown_state,
     gate::Release, writer::NodeWriteError,
 };
 use crate::{
@@ -50,10 +50,10 @@ impl NodePolicies {
     }
 
     /// Decides about all nodes.
-    pub(super) async fn reconcile_rollout(&self) -> Result<Outcome, NodeWriteError> {
+    pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         let left = LEADER_SETTLE.saturating_sub(self.gate.started.elapsed());
         if !left.is_zero() {
-            return Ok(Outcome::RequeueAfter(left));
+            return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
@@ -61,7 +61,7 @@ impl NodePolicies {
         let now = Timestamp::now();
         let names = self.relevant_nodes(can_hold);
         if names.is_empty() && !self.gate.has_nodes() {
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         }
         let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
         let is_complete = self.gate.is_complete();
@@ -77,18 +77,18 @@ impl NodePolicies {
             let unclear: Vec<Box<str>> = unclear.map(|node| Box::from(*node)).collect();
             self.compare(&unclear).await?;
             // Meanwhile, other nodes may have a change, and an annotation may hold them.
-            return Ok(Outcome::RequeueAfter(Duration::ZERO));
+            return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
         }
         self.apply(&decisions);
         let are_marked = self.change_marks(&decisions, now).await?;
         if !is_complete {
             // The controller removes the marks after it has compared all nodes.
-            return Ok(Outcome::RequeueAfter(LEADER_SETTLE));
+            return Ok(ReconcileOutcome::RequeueAfter(LEADER_SETTLE));
         }
         let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
         let retry = (!are_marked).then_some(MARK_RETRY);
         let pause = next.into_iter().chain(retry).min();
-        Ok(pause.map_or(Outcome::Done, Outcome::RequeueAfter))
+        Ok(pause.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
     /// Writes the marks of the canaries. Returns false if the API server has denied one, which must not stop other pools.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{NodePolicies, Outcome, plugin_map::PluginEdit, writer::NodeWriteError};
+use super::{NodePolicies, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::stores::{Cached, NodeStateSummary};
 use crate::time::{after, span};
 
@@ -40,7 +40,7 @@ impl NodePolicies {
         name: &str,
         has_label: bool,
         state: Option<&Cached<NodeStateSummary>>,
-    ) -> Result<Outcome, NodeWriteError> {
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
         self.drift.forget(&name.into());
         self.deleted_states.forget(name);
         if has_label {
@@ -52,7 +52,7 @@ impl NodePolicies {
             self.plugin.edit(PluginEdit::remove(name), &owner).await?;
         }
         let Some(state) = state else {
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         match next_step(
             state.written.keep_until.as_deref(),
@@ -65,13 +65,13 @@ impl NodePolicies {
                         .record_deletion(&self.namespace, name, &state.uid);
                 }
             }
-            StaleStep::Wait(left) => return Ok(Outcome::RequeueAfter(left)),
+            StaleStep::Wait(left) => return Ok(ReconcileOutcome::RequeueAfter(left)),
             StaleStep::Keep(until) => {
                 self.writer.keep_state_until(name, state, until).await?;
-                return Ok(Outcome::RequeueAfter(self.stale_after));
+                return Ok(ReconcileOutcome::RequeueAfter(self.stale_after));
             }
         }
-        Ok(Outcome::Done)
+        Ok(ReconcileOutcome::Done)
     }
 }
 

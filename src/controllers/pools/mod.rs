@@ -24,7 +24,7 @@ use super::{
     controller::{Context, Controller, Error},
     drift::{Drift, WriteCause},
     inputs::Inputs,
-    queue::Outcome,
+    queue::ReconcileOutcome,
 };
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig},
@@ -135,7 +135,7 @@ impl Controller for Pools {
         }
     }
 
-    async fn reconcile(&self, (): &()) -> Result<Outcome, Error> {
+    async fn reconcile(&self, (): &()) -> Result<ReconcileOutcome, Error> {
         let pools: StoredPools = self.pools.read(|pools| {
             let pools = pools.iter();
             pools
@@ -173,7 +173,7 @@ impl Pools {
         pools: &StoredPools,
         openshift: Option<&OpenShift>,
         plan: MachineConfigPlan,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         for name in &plan.add_finalizer {
             self.change_finalizer(pools, name, FinalizerChange::Add)
                 .await?;
@@ -224,9 +224,9 @@ impl Pools {
         for (name, pool) in pools {
             let (about, problem) = (self.reference(name, pool), problems.get(name));
             self.events
-                .record_new(&about, Reason::OffloadBlocked, problem.as_slice());
+                .publish_current(&about, Reason::OffloadBlocked, problem.as_slice());
         }
-        Ok(next_repair.map_or(Outcome::Done, Outcome::RequeueAfter))
+        Ok(next_repair.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
     /// Applies the MachineConfig of a MachineConfigPool, and returns if this was a repair. The inner error says why the operator leaves it as it is.

@@ -31,7 +31,7 @@ use super::{
     inputs::Inputs,
     leader::LEADER_SETTLE,
     node_delays::NodeDelays,
-    queue::{Outcome, Queue},
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::SriovOperatorConfig,
@@ -147,7 +147,7 @@ impl Controller for RolloutStatus {
         }
     }
 
-    async fn reconcile(&self, key: &StatusKey) -> Result<Outcome, Error> {
+    async fn reconcile(&self, key: &StatusKey) -> Result<ReconcileOutcome, Error> {
         match key {
             StatusKey::NodeState(name) => self.reconcile_node_state(name).await,
             StatusKey::Policy(name) => self.reconcile_policy(key, name).await,
@@ -157,17 +157,17 @@ impl Controller for RolloutStatus {
 }
 
 impl RolloutStatus {
-    async fn reconcile_node_state(&self, name: &str) -> Result<Outcome, Error> {
+    async fn reconcile_node_state(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         // The operator deletes the state of a node that does not exist or does not run the config daemon.
         let Some(node) = self.nodes.get(name) else {
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         if let Some(left) = self.settles_in(&node.state.conditions) {
-            return Ok(Outcome::RequeueAfter(left));
+            return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let (delay, is_pending) = self.delays.get_with_pending(name);
         if delay.is_undecided || self.is_starting() && is_pending {
-            return Ok(Outcome::RequeueAfter(BATCH_DELAY));
+            return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         // Time has passed, so that the node can be stalled now.
         if self.nodes.refresh(name) {
@@ -182,7 +182,7 @@ impl RolloutStatus {
         if !stored.is_equal_to(&conditions) && pause.is_none() {
             // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
             if self.delays.has_backlog() {
-                return Ok(Outcome::RequeueAfter(BATCH_DELAY));
+                return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
             }
             let status = json!({ "conditions": conditions });
             let version = self.writer.apply(&NODE_STATE, name, &node.state, &status);
@@ -193,7 +193,9 @@ impl RolloutStatus {
             }
         }
         let again = [node.check_in, pause].into_iter().flatten();
-        Ok(again.min().map_or(Outcome::Done, Outcome::RequeueAfter))
+        Ok(again
+            .min()
+            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
     /// Returns how long an object keeps its conditions, because this replica is a new leader.

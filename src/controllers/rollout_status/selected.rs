@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{BATCH_DELAY, Error, Outcome, RolloutStatus, StatusKey, node_hold};
+use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatus, StatusKey, node_hold};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
     cluster::{Cluster, Node, ParsedPolicy},
@@ -44,12 +44,12 @@ impl RolloutStatus {
         &self,
         key: &StatusKey,
         name: &str,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         let policies = &self.selecting.policies;
         let policy = policies.get(&self.namespace, name);
         let Some(policy) = policy.filter(|_| name != DEFAULT_POLICY_NAME) else {
             self.pending_since.lock().remove(key);
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         // From here on, the controller of node policies knows this version of the policy.
         policies.wait_for_subscribers();
@@ -77,11 +77,11 @@ impl RolloutStatus {
         &self,
         key: &StatusKey,
         name: &str,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         let pools = &self.selecting.pools;
         let Some(pool) = pools.get(&self.namespace, name) else {
             self.pending_since.lock().remove(key);
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their progress.
         let Some(nodes) = &pool.nodes else {
@@ -90,7 +90,7 @@ impl RolloutStatus {
                 let empty = json!({ "conditions": [] });
                 self.writer.apply(&POOL, name, &pool, &empty).await?;
             }
-            return Ok(Outcome::Done);
+            return Ok(ReconcileOutcome::Done);
         };
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.read(|cluster| {
@@ -176,17 +176,17 @@ impl RolloutStatus {
         object: &Cached<T>,
         stored: &StoredStatus,
         selection: &StatusSelection,
-    ) -> Result<(Outcome, Option<(u64, StoredStatus)>), Error> {
+    ) -> Result<(ReconcileOutcome, Option<(u64, StoredStatus)>), Error> {
         if let Some(left) = self.settles_in(&stored.conditions) {
-            return Ok((Outcome::RequeueAfter(left), None));
+            return Ok((ReconcileOutcome::RequeueAfter(left), None));
         }
         if self.is_waiting(key, selection.has_pending) {
-            return Ok((Outcome::RequeueAfter(PENDING_CHECK), None));
+            return Ok((ReconcileOutcome::RequeueAfter(PENDING_CHECK), None));
         }
         let outcome = if selection.has_pending {
-            Outcome::RequeueAfter(BATCH_DELAY)
+            ReconcileOutcome::RequeueAfter(BATCH_DELAY)
         } else {
-            Outcome::Done
+            ReconcileOutcome::Done
         };
         let nodes = &selection.nodes;
         let invalid = selection.invalid.clone().or_else(|| self.config_error());

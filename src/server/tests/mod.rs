@@ -1,6 +1,6 @@
 //! The server over real sockets on loopback.
 
-mod drain;
 mod handshake;
 mod limits;
+mod shutdown;
 mod support;

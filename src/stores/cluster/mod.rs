@@ -33,7 +33,7 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// No decision is possible at the moment. The API server should ask again.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum Unavailable {
+pub enum StoreUnavailable {
     /// A cache is not filled yet.
     #[error("{0}")]
     NotFilled(String),
@@ -103,12 +103,12 @@ impl ClusterStores {
         rules: &ValidationSettings,
         dry_run: bool,
         is_listed: bool,
-    ) -> Result<Option<Validation>, Unavailable> {
+    ) -> Result<Option<Validation>, StoreUnavailable> {
         if matches!(
             subject.kind,
             ResourceKind::NodePolicy | ResourceKind::OperatorConfig
         ) {
-            self.check_filled().map_err(Unavailable::NotFilled)?;
+            self.check_filled().map_err(StoreUnavailable::NotFilled)?;
         }
         if subject.kind != ResourceKind::NodePolicy {
             return Ok(Some(self.compare(subject, rules, &[])));
@@ -144,12 +144,12 @@ impl ClusterStores {
     }
 
     /// Waits until the cache has a new list of the policies. Reviews that wait at the same time share a list.
-    pub async fn list_policies(&self) -> Result<(), Unavailable> {
+    pub async fn list_policies(&self) -> Result<(), StoreUnavailable> {
         let list = self
             .policy_list
             .outcome()
             .instrument(debug_span!("list policies"));
-        list.await.map_err(Unavailable::Policies)
+        list.await.map_err(StoreUnavailable::Policies)
     }
 
     /// Looks at the cluster, which does not change meanwhile.

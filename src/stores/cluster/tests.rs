@@ -100,7 +100,7 @@ impl World {
         Self { api, stores }
     }
 
-    async fn review(&self, object: &Value, dry_run: bool) -> Result<Validation, Unavailable> {
+    async fn review(&self, object: &Value, dry_run: bool) -> Result<Validation, StoreUnavailable> {
         let subject = Subject::new(ResourceKind::NodePolicy, object, None);
         let mut is_listed = false;
         loop {

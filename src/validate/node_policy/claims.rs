@@ -28,14 +28,14 @@ fn as_texts<S: serde::Serializer>(ranges: &[VfRange], to: S) -> Result<S::Ok, S:
 pub fn claims(
     policy: &ParsedPolicy,
     view: ClusterView<'_>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
 ) -> Vec<NicClaim> {
     let (cluster, selector) = (view.cluster, policy.nics());
     let mut claims = Vec::new();
     for node in selected_nodes(policy, view) {
         for nic in cluster.nics(node.name()).unwrap_or_default() {
             let is_supported = || selector.supports(nic, node.provider_id(), cluster.nic_ids());
-            if !selector.selects(nic) || !(rules.dev_mode || is_supported()) {
+            if !selector.selects(nic) || !(settings.dev_mode || is_supported()) {
                 continue;
             }
             let claimed = selector.claimed_vfs(nic);

@@ -31,7 +31,7 @@ pub(crate) fn check(
     policy: &ParsedPolicy,
     errors: &[FieldError],
     ids: &NicIds,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
     check_resource(&spec.resource_name, validation);
@@ -41,7 +41,7 @@ pub(crate) fn check(
         validation.add_error(FieldError::invalid("spec.numVfs", spec.num_vfs, detail));
     }
     check_selector(spec, errors, validation);
-    check_ids(&spec.nic_selector, ids, rules, validation);
+    check_ids(&spec.nic_selector, ids, settings, validation);
     check_ranges(spec, policy, validation);
     check_net_filter(spec, validation);
     check_modes(spec, validation);
@@ -84,7 +84,7 @@ fn check_selector(
 fn check_ids(
     selector: &NicSelector,
     ids: &NicIds,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
     let vendor_field = "spec.nicSelector.vendor";
@@ -101,7 +101,7 @@ fn check_ids(
     };
     let vendor = valid_id(vendor_field, &selector.vendor);
     let device = valid_id(device_field, &selector.device_id);
-    if rules.dev_mode {
+    if settings.dev_mode {
         return;
     }
     let known_vendor = vendor.as_deref().filter(|vendor| ids.has_vendor(vendor));

@@ -27,7 +27,7 @@ pub(crate) fn check<'a>(
     spec: &SriovNetworkNodePolicySpec,
     policy: &'a ParsedPolicy,
     view: ClusterView<'a>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     rollout: &mut PolicyRollout<'a>,
     validation: &mut Validation,
 ) {
@@ -72,7 +72,7 @@ pub(crate) fn check<'a>(
                     if !is_compared {
                         conflicts.compare_nic(&place, &others);
                     }
-                    if rules.dev_mode
+                    if settings.dev_mode
                         || selector.supports(nic, node.provider_id(), cluster.nic_ids())
                     {
                         has_match = true;

@@ -40,27 +40,27 @@ const REQUIRED: [(&str, &str); 4] = [
 pub(crate) fn validate(
     subject: &Subject<'_>,
     view: ClusterView<'_>,
-    rules: &ValidationSettings,
+    settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
-    let has_effect = subject.namespace == rules.namespace;
+    let has_effect = subject.namespace == settings.namespace;
     if has_effect && subject.name == DEFAULT_POLICY_NAME {
         return;
     }
-    subject.warn_outside_operator_namespace("policies", rules, validation);
+    subject.warn_outside_operator_namespace("policies", settings, validation);
     let Some(spec) = subject.decode::<SriovNetworkNodePolicySpec>(&REQUIRED, validation) else {
         return;
     };
     let (policy, errors) = ParsedPolicy::parse(subject.name, &spec);
     let nic_ids = view.cluster.nic_ids();
-    consistency::check(&spec, &policy, &errors, nic_ids, rules, validation);
+    consistency::check(&spec, &policy, &errors, nic_ids, settings, validation);
     let old_spec = subject
         .old_spec
         .map(SriovNetworkNodePolicySpec::deserialize);
     let old_spec = old_spec.and_then(Result::ok);
     let old = old_spec.map(|spec| ParsedPolicy::parse(subject.name, &spec).0);
     let mut rollout = PolicyRollout::new(&policy, old.as_ref(), view.cluster);
-    matching::check(&spec, &policy, view, rules, &mut rollout, validation);
+    matching::check(&spec, &policy, view, settings, &mut rollout, validation);
     if has_effect && validation.is_allowed() {
         rollout.report(validation);
     }

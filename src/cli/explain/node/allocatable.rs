@@ -166,7 +166,7 @@ mod tests {
     use super::*;
     use crate::cli::{
         explain::node::tests::{change_node, facts, object, plugin_pod, problem},
-        part::Part,
+        readable::Readable,
     };
 
     /// Returns facts about a node on which pods can use one of four virtual functions.
@@ -191,20 +191,20 @@ mod tests {
         problem(&explain(&unlabeled), &["has not set the label", "Disabled"]);
 
         let mut missing = one_of_four();
-        missing.pods = Part::Read(Vec::new());
+        missing.pods = Readable::Read(Vec::new());
         problem(&explain(&missing), &["no pod of the device plugin"]);
 
         let mut waiting = one_of_four();
         let mut pod = plugin_pod();
         pod["metadata"]["annotations"] = json!({WAIT_FOR_CONFIG: "true"});
-        waiting.pods = Part::Read(vec![object(pod)]);
+        waiting.pods = Readable::Read(vec![object(pod)]);
         problem(
             &explain(&waiting),
             &["waits until the config daemon", WAIT_FOR_CONFIG],
         );
 
         let mut unconfigured = one_of_four();
-        unconfigured.plugin_config = Part::Read(None);
+        unconfigured.plugin_config = Readable::Read(None);
         problem(
             &explain(&unconfigured),
             &["has not configured", "without fast"],

@@ -72,17 +72,17 @@ mod tests {
     use super::*;
     use crate::cli::{
         explain::node::tests::{facts, object, problem},
-        part::Part,
+        readable::Readable,
     };
 
     #[test]
     fn a_node_without_a_config_daemon_is_explained() {
         let mut none = facts();
-        none.daemon_set = Part::Read(None);
+        none.daemon_set = Readable::Read(None);
         problem(&explain(&none), &["not deployed", "sriov-operator status"]);
 
         let mut unlabeled = facts();
-        unlabeled.node = Part::Read(Some(object(json!({
+        unlabeled.node = Readable::Read(Some(object(json!({
             "metadata": {"name": "worker-1", "labels": {"kubernetes.io/os": "linux"}},
         }))));
         let said = [
@@ -93,14 +93,14 @@ mod tests {
         problem(&explain(&unlabeled), &said);
 
         let mut missing = facts();
-        missing.pods = Part::Read(Vec::new());
+        missing.pods = Readable::Read(Vec::new());
         problem(
             &explain(&missing),
             &["no pod of the config daemon", "describe daemonset"],
         );
 
         let mut broken = facts();
-        broken.pods = Part::Read(vec![object(json!({
+        broken.pods = Readable::Read(vec![object(json!({
             "metadata": {"name": "daemon-x", "labels": {"app": CONFIG_DAEMON}},
             "spec": {"containers": [], "nodeName": "worker-1"},
             "status": {"containerStatuses": [{

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
     use crate::cli::{
         explain::node::tests::{change_node, change_state, facts, object, problem},
-        part::Part,
+        readable::Readable,
     };
 
     #[test]
@@ -141,7 +141,7 @@ mod tests {
             }))
         };
         let mut events = vec![event("07:00:00", "DrainWaiting", "draining now: worker-2")];
-        facts.events = Part::Read(events.clone());
+        facts.events = Readable::Read(events.clone());
         let waiting = explain(&facts);
         assert!(!waiting[0].is_problem, "{waiting:?}");
         assert!(waiting[0].text.contains("draining now: worker-2"));
@@ -150,7 +150,7 @@ mod tests {
             0,
             event("07:30:00", "DrainBlocked", "pod a/b is not evicted"),
         );
-        facts.events = Part::Read(events);
+        facts.events = Readable::Read(events);
         change_state(&mut facts, |state| {
             state["metadata"]["annotations"][CURRENT_STATE] = json!("Draining");
         });
@@ -166,7 +166,7 @@ mod tests {
     fn repeated_drains_are_explained_by_the_setting_that_differs() {
         let mut facts = facts();
         let event = json!({"metadata": {}, "involvedObject": {}, "reason": "DrainStarted"});
-        facts.events = Part::Read(vec![object(event); 3]);
+        facts.events = Readable::Read(vec![object(event); 3]);
         assert_eq!(explain(&facts), [], "the last drain has helped");
         change_state(&mut facts, |state| {
             state["spec"]["interfaces"][0]["numVfs"] = json!(8);

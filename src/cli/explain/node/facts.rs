@@ -17,7 +17,7 @@ use crate::{
         },
         explain::explanation::Evidence,
         held_nodes::HeldGroup,
-        part::Part,
+        readable::Readable,
     },
     k8s::pod::find_pod,
     render::CONFIG_DAEMON,
@@ -33,15 +33,15 @@ pub(crate) struct NodeFacts {
     pub(super) name: String,
     /// The namespace of the operator.
     pub(super) namespace: String,
-    pub(super) node: Part<Option<Node>>,
-    pub(super) state: Part<Option<SriovNetworkNodeState>>,
-    pub(super) policies: Part<Vec<SriovNetworkNodePolicy>>,
-    pub(super) daemon_set: Part<Option<DaemonSet>>,
-    pub(super) plugin_config: Part<Option<ConfigMap>>,
+    pub(super) node: Readable<Option<Node>>,
+    pub(super) state: Readable<Option<SriovNetworkNodeState>>,
+    pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
+    pub(super) daemon_set: Readable<Option<DaemonSet>>,
+    pub(super) plugin_config: Readable<Option<ConfigMap>>,
     /// The pods of the operator on this node, and those that the scheduler has not placed.
-    pub(super) pods: Part<Vec<Pod>>,
+    pub(super) pods: Readable<Vec<Pod>>,
     /// The Events about the node state.
-    pub(super) events: Part<Vec<Event>>,
+    pub(super) events: Readable<Vec<Event>>,
     /// The log of the config daemon, if it has not finished.
     pub(super) log: Option<DaemonLog>,
     /// Why a change of the node or its drain waits.

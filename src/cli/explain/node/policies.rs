@@ -212,14 +212,14 @@ mod tests {
     use super::*;
     use crate::cli::{
         explain::node::tests::{change_state, facts, object, policy, problem},
-        part::Part,
+        readable::Readable,
     };
 
     #[test]
     fn the_policy_that_wins_and_those_that_lose_are_named() {
         let mut facts = facts();
         let nic = json!({"pfNames": ["ens1f0"]});
-        facts.policies = Part::Read(vec![
+        facts.policies = Readable::Read(vec![
             object(policy("fast", 10, &nic)),
             object(policy("slow", 99, &nic)),
             object(policy("other", 10, &json!({"vendor": "15b3"}))),
@@ -263,7 +263,7 @@ mod tests {
         change_state(&mut facts, |state| state["spec"] = json!({}));
         problem(&explain(&facts), &["has not applied", "fast"]);
         let invalid = json!({"pfNames": ["ens1f0#"]});
-        facts.policies = Part::Read(vec![object(policy("bad", 10, &invalid))]);
+        facts.policies = Readable::Read(vec![object(policy("bad", 10, &invalid))]);
         problem(&explain(&facts), &["bad is invalid", "pfNames[0]"]);
     }
 
@@ -272,7 +272,7 @@ mod tests {
         let mut facts = facts();
         let mut external = policy("fast", 10, &json!({"pfNames": ["ens1f0"]}));
         external["spec"]["externallyManaged"] = json!(true);
-        facts.policies = Part::Read(vec![object(external)]);
+        facts.policies = Readable::Read(vec![object(external)]);
         change_state(&mut facts, |state| {
             state["spec"]["interfaces"] = json!([]);
             state["status"]["interfaces"][0]["numVfs"] = json!(0);

@@ -76,7 +76,7 @@ mod tests {
     use crate::cli::{
         config_daemon::log::LoggedError,
         explain::node::tests::{change_state, facts, problem},
-        part::Part,
+        readable::Readable,
     };
 
     #[test]
@@ -94,7 +94,7 @@ mod tests {
         let known = known_errors::find(&text);
         working.log = Some(DaemonLog {
             pod: "daemon-x".to_owned(),
-            errors: Part::Read(vec![LoggedError { text, known }]),
+            errors: Readable::Read(vec![LoggedError { text, known }]),
         });
         let said = [
             "pci=realloc",
@@ -113,7 +113,7 @@ mod tests {
                 json!("mellanox device detected when in lockdown mode");
         });
         problem(&explain(&failed), &["Secure Boot", "disablePlugins"]);
-        failed.state = Part::Read(None);
+        failed.state = Readable::Read(None);
         problem(&explain(&failed), &["has not created the node state"]);
     }
 }

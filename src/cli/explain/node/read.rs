@@ -10,7 +10,7 @@ use crate::{
         config_daemon::{log::DaemonLog, progress::DaemonProgress},
         explain::reader::FactReader,
         held_nodes,
-        part::Part,
+        readable::Readable,
     },
     k8s::pod::find_pod,
     render::CONFIG_DAEMON,
@@ -41,7 +41,7 @@ impl NodeFacts {
             reader.list(&events, ListParams::default().fields(&about)),
             held_nodes::read(reader.cluster),
         );
-        if let Part::Read(None) = node {
+        if let Readable::Read(None) = node {
             bail!("there is no node {name}. To see all nodes: kubectl get nodes");
         }
         let held = held.unwrap_or_else(|error| {
@@ -80,7 +80,7 @@ impl NodeFacts {
         }
         let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);
         let log = DaemonLog::read(&reader.cluster.client, &self.namespace, pod).await;
-        if let Part::Unreadable { unreadable } = &log.errors {
+        if let Readable::Unreadable { unreadable } = &log.errors {
             reader.record(unreadable.clone());
         }
         Some(log)

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     api::DEVICE_PLUGIN_LABEL,
-    cli::part::Part,
+    cli::readable::Readable,
     drain::{CURRENT_STATE, DESIRED_STATE},
     render::CONFIG_DAEMON,
     render::DEVICE_PLUGIN,
@@ -41,14 +41,14 @@ pub(super) fn facts() -> NodeFacts {
         now,
         name: "worker-1".to_owned(),
         namespace: "sriov".to_owned(),
-        node: Part::Read(Some(object(json!({
+        node: Readable::Read(Some(object(json!({
             "metadata": {
                 "name": "worker-1",
                 "labels": {"kubernetes.io/os": "linux", WORKER: "", DEVICE_PLUGIN_LABEL: "Enabled"},
             },
             "status": {"allocatable": {"cpu": "64", "example.com/fast": "4"}},
         })))),
-        state: Part::Read(Some(object(json!({
+        state: Readable::Read(Some(object(json!({
             "metadata": {
                 "name": "worker-1", "creationTimestamp": "2027-01-15T07:00:00Z",
                 "annotations": {DESIRED_STATE: "Idle", CURRENT_STATE: "Idle"},
@@ -56,25 +56,25 @@ pub(super) fn facts() -> NodeFacts {
             "spec": {"interfaces": [nic]},
             "status": {"syncStatus": "Succeeded", "interfaces": [reported]},
         })))),
-        policies: Part::Read(vec![object(policy(
+        policies: Readable::Read(vec![object(policy(
             "fast",
             10,
             &json!({"pfNames": ["ens1f0"]}),
         ))]),
-        daemon_set: Part::Read(Some(object(json!({
+        daemon_set: Readable::Read(Some(object(json!({
             "metadata": {"name": CONFIG_DAEMON},
             "spec": {"selector": {}, "template": {"spec": {
                 "containers": [], "nodeSelector": {"kubernetes.io/os": "linux", WORKER: ""},
             }}},
         })))),
-        plugin_config: Part::Read(Some(object(json!({
+        plugin_config: Readable::Read(Some(object(json!({
             "metadata": {}, "data": {"worker-1": plugin_config.to_string()},
         })))),
-        pods: Part::Read(vec![
+        pods: Readable::Read(vec![
             object(pod("daemon-x", CONFIG_DAEMON)),
             object(plugin_pod()),
         ]),
-        events: Part::Read(Vec::new()),
+        events: Readable::Read(Vec::new()),
         log: None,
     }
 }
@@ -102,13 +102,13 @@ pub(super) fn policy(name: &str, priority: i64, nic_selector: &Value) -> Value {
 pub(super) fn change_state(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)) {
     let mut state = json!(facts.state().unwrap());
     change(&mut state);
-    facts.state = Part::Read(Some(object(state)));
+    facts.state = Readable::Read(Some(object(state)));
 }
 
 pub(super) fn change_node(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)) {
     let mut node = json!(facts.node().unwrap());
     change(&mut node);
-    facts.node = Part::Read(Some(object(node)));
+    facts.node = Readable::Read(Some(object(node)));
 }
 
 /// Asserts that the first answer is a problem, and that the answer contains all these texts.
@@ -133,8 +133,8 @@ fn a_node_that_works_has_no_problems() {
 /// A user without rights gets no wrong answers.
 #[test]
 fn what_cannot_be_read_is_not_explained() {
-    fn denied<T>() -> Part<T> {
-        Part::Unreadable {
+    fn denied<T>() -> Readable<T> {
+        Readable::Unreadable {
             unreadable: "no".to_owned(),
         }
     }

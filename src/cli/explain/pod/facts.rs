@@ -11,7 +11,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig},
     cli::{
         explain::devices::{DeviceCounts, devices},
-        part::Part,
+        readable::Readable,
     },
     field_error::join_errors,
     inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
@@ -29,15 +29,15 @@ pub(crate) struct PodFacts {
     pub(super) name: String,
     pub(super) pod: Pod,
     /// The Events about the pod.
-    pub(super) events: Part<Vec<Event>>,
-    pub(super) config: Part<Option<SriovOperatorConfig>>,
+    pub(super) events: Readable<Vec<Event>>,
+    pub(super) config: Readable<Option<SriovOperatorConfig>>,
     /// The webhook configuration of the injector.
-    pub(super) injector: Part<Option<MutatingWebhookConfiguration>>,
+    pub(super) injector: Readable<Option<MutatingWebhookConfiguration>>,
     /// The networks that the pod selects.
     pub(super) networks: Vec<PodNetwork>,
-    pub(super) policies: Part<Vec<SriovNetworkNodePolicy>>,
+    pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     /// The nodes that offer a device that the pod requests. Empty if the pod has a node.
-    pub(super) nodes: Part<Vec<OfferingNode>>,
+    pub(super) nodes: Readable<Vec<OfferingNode>>,
 }
 
 /// A network that the pod selects.
@@ -46,7 +46,7 @@ pub(crate) struct PodNetwork {
     pub(super) namespace: String,
     pub(super) name: String,
     /// `None` if the NetworkAttachmentDefinition does not exist.
-    pub(super) nad: Part<Option<Nad>>,
+    pub(super) nad: Readable<Option<Nad>>,
 }
 
 /// A node that offers devices.

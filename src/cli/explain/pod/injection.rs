@@ -146,7 +146,7 @@ mod tests {
     use super::*;
     use crate::cli::{
         explain::pod::tests::{change_pod, facts, object, problem},
-        part::Part,
+        readable::Readable,
     };
 
     /// Returns facts about a pod without the resource of its network.
@@ -165,14 +165,14 @@ mod tests {
         problem(&explain(&without_request()), &said);
 
         let mut off = without_request();
-        off.config = Part::Read(Some(object(json!({"metadata": {}, "spec": {}}))));
+        off.config = Readable::Read(Some(object(json!({"metadata": {}, "spec": {}}))));
         problem(
             &explain(&off),
             &["is off", "spec.enableInjector", "patch sriovoperatorconfig"],
         );
 
         let mut missing = without_request();
-        missing.injector = Part::Read(None);
+        missing.injector = Readable::Read(None);
         problem(&explain(&missing), &["is not registered"]);
 
         let mut exempt = without_request();

@@ -7,7 +7,7 @@ use crate::{
             devices::requested_devices,
             explanation::{Evidence, Explanation},
         },
-        part::Part,
+        readable::Readable,
     },
     field_error::annotation_path,
     inject::NETWORKS,
@@ -40,12 +40,12 @@ fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
         let (namespace, name) = (&network.namespace, &network.name);
         let object = format!("NetworkAttachmentDefinition {namespace}/{name}");
         match &network.nad {
-            Part::Read(None) => Some(Explanation::problem(
+            Readable::Read(None) => Some(Explanation::problem(
                 &format!("The network {namespace}/{name} does not exist. If the network is in another namespace, name it in the annotation."),
                 vec![Evidence::new(&object, "metadata.name", "missing")],
                 "kubectl get network-attachment-definitions --all-namespaces".to_owned(),
             )),
-            Part::Read(Some(nad)) if nad.resources().next().is_none() => Some(Explanation::information(
+            Readable::Read(Some(nad)) if nad.resources().next().is_none() => Some(Explanation::information(
                 &format!(
                     "The network {namespace}/{name} names no resource, so the pod gets no virtual function for it. A network for the CNI \
                      plugin sriov needs this annotation."
@@ -53,7 +53,7 @@ fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
                 facts.resource_name_keys.iter().map(|key| Evidence::new(&object, &annotation_path(key), "missing")).collect(),
                 format!("kubectl -n {namespace} get network-attachment-definition {name} -o yaml"),
             )),
-            Part::Read(Some(_)) | Part::Unreadable { .. } => None,
+            Readable::Read(Some(_)) | Readable::Unreadable { .. } => None,
         }
     });
     explanations.collect()
@@ -71,9 +71,9 @@ mod tests {
     fn networks_that_provide_no_virtual_function_are_explained() {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
-        facts.networks[0].nad = Part::Read(None);
+        facts.networks[0].nad = Readable::Read(None);
         problem(&explain(&facts), &["default/fast does not exist"]);
-        facts.networks[0].nad = Part::Read(Some(Nad::default()));
+        facts.networks[0].nad = Readable::Read(Some(Nad::default()));
         let answers = explain(&facts);
         assert!(!answers[0].is_problem, "{answers:?}");
         assert!(answers[0].text.contains("default/fast names no resource"));

@@ -17,7 +17,7 @@ use crate::{
             devices::{DeviceCounts, requested_devices},
             reader::FactReader,
         },
-        part::Part,
+        readable::Readable,
     },
     inject::Nad,
     k8s::apply::Kind,
@@ -37,9 +37,9 @@ impl PodFacts {
     pub(crate) async fn read(reader: &FactReader<'_>, namespace: &str, name: &str) -> Result<Self> {
         let pods: Api<Pod> = Api::namespaced(reader.cluster.client.clone(), namespace);
         let pod = match reader.get(&pods, name).await {
-            Part::Read(Some(pod)) => pod,
-            Part::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
-            Part::Unreadable { unreadable } => bail!("{unreadable}"),
+            Readable::Read(Some(pod)) => pod,
+            Readable::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
+            Readable::Unreadable { unreadable } => bail!("{unreadable}"),
         };
         let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
         let settings = settings.admission.injector;
@@ -105,7 +105,7 @@ async fn read_nad(
     namespace: &str,
     name: &str,
     injector: &InjectorSettings,
-) -> Part<Option<Nad>> {
+) -> Readable<Option<Nad>> {
     let kind = Kind::NETWORK_ATTACHMENT_DEFINITION;
     let nads = kind.api(&reader.cluster.client, namespace);
     let right = format!("get {} in namespace {namespace}", kind.plural);
@@ -118,19 +118,19 @@ async fn read_nad(
 }
 
 /// Reads the nodes that offer a device that the pod requests, if the pod waits for a node.
-async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Part<Vec<OfferingNode>> {
+async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<OfferingNode>> {
     let requested = requested_devices(pod);
     let spec = pod.spec.as_ref();
     if requested.is_empty() || spec.is_some_and(|spec| spec.node_name.is_some()) {
-        return Part::Read(Vec::new());
+        return Readable::Read(Vec::new());
     }
     let nodes: Api<Node> = reader.all();
     let mut found: Vec<OfferingNode> = Vec::new();
     let mut params = ListParams::default().limit(NODES_PER_PAGE);
     for _ in 0..MAX_PAGES {
         let page = match reader.read("list nodes", nodes.list(&params)).await {
-            Part::Read(page) => page,
-            Part::Unreadable { unreadable } => return Part::Unreadable { unreadable },
+            Readable::Read(page) => page,
+            Readable::Unreadable { unreadable } => return Readable::Unreadable { unreadable },
         };
         let offering = page.items.iter();
         found.extend(offering.filter_map(|node| OfferingNode::new(node, &requested)));
@@ -144,14 +144,14 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Part<Vec<OfferingNode
         node.used = used_devices(reader, &node.name).await;
     });
     join_all(examined).await;
-    Part::Read(found)
+    Readable::Read(found)
 }
 
 /// Returns the devices that the pods of a node use.
 async fn used_devices(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
     let fields = format!("spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed");
     let params = ListParams::default().fields(&fields);
-    let Part::Read(pods) = reader.list(&reader.all::<Pod>(), params).await else {
+    let Readable::Read(pods) = reader.list(&reader.all::<Pod>(), params).await else {
         return None;
     };
     let mut used = DeviceCounts::new();

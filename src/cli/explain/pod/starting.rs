@@ -50,7 +50,7 @@ mod tests {
     use super::*;
     use crate::cli::{
         explain::pod::tests::{change_pod, facts, object, problem},
-        part::Part,
+        readable::Readable,
     };
 
     #[test]
@@ -63,7 +63,7 @@ mod tests {
             }))
         };
         let old = event("07:00:00", "no link");
-        facts.events = Part::Read(vec![event("07:30:00", "no address"), old]);
+        facts.events = Readable::Read(vec![event("07:30:00", "no address"), old]);
         assert_eq!(explain(&facts), [], "the pod runs");
         change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
         let said = [
@@ -72,7 +72,7 @@ mod tests {
             "explain node/worker-1",
         ];
         problem(&explain(&facts), &said);
-        facts.events = Part::Read(vec![event("07:40:00", "load: VF pci addr is required")]);
+        facts.events = Readable::Read(vec![event("07:40:00", "load: VF pci addr is required")]);
         problem(&explain(&facts), &["has no device", "get pod app"]);
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::facts::PodNetwork;
 use super::*;
 use crate::{
-    cli::part::Part,
+    cli::readable::Readable,
     inject::{NETWORKS, Nad},
 };
 
@@ -36,22 +36,22 @@ pub(super) fn facts() -> PodFacts {
             "spec": {"nodeName": "worker-1", "containers": [container]},
             "status": {"phase": "Running"},
         })),
-        events: Part::Read(Vec::new()),
-        config: Part::Read(Some(object(
+        events: Readable::Read(Vec::new()),
+        config: Readable::Read(Some(object(
             json!({"metadata": {}, "spec": {"enableInjector": true}}),
         ))),
-        injector: Part::Read(Some(object(json!({
+        injector: Readable::Read(Some(object(json!({
             "metadata": {"creationTimestamp": "2027-01-10T00:00:00Z"}, "webhooks": [webhook],
         })))),
         networks: vec![PodNetwork {
             namespace: "default".to_owned(),
             name: "fast".to_owned(),
-            nad: Part::Read(Some(Nad::new(&["key".to_owned()], |_| {
+            nad: Readable::Read(Some(Nad::new(&["key".to_owned()], |_| {
                 Some("openshift.io/fast")
             }))),
         }],
-        policies: Part::Read(Vec::new()),
-        nodes: Part::Read(Vec::new()),
+        policies: Readable::Read(Vec::new()),
+        nodes: Readable::Read(Vec::new()),
     }
 }
 

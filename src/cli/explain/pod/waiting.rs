@@ -164,7 +164,7 @@ mod tests {
             devices::DeviceCounts,
             pod::tests::{change_pod, facts, object, problem},
         },
-        part::Part,
+        readable::Readable,
     };
 
     const RESOURCE: &str = "openshift.io/fast";
@@ -178,7 +178,7 @@ mod tests {
             pod["status"] = json!({"phase": "Pending", "conditions": [condition]});
         });
         let count = |count| DeviceCounts::from([(RESOURCE.to_owned(), count)]);
-        facts.nodes = Part::Read(vec![OfferingNode {
+        facts.nodes = Readable::Read(vec![OfferingNode {
             name: "worker-1".to_owned(),
             labels: [("rack".to_owned(), "a".to_owned())].into(),
             is_cordoned: false,
@@ -217,9 +217,9 @@ mod tests {
     #[test]
     fn no_node_offers_the_resource() {
         let mut facts = pending(0);
-        facts.nodes = Part::Read(Vec::new());
+        facts.nodes = Readable::Read(Vec::new());
         problem(&explain(&facts), &["no policy creates it"]);
-        facts.policies = Part::Read(vec![object(json!({
+        facts.policies = Readable::Read(vec![object(json!({
             "metadata": {"name": "p"},
             "spec": {"resourceName": "fast", "numVfs": 4, "nicSelector": {}, "nodeSelector": {}},
         }))]);

@@ -15,7 +15,7 @@ use crate::{
         published::WebhookConfiguration,
         testing::{HOUR, ca, now, serving_certificate},
     },
-    cli::part::{Part, UNKNOWN_KIND},
+    cli::readable::{Readable, UNKNOWN_KIND},
     network_definition::NetworkKind,
     settings::SecretNames,
     time::after,
@@ -29,12 +29,12 @@ fn object<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
 }
 
-fn denied<T>() -> Part<T> {
+fn denied<T>() -> Readable<T> {
     unreadable("you have no right to read it")
 }
 
-fn unreadable<T>(reason: &str) -> Part<T> {
-    Part::Unreadable {
+fn unreadable<T>(reason: &str) -> Readable<T> {
+    Readable::Unreadable {
         unreadable: reason.to_owned(),
     }
 }
@@ -84,19 +84,19 @@ fn world() -> StatusObjects {
     };
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     StatusObjects {
-        held_nodes: Part::Read(Vec::new()),
+        held_nodes: Readable::Read(Vec::new()),
         now: now(),
         namespace: "sriov".to_owned(),
         secret_names: SecretNames {
             operator: "operator-webhook-cert".to_owned(),
             injector: "network-resources-injector-cert".to_owned(),
         },
-        config: Part::Read(Some(object(config(&[condition("Ready", "True", "")])))),
-        daemon_sets: Part::Read(vec![
+        config: Readable::Read(Some(object(config(&[condition("Ready", "True", "")])))),
+        daemon_sets: Readable::Read(vec![
             daemon_set("sriov-network-config-daemon"),
             daemon_set("sriov-device-plugin"),
         ]),
-        deployments: Part::Read(vec![object(json!({
+        deployments: Readable::Read(vec![object(json!({
             "metadata": {"name": "op"},
             "spec": {
                 "replicas": 2, "selector": {"matchLabels": {"app.kubernetes.io/name": "sriov-operator"}},
@@ -104,58 +104,58 @@ fn world() -> StatusObjects {
             },
             "status": {"readyReplicas": 2},
         }))]),
-        pods: Part::Read(vec![object(operator_pod())]),
-        network_policies: Part::Read(vec![object(json!({
+        pods: Readable::Read(vec![object(operator_pod())]),
+        network_policies: Readable::Read(vec![object(json!({
             "metadata": {},
             "spec": {"podSelector": {}, "ingress": [{"from": [{"ipBlock": {"cidr": "10.0.0.0/28"}}]}]},
         }))]),
-        services: Part::Read(vec![object(json!({
+        services: Readable::Read(vec![object(json!({
             "metadata": {"name": "operator-webhook-service"},
             "spec": {"selector": {"app.kubernetes.io/name": "sriov-operator"}},
         }))]),
         configurations: BTreeMap::from([
             (
                 WebhookConfiguration::OperatorMutating,
-                Part::Read(Some(configuration("sriov-operator-webhook-config"))),
+                Readable::Read(Some(configuration("sriov-operator-webhook-config"))),
             ),
             (
                 WebhookConfiguration::OperatorValidating,
-                Part::Read(Some(configuration("sriov-operator-webhook-config"))),
+                Readable::Read(Some(configuration("sriov-operator-webhook-config"))),
             ),
-            (WebhookConfiguration::Injector, Part::Read(None)),
+            (WebhookConfiguration::Injector, Readable::Read(None)),
         ]),
         secrets: BTreeMap::from([
             (
                 "operator-webhook-cert".to_owned(),
-                Part::Read(Some(object(serving))),
+                Readable::Read(Some(object(serving))),
             ),
             (
                 "network-resources-injector-cert".to_owned(),
-                Part::Read(None),
+                Readable::Read(None),
             ),
             (
                 CA_SECRET.to_owned(),
-                Part::Read(Some(object(data(&[(
+                Readable::Read(Some(object(data(&[(
                     "ca.crt",
                     issuer.certificate().to_pem(),
                 )])))),
             ),
         ]),
-        lease: Part::Read(Some(object(lease("operator-1_1_f", now())))),
-        policies: Part::Read(vec![
+        lease: Readable::Read(Some(object(lease("operator-1_1_f", now())))),
+        policies: Readable::Read(vec![
             policy("b", &json!(10)),
             policy("z", &json!(99)),
             policy("a", &json!(10)),
             policy("without", &Value::Null),
         ]),
-        node_states: Part::Read(vec![
+        node_states: Readable::Read(vec![
             object(json!({"metadata": {"name": "bm-0"}, "status": {"syncStatus": "Succeeded"}})),
             object(json!({"metadata": {"name": "bm-1"}})),
         ]),
         networks: NetworkKind::ALL
-            .map(|kind| (kind, Part::Read(Vec::new())))
+            .map(|kind| (kind, Readable::Read(Vec::new())))
             .into(),
-        definitions: Part::Read(Vec::new()),
+        definitions: Readable::Read(Vec::new()),
         machine_pools: unreadable(UNKNOWN_KIND),
         machine_configs: denied(),
         daemon_logs: BTreeMap::new(),

@@ -14,7 +14,7 @@ fn nodes_have_wanted_and_reported_vfs_and_drains() {
         {"resourceName": "slow", "vfRange": "2-3", "policyName": "b"},
     ]);
     let nic = |name: &str, address: &str| json!({"name": name, "pciAddress": address, "numVfs": 4, "vfGroups": groups});
-    world.node_states = Part::Read(vec![
+    world.node_states = Readable::Read(vec![
         object(json!({"metadata": {"name": "a-idle"}, "status": {"syncStatus": "Succeeded"}})),
         object(json!({
             "metadata": {"name": "b-busy", "annotations": {
@@ -70,8 +70,8 @@ fn networks_have_their_nads_and_problems() {
     ];
     world
         .networks
-        .insert(NetworkKind::Sriov, Part::Read(networks));
-    world.definitions = Part::Read(vec![object(json!({"metadata": {
+        .insert(NetworkKind::Sriov, Readable::Read(networks));
+    world.definitions = Readable::Read(vec![object(json!({"metadata": {
         "name": "good", "namespace": "a",
         "annotations": {"sriovnetwork.openshift.io/owner-ref": "SriovNetwork.sriovnetwork.openshift.io/sriov/good"},
     }}))]);
@@ -110,12 +110,12 @@ fn on_openshift_the_machine_config_pools_are_shown() {
             "spec": {"paused": paused},
         }))
     };
-    world.machine_pools = Part::Read(vec![
+    world.machine_pools = Readable::Read(vec![
         pool("workers", "Paused", true),
         pool("admins", "Idle", true),
         pool("other", "Idle", false),
     ]);
-    world.machine_configs = Part::Read(vec![object(
+    world.machine_configs = Readable::Read(vec![object(
         json!({"metadata": {"name": "00-other-ovs-hw-offload"}}),
     )]);
     let shown = StatusReport::new(&world).screen(false).unwrap();
@@ -137,7 +137,7 @@ fn nodes_without_progress_are_a_problem() {
     one_problem(&said, |world| {
         let stalled = condition("NodesStalled", "True", "n: no progress");
         let conditions = [condition("Ready", "True", ""), stalled];
-        world.config = Part::Read(Some(object(config(&conditions))));
+        world.config = Readable::Read(Some(object(config(&conditions))));
     });
 }
 
@@ -150,7 +150,7 @@ fn errors_of_config_daemons_are_problems() {
     ] {
         let state = json!({"metadata": {"name": "n"}, "status": status});
         one_problem(&["node n", "no space left"], |world| {
-            world.node_states = Part::Read(vec![object(state)]);
+            world.node_states = Readable::Read(vec![object(state)]);
         });
     }
 }
@@ -164,7 +164,7 @@ fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
     };
     let text = "write /sys/x/sriov_numvfs: cannot allocate memory".to_owned();
     let known = known_errors::find(&text);
-    let errors = Part::Read(vec![LoggedError { text, known }]);
+    let errors = Readable::Read(vec![LoggedError { text, known }]);
     let said = [
         "node bm-0 makes no progress",
         "sriov_numvfs: cannot",
@@ -176,11 +176,11 @@ fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
     let unreadable = "you have no right to get pods/log in namespace sriov".to_owned();
     let said = [&*unreadable.clone(), "explain node/bm-0"];
     one_problem(&said, |world| {
-        let denied = Part::Unreadable { unreadable };
+        let denied = Readable::Unreadable { unreadable };
         world.daemon_logs = [("bm-0".to_owned(), log(denied))].into();
     });
     let quiet = problems(|world| {
-        world.daemon_logs = [("bm-0".to_owned(), log(Part::Read(Vec::new())))].into();
+        world.daemon_logs = [("bm-0".to_owned(), log(Readable::Read(Vec::new())))].into();
     });
     assert_eq!(quiet, [""; 0]);
 }
@@ -191,6 +191,6 @@ fn drains_that_are_held_up_are_a_problem() {
         let mut draining = condition("Draining", "True", "n: pod x stays");
         draining["reason"] = "DrainBlocked".into();
         let conditions = [condition("Ready", "True", ""), draining];
-        world.config = Part::Read(Some(object(config(&conditions))));
+        world.config = Readable::Read(Some(object(config(&conditions))));
     });
 }

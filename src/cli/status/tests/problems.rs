@@ -7,18 +7,18 @@ fn the_config() {
     one_problem(
         &["not installed", "sriov-operator crds | kubectl apply"],
         |world| {
-            world.config = Part::Unreadable {
+            world.config = Readable::Unreadable {
                 unreadable: "the API server does not know the kind".to_owned(),
             };
         },
     );
     one_problem(&["there is no SriovOperatorConfig default"], |world| {
-        world.config = Part::Read(None);
+        world.config = Readable::Read(None);
         for part in world.configurations.values_mut() {
-            *part = Part::Read(None);
+            *part = Readable::Read(None);
         }
     });
-    let with = |conditions: &[Value]| Part::Read(Some(object(config(conditions))));
+    let with = |conditions: &[Value]| Readable::Read(Some(object(config(conditions))));
     one_problem(&["no operator has reconciled", "get pods"], |world| {
         world.config = with(&[]);
     });
@@ -44,12 +44,12 @@ fn a_config_that_is_stuck_in_deletion() {
     let deleting = |world: &mut StatusObjects| {
         let mut deleting = config(&[condition("Ready", "True", "")]);
         deleting["metadata"]["deletionTimestamp"] = json!("2027-01-15T07:30:00Z");
-        world.config = Part::Read(Some(object(deleting)));
+        world.config = Readable::Read(Some(object(deleting)));
     };
     one_problem(&["has the finalizers f", "wait for the operator"], deleting);
     let without_operator = problems(|world| {
         deleting(world);
-        world.lease = Part::Read(None);
+        world.lease = Readable::Read(None);
     });
     assert!(
         without_operator[0].contains("sriov-operator cleanup --namespace sriov"),
@@ -60,16 +60,16 @@ fn a_config_that_is_stuck_in_deletion() {
 #[test]
 fn the_lease() {
     one_problem(&["no replica leads: there is no Lease"], |world| {
-        world.lease = Part::Read(None);
+        world.lease = Readable::Read(None);
     });
     one_problem(&["released the Lease"], |world| {
-        world.lease = Part::Read(Some(object(lease("", now()))));
+        world.lease = Readable::Read(Some(object(lease("", now()))));
     });
     one_problem(
         &["has not renewed the Lease since 2027-01-15T07:"],
         |world| {
             let then = crate::time::before(now(), HOUR);
-            world.lease = Part::Read(Some(object(lease("a", then))));
+            world.lease = Readable::Read(Some(object(lease("a", then))));
         },
     );
 }
@@ -77,18 +77,19 @@ fn the_lease() {
 #[test]
 fn the_webhooks() {
     one_problem(&["is enabled, but not registered"], |world| {
-        world
-            .configurations
-            .insert(WebhookConfiguration::OperatorValidating, Part::Read(None));
+        world.configurations.insert(
+            WebhookConfiguration::OperatorValidating,
+            Readable::Read(None),
+        );
     });
-    let unanswered = problems(|world| world.pods = Part::Read(Vec::new()));
+    let unanswered = problems(|world| world.pods = Readable::Read(Vec::new()));
     assert_eq!(unanswered.len(), 1, "{unanswered:?}");
     assert!(
         unanswered[0].contains("the API server denies"),
         "{unanswered:?}"
     );
     let without_bundle = problems(|world| {
-        if let Some(Part::Read(Some(live))) = world
+        if let Some(Readable::Read(Some(live))) = world
             .configurations
             .get_mut(&WebhookConfiguration::OperatorMutating)
         {
@@ -106,13 +107,13 @@ fn the_certificates() {
     one_problem(&["Secret operator-webhook-cert", "is missing"], |world| {
         world
             .secrets
-            .insert("operator-webhook-cert".to_owned(), Part::Read(None));
+            .insert("operator-webhook-cert".to_owned(), Readable::Read(None));
     });
     one_problem(
         &["the CA bundle does not verify", "delete secret"],
         |world| {
             let other = STANDARD.encode(ca().certificate().to_pem());
-            if let Some(Part::Read(Some(live))) = world
+            if let Some(Readable::Read(Some(live))) = world
                 .configurations
                 .get_mut(&WebhookConfiguration::OperatorValidating)
             {
@@ -122,7 +123,7 @@ fn the_certificates() {
     );
     let late = problems(|world| {
         world.now = after(now(), HOUR * 26);
-        world.lease = Part::Read(Some(object(lease("a", world.now))));
+        world.lease = Readable::Read(Some(object(lease("a", world.now))));
     });
     assert!(
         late[0].contains("expires at") && late[0].contains("was not renewed"),
@@ -130,9 +131,9 @@ fn the_certificates() {
     );
     let of_cert_manager = problems(|world| {
         world.now = after(now(), HOUR * 26);
-        world.lease = Part::Read(Some(object(lease("a", world.now))));
+        world.lease = Readable::Read(Some(object(lease("a", world.now))));
         for live in world.configurations.values_mut() {
-            if let Part::Read(Some(live)) = live {
+            if let Readable::Read(Some(live)) = live {
                 live["metadata"]["annotations"] = json!({"cert-manager.io/inject-ca-from": "a/b"});
             }
         }
@@ -143,7 +144,7 @@ fn the_certificates() {
     );
     let expired = problems(|world| {
         world.now = after(now(), Duration::from_secs(3600 * 31));
-        world.lease = Part::Read(Some(object(lease("a", world.now))));
+        world.lease = Readable::Read(Some(object(lease("a", world.now))));
     });
     assert!(
         expired[0].contains("the certificate expired at"),
@@ -159,7 +160,7 @@ fn workloads_and_nodes() {
             "describe daemonset sriov-device-plugin",
         ],
         |world| {
-            if let Part::Read(daemon_sets) = &mut world.daemon_sets {
+            if let Readable::Read(daemon_sets) = &mut world.daemon_sets {
                 daemon_sets[1].status.as_mut().unwrap().number_ready = 1;
             }
         },
@@ -170,10 +171,10 @@ fn workloads_and_nodes() {
             "describe pod operator-2",
         ],
         |world| {
-            if let Part::Read(deployments) = &mut world.deployments {
+            if let Readable::Read(deployments) = &mut world.deployments {
                 deployments[0].status.as_mut().unwrap().ready_replicas = Some(1);
             }
-            if let Part::Read(pods) = &mut world.pods {
+            if let Readable::Read(pods) = &mut world.pods {
                 pods.push(object(json!({
                     "metadata": {"name": "operator-2", "labels": {"app.kubernetes.io/name": "sriov-operator"}},
                     "status": {"containerStatuses": [{
@@ -186,7 +187,7 @@ fn workloads_and_nodes() {
     );
     let labels = "runs on no node, because no node has the labels kubernetes.io/os=linux,x=y";
     one_problem(&[labels, "configDaemonNodeSelector"], |world| {
-        if let Part::Read(daemon_sets) = &mut world.daemon_sets {
+        if let Readable::Read(daemon_sets) = &mut world.daemon_sets {
             daemon_sets[0] = object(json!({
                 "metadata": {"name": "sriov-network-config-daemon"},
                 "spec": {"selector": {}, "template": {"spec": {
@@ -200,7 +201,7 @@ fn workloads_and_nodes() {
         }
     });
     one_problem(&["node bm-1", "no firmware"], |world| {
-        if let Part::Read(states) = &mut world.node_states {
+        if let Readable::Read(states) = &mut world.node_states {
             states[1] = object(json!({
                 "metadata": {"name": "bm-1"},
                 "status": {"syncStatus": "Failed", "lastSyncError": "no firmware"},
@@ -213,11 +214,11 @@ fn workloads_and_nodes() {
 fn an_empty_cluster_needs_the_chart() {
     one_problem(&["is not installed", "install the Helm chart"], |world| {
         world.config = unreadable(UNKNOWN_KIND);
-        world.lease = Part::Read(None);
-        world.deployments = Part::Read(Vec::new());
-        world.daemon_sets = Part::Read(Vec::new());
+        world.lease = Readable::Read(None);
+        world.deployments = Readable::Read(Vec::new());
+        world.daemon_sets = Readable::Read(Vec::new());
         for part in world.configurations.values_mut() {
-            *part = Part::Read(None);
+            *part = Readable::Read(None);
         }
     });
 }
@@ -230,12 +231,12 @@ fn an_upgrade_whose_new_pod_cannot_start() {
             let mut deployments = world.deployments.read().unwrap().clone();
             let status = json!({"replicas": 3, "readyReplicas": 2, "updatedReplicas": 1});
             deployments[0].status = Some(object(status));
-            world.deployments = Part::Read(deployments);
+            world.deployments = Readable::Read(deployments);
             let mut new = operator_pod();
             new["metadata"]["name"] = json!("new");
             new["status"] =
                 json!({"containerStatuses": [{"state": {"waiting": {"reason": "ErrImagePull"}}}]});
-            world.pods = Part::Read(vec![object(operator_pod()), object(new)]);
+            world.pods = Readable::Read(vec![object(operator_pod()), object(new)]);
         },
     );
 }

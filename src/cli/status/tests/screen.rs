@@ -37,7 +37,7 @@ fn an_installation_that_is_well_has_no_problems_and_one_screen() {
 #[test]
 fn a_pause_and_unfinished_nodes_are_shown_although_they_are_no_problems() {
     let mut world = world();
-    let Part::Read(Some(config)) = &mut world.config else {
+    let Readable::Read(Some(config)) = &mut world.config else {
         panic!("there is no config");
     };
     let paused = (
@@ -46,7 +46,7 @@ fn a_pause_and_unfinished_nodes_are_shown_although_they_are_no_problems() {
     );
     config.metadata.annotations = Some([paused].into());
     let state = json!({"metadata": {"name": "slow"}, "status": {"syncStatus": "InProgress"}});
-    world.node_states = Part::Read(vec![serde_json::from_value(state).unwrap()]);
+    world.node_states = Readable::Read(vec![serde_json::from_value(state).unwrap()]);
     let screen = StatusReport::new(&world).screen(false).unwrap();
     for text in ["Rollout    paused", "No problems", "explain node/slow"] {
         assert!(screen.contains(text), "{text:?} is not in\n{screen}");
@@ -70,7 +70,7 @@ fn colors_change_no_text() {
 #[test]
 fn an_open_webhook_port_is_shown_with_the_value_that_closes_it() {
     let mut world = world();
-    world.network_policies = Part::Read(Vec::new());
+    world.network_policies = Readable::Read(Vec::new());
     let report = StatusReport::new(&world);
     assert_eq!(report.problems, []);
     let screen = report.screen(false).unwrap();
@@ -143,12 +143,12 @@ fn a_later_look_at_the_same_is_same() {
 fn text_of_the_cluster_is_escaped() {
     let mut world = world();
     let quiet = StatusReport::new(&world).screen(false).unwrap();
-    world.node_states = Part::Read(vec![object(json!({
+    world.node_states = Readable::Read(vec![object(json!({
         "metadata": {"name": "a"},
         "spec": {"interfaces": [{"name": "ens1\u{1b}[2J", "pciAddress": "0000:18:00.0", "numVfs": 4}]},
         "status": {"syncStatus": "Fail\ned", "lastSyncError": "first\n\u{1b}]0;second"},
     }))]);
-    world.config = Part::Read(Some(object(config(&[condition("Ready", "True", "x\ny")]))));
+    world.config = Readable::Read(Some(object(config(&[condition("Ready", "True", "x\ny")]))));
     let report = StatusReport::new(&world);
     let shown = report.screen(false).unwrap();
     assert!(!quiet.contains(|c: char| c.is_control() && c != '\n'));

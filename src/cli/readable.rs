@@ -14,27 +14,27 @@ pub(crate) const UNKNOWN_KIND: &str = "the API server does not know the kind";
 /// A part of the cluster, or the reason why it cannot be read.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
-pub(crate) enum Part<T> {
+pub(crate) enum Readable<T> {
     Read(T),
     Unreadable { unreadable: String },
 }
 
-impl<T> Part<T> {
-    pub(crate) fn and_then<U>(self, next: impl FnOnce(T) -> Part<U>) -> Part<U> {
+impl<T> Readable<T> {
+    pub(crate) fn and_then<U>(self, next: impl FnOnce(T) -> Readable<U>) -> Readable<U> {
         match self {
             Self::Read(read) => next(read),
-            Self::Unreadable { unreadable } => Part::Unreadable { unreadable },
+            Self::Unreadable { unreadable } => Readable::Unreadable { unreadable },
         }
     }
 
-    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Part<U> {
-        self.and_then(|read| Part::Read(change(read)))
+    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Readable<U> {
+        self.and_then(|read| Readable::Read(change(read)))
     }
 
-    pub(crate) fn as_ref(&self) -> Part<&T> {
+    pub(crate) fn as_ref(&self) -> Readable<&T> {
         match self {
-            Self::Read(read) => Part::Read(read),
-            Self::Unreadable { unreadable } => Part::Unreadable {
+            Self::Read(read) => Readable::Read(read),
+            Self::Unreadable { unreadable } => Readable::Unreadable {
                 unreadable: unreadable.clone(),
             },
         }
@@ -50,12 +50,12 @@ impl<T> Part<T> {
 }
 
 /// Returns the part with this key.
-pub(crate) fn find<'a, K: Ord, T>(parts: &'a BTreeMap<K, Part<T>>, key: &K) -> Part<&'a T> {
+pub(crate) fn find<'a, K: Ord, T>(parts: &'a BTreeMap<K, Readable<T>>, key: &K) -> Readable<&'a T> {
     parts.get(key).map_or_else(
-        || Part::Unreadable {
+        || Readable::Unreadable {
             unreadable: "it was not read".to_owned(),
         },
-        Part::as_ref,
+        Readable::as_ref,
     )
 }
 
@@ -63,14 +63,14 @@ pub(crate) fn find<'a, K: Ord, T>(parts: &'a BTreeMap<K, Part<T>>, key: &K) -> P
 pub(crate) async fn read_part<T>(
     right: &str,
     request: impl Future<Output = Result<T, kube::Error>>,
-) -> Part<T> {
+) -> Readable<T> {
     read_with(request, right, &format!("failed to {right}: ")).await
 }
 
 /// Does the same for a report that names the part before the reason.
 pub(crate) async fn read_named_part<T>(
     request: impl Future<Output = Result<T, kube::Error>>,
-) -> Part<T> {
+) -> Readable<T> {
     read_with(request, "read it", "").await
 }
 
@@ -78,12 +78,12 @@ async fn read_with<T>(
     request: impl Future<Output = Result<T, kube::Error>>,
     right: &str,
     prefix: &str,
-) -> Part<T> {
+) -> Readable<T> {
     let unreadable = match call_within(READ_TIMEOUT, "read", right, request).await {
-        Ok(read) => return Part::Read(read),
+        Ok(read) => return Readable::Read(read),
         Err(error) if error.is_forbidden() => format!("you have no right to {right}"),
         Err(error) if error.is_unknown_kind() => format!("{prefix}{UNKNOWN_KIND}"),
         Err(error) => format!("{prefix}{}", error.message()),
     };
-    Part::Unreadable { unreadable }
+    Readable::Unreadable { unreadable }
 }

@@ -88,7 +88,7 @@ async fn the_server_waits_for_the_rest_of_a_header() {
 }
 
 #[tokio::test]
-async fn after_the_drain_timeout_handlers_must_respond() {
+async fn after_the_shutdown_timeout_handlers_must_respond() {
     let options = ServerOptions {
         shutdown_timeout: Duration::from_millis(100),
         ..ServerOptions::default()
