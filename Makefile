@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test e2e bench fuzz soak long lint deny crds docs install-manifest chart-readme images image bundle release
+.PHONY: help site tools install control-plane helm demo test e2e bench fuzz soak long lint deny generate images image bundle release
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -54,22 +54,17 @@ lint: tools ## format and clippy, warnings denied
 deny: tools ## check the licenses, sources and advisories of the dependencies
 	@.ci/deny
 
-crds: tools ## write deploy/crds from the API types
+generate: tools ## write all generated files: the CRDs, the expected objects of the templates, the rights, the manifests and parts of the pages
 	$(CARGO) run --quiet -- crds --directory deploy/crds
-
-docs: tools ## write the generated parts of the documentation
-	UPDATE_DOCS=1 $(CARGO) test --quiet --test cluster -- docs::generated docs::examples
-
-site: tools ## build the documentation site in target/site
-	@docs/site.sh
-
-install-manifest: tools ## write the manifests for kubectl from the chart
+	GENERATE=1 $(CARGO) test --quiet --lib render::tests::golden
+	GENERATE=1 $(CARGO) test --quiet --test cluster -- chart::object_rights chart::documents::the_readme_lists
+	GENERATE=1 $(CARGO) test --quiet --test cluster -- docs::generated docs::examples
 	@part=$$(mktemp); trap 'rm -f "$$part"' EXIT; \
 	deploy/install-manifest.sh operator >"$$part"; cat "$$part" >deploy/install.yaml; \
 	deploy/install-manifest.sh namespace-and-crds >"$$part"; cat "$$part" >deploy/namespace-and-crds.yaml
 
-chart-readme: tools ## write the table of values in deploy/chart/README.md
-	REGENERATE=1 $(CARGO) test --quiet --test cluster chart::documents::the_readme_lists
+site: tools ## build the documentation site in target/site
+	@docs/site.sh
 
 images: ## set the images of the chart to the newest releases of their projects
 	@deploy/update-images.sh

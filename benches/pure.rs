@@ -9,7 +9,7 @@ use std::{
 use anyhow::{Result, bail};
 use serde_json::Value;
 use sriov_operator::{
-    api::{SriovOperatorConfigSpec, features::Features},
+    api::SriovOperatorConfigSpec,
     inject::{self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition},
     render::{self, Owners, Registration, RenderInput, Renderer},
     settings::Settings,
@@ -218,12 +218,10 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
     }))?;
     let renderer = Renderer::embedded()?;
     Ok(Box::new(move || {
-        let features = Features::new(spec.feature_gates.iter().flatten());
         let registration = Registration::default();
         let facts = RenderInput {
             config: &spec,
             settings: &settings,
-            features: &features,
             hypershift: false,
             cluster_tls: None,
             operator_registration: &registration,

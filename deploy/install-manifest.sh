@@ -10,7 +10,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 helm=$("$here/../tests/helm/build.sh")/helm4
 template=("$helm" template sriov-network-operator "$here/chart" --namespace sriov-network-operator)
 
-echo "# Generated from deploy/chart by \`make install-manifest\`. Do not edit."
+echo "# Generated from deploy/chart by \`make generate\`. Do not edit."
 case ${1:-} in
   operator) "${template[@]}" --no-hooks ;;
   namespace-and-crds)

@@ -1,4 +1,4 @@
-# Generated from deploy/chart by `make install-manifest`. Do not edit.
+# Generated from deploy/chart by `make generate`. Do not edit.
 ---
 # Source: sriov-operator/templates/operator/networkpolicy.yaml
 apiVersion: networking.k8s.io/v1
@@ -249,41 +249,84 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations]
-    resourceNames: [sriov-operator-webhook-config, network-resources-injector-config]
-    verbs: [get, list, watch, create, patch, delete]
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [validatingwebhookconfigurations]
-    resourceNames: [sriov-operator-webhook-config]
-    verbs: [get, list, watch, create, patch, delete]
-  # Bindings of the components to roles that exist. The operator can bind these roles only, and cannot change any role.
-  # The watch for changes selects a label, so it cannot have names.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterrolebindings]
-    verbs: [list, watch]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterrolebindings]
-    resourceNames: [sriov-operator-metrics-exporter]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterroles]
-    resourceNames: ["system:auth-delegator"]
-    verbs: [bind]
-  # The operator deletes the objects of the upstream operator, of an earlier version and of dedicated serving.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterroles]
-    resourceNames: [operator-webhook, network-resources-injector, sriov-metrics-kube-rbac-role]
-    verbs: [get, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterrolebindings]
+  # The objects of the components.
+  - apiGroups:
+    - admissionregistration.k8s.io
     resourceNames:
-      - operator-webhook-role-binding
-      - network-resources-injector-role-binding
-      - sriov-metrics-kube-rbac-rolebinding
-      - sriov-operator-webhook
-      - sriov-operator-injector
-    verbs: [get, delete]
+    - network-resources-injector-config
+    - sriov-operator-webhook-config
+    resources:
+    - mutatingwebhookconfigurations
+    verbs:
+    - get
+    - list
+    - watch
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - admissionregistration.k8s.io
+    resourceNames:
+    - sriov-operator-webhook-config
+    resources:
+    - validatingwebhookconfigurations
+    verbs:
+    - get
+    - list
+    - watch
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - system:auth-delegator
+    resources:
+    - clusterroles
+    verbs:
+    - bind
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - network-resources-injector
+    - operator-webhook
+    - sriov-metrics-kube-rbac-role
+    resources:
+    - clusterroles
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - sriov-operator-metrics-exporter
+    resources:
+    - clusterrolebindings
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - network-resources-injector-role-binding
+    - operator-webhook-role-binding
+    - sriov-metrics-kube-rbac-rolebinding
+    - sriov-operator-injector
+    - sriov-operator-webhook
+    resources:
+    - clusterrolebindings
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resources:
+    - clusterrolebindings
+    verbs:
+    - list
+    - watch
   # `sriov-operator status` and the cleanup look for these kinds on every platform. Only OpenShift has them.
   - apiGroups: [machineconfiguration.openshift.io]
     resources: [machineconfigpools, machineconfigs]
@@ -501,94 +544,207 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
-  # The watches for changes of deployed objects cover several objects, so they cannot have names.
+  # The ConfigMaps with settings. The watch for changes covers several objects, so it cannot have names.
   - apiGroups: [""]
-    resources: [services, serviceaccounts, configmaps]
-    verbs: [list, watch]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    verbs: [list, watch]
-  - apiGroups: [networking.k8s.io]
-    resources: [networkpolicies]
-    verbs: [list, watch]
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    verbs: [list, watch]
-  - apiGroups: [monitoring.coreos.com]
-    resources: [servicemonitors, prometheusrules]
+    resources: [configmaps]
     verbs: [list, watch]
   # `sriov-operator status` in a pod of the operator.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]
-  # The deployed objects.
-  - apiGroups: [""]
-    resources: [services]
-    resourceNames: [operator-webhook-service, network-resources-injector-service, sriov-network-metrics-exporter-service]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [""]
-    resources: [serviceaccounts]
-    resourceNames: [sriov-device-plugin, metrics-exporter-sa]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    resourceNames: [sriov-network-config-daemon, sriov-device-plugin, sriov-network-metrics-exporter]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [monitoring.coreos.com]
-    resources: [servicemonitors]
-    resourceNames: [sriov-network-metrics-exporter]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [monitoring.coreos.com]
-    resources: [prometheusrules]
-    resourceNames: [sriov-vf-rules]
-    verbs: [get, create, patch, delete]
-  # Bindings of the components to the roles of this chart. The operator can bind these roles only, and cannot change any role.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    resourceNames: ["sriov-operator-device-plugin","sriov-operator-metrics-exporter","sriov-operator-prometheus"]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [roles]
-    resourceNames: ["sriov-operator-device-plugin","sriov-operator-metrics-exporter","sriov-operator-prometheus"]
-    verbs: [bind]
-  # The operator deletes the objects of the upstream operator and of dedicated serving.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    resourceNames: [sriov-operator-webhook, sriov-operator-injector]
-    verbs: [get, delete]
-  - apiGroups: [""]
-    resources: [serviceaccounts]
-    resourceNames: [operator-webhook-sa, network-resources-injector-sa]
-    verbs: [get, delete]
-  - apiGroups: [networking.k8s.io]
-    resources: [networkpolicies]
-    resourceNames: [operator-webhook-allow-traffic-api-server, network-resources-injector-allow-traffic-api-server]
-    verbs: [get, delete]
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    resourceNames: [operator-webhook, network-resources-injector]
-    verbs: [get, delete]
-  # The operator deletes the roles and bindings that the upstream operator or an earlier version created.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [roles]
+  # The objects of the components.
+  - apiGroups:
+    - ""
     resourceNames:
-      - sriov-plugin
-      - sriov-device-plugin-pod-access
-      - metrics-exporter-role
-      - prometheus-k8s
-      - operator-webhook
-      - network-resources-injector
-    verbs: [get, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
+    - network-resources-injector-service
+    - operator-webhook-service
+    - sriov-network-metrics-exporter-service
+    resources:
+    - services
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - ""
+    resources:
+    - services
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - ""
     resourceNames:
-      - sriov-device-plugin
-      - sriov-device-plugin-pod-access
-      - metrics-exporter-rb
-      - prometheus-k8s
-      - operator-webhook
-      - network-resources-injector
-    verbs: [get, delete]
+    - metrics-exporter-sa
+    - sriov-device-plugin
+    resources:
+    - serviceaccounts
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - ""
+    resourceNames:
+    - network-resources-injector-sa
+    - operator-webhook-sa
+    resources:
+    - serviceaccounts
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - ""
+    resources:
+    - serviceaccounts
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - apps
+    resourceNames:
+    - sriov-device-plugin
+    - sriov-network-config-daemon
+    - sriov-network-metrics-exporter
+    resources:
+    - daemonsets
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - apps
+    resourceNames:
+    - network-resources-injector
+    - operator-webhook
+    resources:
+    - daemonsets
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - apps
+    resources:
+    - daemonsets
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - monitoring.coreos.com
+    resourceNames:
+    - sriov-vf-rules
+    resources:
+    - prometheusrules
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - monitoring.coreos.com
+    resources:
+    - prometheusrules
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - monitoring.coreos.com
+    resourceNames:
+    - sriov-network-metrics-exporter
+    resources:
+    - servicemonitors
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - monitoring.coreos.com
+    resources:
+    - servicemonitors
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - networking.k8s.io
+    resourceNames:
+    - network-resources-injector-allow-traffic-api-server
+    - operator-webhook-allow-traffic-api-server
+    resources:
+    - networkpolicies
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - networking.k8s.io
+    resources:
+    - networkpolicies
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - sriov-operator-device-plugin
+    - sriov-operator-metrics-exporter
+    - sriov-operator-prometheus
+    resources:
+    - roles
+    verbs:
+    - bind
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - metrics-exporter-role
+    - network-resources-injector
+    - operator-webhook
+    - prometheus-k8s
+    - sriov-device-plugin-pod-access
+    - sriov-plugin
+    resources:
+    - roles
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - sriov-operator-device-plugin
+    - sriov-operator-metrics-exporter
+    - sriov-operator-prometheus
+    resources:
+    - rolebindings
+    verbs:
+    - get
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resourceNames:
+    - metrics-exporter-rb
+    - network-resources-injector
+    - operator-webhook
+    - prometheus-k8s
+    - sriov-device-plugin
+    - sriov-device-plugin-pod-access
+    - sriov-operator-injector
+    - sriov-operator-webhook
+    resources:
+    - rolebindings
+    verbs:
+    - get
+    - delete
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resources:
+    - rolebindings
+    verbs:
+    - list
+    - watch
   # The operator creates two ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]
@@ -1053,8 +1209,7 @@ spec:
       expression: request.userInfo.username == 'system:serviceaccount:sriov-network-operator:sriov-network-operator'
   validations:
     - expression: >-
-        object.roleRef.name in ['system:auth-delegator', 'sriov-operator-webhook', 'sriov-operator-injector',
-        'sriov-operator-device-plugin', 'sriov-operator-metrics-exporter', 'sriov-operator-prometheus']
+        object.roleRef.name in ["sriov-operator-device-plugin","sriov-operator-injector","sriov-operator-metrics-exporter","sriov-operator-prometheus","sriov-operator-webhook","system:auth-delegator"]
       message: the operator can only bind the roles of its components
       reason: Forbidden
 

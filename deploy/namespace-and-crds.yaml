@@ -1,4 +1,4 @@
-# Generated from deploy/chart by `make install-manifest`. Do not edit.
+# Generated from deploy/chart by `make generate`. Do not edit.
 ---
 # Source: sriov-operator/templates/namespace.yaml
 apiVersion: v1

@@ -11,7 +11,7 @@ use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use sriov_operator::{
     admission::{self, AdmissionWebhook, DefaultingWebhook, ReviewLimits},
-    api::{SriovOperatorConfigSpec, features::Features},
+    api::SriovOperatorConfigSpec,
     cli::check::schema::Schema,
     field_error::join_errors,
     inject::{ControlSwitches, Injection, PodReview, match_condition, selection},
@@ -217,12 +217,10 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
         ("RESOURCE_PREFIX", "openshift.io"),
     ]);
     let settings = Settings::from_variables(environment).unwrap();
-    let features = Features::new(spec.feature_gates.iter().flatten());
     let registration = Registration::default();
     let facts = RenderInput {
         config: &spec,
         settings: &settings,
-        features: &features,
         hypershift: false,
         cluster_tls: None,
         operator_registration: &registration,

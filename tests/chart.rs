@@ -5,6 +5,7 @@ mod documents;
 mod helm;
 mod installation;
 mod matrix;
+mod object_rights;
 mod objects;
 mod rights;
 

@@ -55,11 +55,11 @@ pub struct ValidatingWebhook {
 
 impl ValidatingWebhook {
     pub fn new(stores: Arc<ClusterStores>, settings: ValidationSettings) -> Self {
-        Self { stores, rules }
+        Self { stores, settings }
     }
 
     async fn validate(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
-        let unavailable = |error: Unavailable| Undecided::Unavailable(error.to_string());
+        let unavailable = |error: StoreUnavailable| Undecided::Unavailable(error.to_string());
         let mut is_listed = false;
         loop {
             let decision = self.validate_now(request, is_listed);
@@ -85,9 +85,9 @@ impl ValidatingWebhook {
             None => return Ok(Some(Decision::allow())),
         };
         let subject = resource.subject();
-        let validation = self
-            .stores
-            .validate(&subject, &self.rules, request.dry_run, is_listed)?;
+        let validation =
+            self.stores
+                .validate(&subject, &self.settings, request.dry_run, is_listed)?;
         Ok(validation.map(|validation| Decision::from_validation(&subject, &validation)))
     }
 }

@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use serde_with::skip_serializing_none;
 
-use super::{API_VERSION, DEFAULT_CONFIG_NAME, condition::Condition, resource::custom_resource};
+use super::{
+    API_VERSION, DEFAULT_CONFIG_NAME, condition::Condition, features::Features,
+    resource::custom_resource,
+};
 
 custom_resource!(
     /// Configures the components that the operator deploys.
@@ -66,6 +69,13 @@ pub struct SriovOperatorConfigStatus {
     pub injector: Option<String>,
     /// Not used. The field exists for old objects.
     pub operator_webhook: Option<String>,
+}
+
+impl SriovOperatorConfigSpec {
+    /// Returns the feature gates.
+    pub fn features(&self) -> Features {
+        Features::new(self.feature_gates.iter().flatten())
+    }
 }
 
 /// Returns the owner reference to the config with this uid.

@@ -231,7 +231,7 @@ mod tests {
         for (bad, reason) in [
             (
                 r#""bad":5"#,
-                r#"user-defined-injections[bad]: Invalid value: 5: must be a JSON object"#,
+                "user-defined-injections[bad]: Invalid value: 5: must be a JSON object",
             ),
             (
                 r#""bad":{"op":"remove","path":"/metadata/annotations","value":{}}"#,
@@ -252,7 +252,7 @@ mod tests {
             ),
             (
                 r#""bad":{"op":"add","path":"/metadata/annotations","value":{"team":5}}"#,
-                r#"value[team]: Invalid value: 5: must be a string"#,
+                "value[team]: Invalid value: 5: must be a string",
             ),
             (
                 r#""bad":{"op":"add","path":"/metadata/annotations","value":{"sriovnetwork.openshift.io/injected-resources":"{}"}}"#,

@@ -45,7 +45,6 @@ use crate::{
     cluster::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
     field_error::FieldError,
     names::check_resource_name,
-    text::quote,
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
 pub use desired_state::{NodePlan, NodeView};

@@ -8,10 +8,7 @@ use super::{
     rdma::{self, RdmaMode},
 };
 use crate::{
-    api::{
-        DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig,
-        features::{Feature, Features},
-    },
+    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
     cluster::{
         Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes, nic_selector::Nic, pool::Pool,
         supported_nics::NicIds,
@@ -137,7 +134,9 @@ pub fn daemon_selector(
 
 /// Returns whether the config daemon manages software bridges.
 pub fn has_managed_bridges(config: &SriovOperatorConfig) -> bool {
-    Features::new(config.spec.feature_gates.iter().flatten())
+    config
+        .spec
+        .features()
         .is_enabled(Feature::ManageSoftwareBridges)
 }
 

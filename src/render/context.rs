@@ -8,10 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::ComponentError;
 use crate::{
-    api::{
-        SriovOperatorConfigSpec,
-        features::{Feature, Features},
-    },
+    api::{SriovOperatorConfigSpec, features::Feature},
     settings::{AdmissionServing, ClusterType, FailurePolicy, Settings, tls::TlsOptions},
 };
 
@@ -20,8 +17,6 @@ use crate::{
 pub struct RenderInput<'a> {
     pub config: &'a SriovOperatorConfigSpec,
     pub settings: &'a Settings,
-    /// The feature gates of the config.
-    pub features: &'a Features,
     /// The cluster is OpenShift with a hosted control plane.
     pub hypershift: bool,
     /// At least one Node belongs to the control plane. Most managed clusters have no such Node.
@@ -94,14 +89,10 @@ impl RenderInput<'_> {
     /// | `worker_selector` | node selector of the config, or its default |
     pub(super) fn context(&self) -> Result<Map<String, Value>, ComponentError> {
         let settings = &self.settings.components;
+        let features = self.config.features();
         let gates: Map<String, Value> = Feature::KNOWN
             .iter()
-            .map(|gate| {
-                (
-                    gate.name().to_owned(),
-                    self.features.is_enabled(*gate).into(),
-                )
-            })
+            .map(|gate| (gate.name().to_owned(), features.is_enabled(*gate).into()))
             .collect();
         let secrets = settings.image_pull_secrets.iter();
         let secrets: Vec<Value> = secrets.map(|name| json!({ "name": name })).collect();

@@ -8,7 +8,6 @@
 //! few values that a template cannot compute. The reconciler renders each [`Component`] alone, and `sriov-operator render` calls [`all`].
 
 mod catalog;
-mod component;
 mod components;
 mod conditions;
 mod context;
@@ -28,7 +27,7 @@ pub use catalog::{
     INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
     OPERATOR_WEBHOOK_CONFIG, ObjectName, SWITCHES, VALIDATING_PATH,
 };
-pub use component::Component;
+pub use components::Component;
 pub use context::{Owner, Owners, Registration, RenderInput};
 pub use error::{ComponentError, RenderError};
 pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};

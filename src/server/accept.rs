@@ -180,7 +180,7 @@ pub async fn serve(
     let tasks = TaskTracker::new();
     let stages = ShutdownStages {
         closing: shutdown.leaving,
-        closing: CancellationToken::new(),
+        listener_closed: CancellationToken::new(),
         over: CancellationToken::new(),
     };
     let server = Server {
@@ -225,7 +225,7 @@ pub async fn serve(
     drop(listener);
     stages.closing.cancel();
     info!(%address, connections = tasks.len(), "closing the listener");
-    stages.closing.cancel();
+    stages.listener_closed.cancel();
     tasks.close();
     if timeout(server.options.shutdown_timeout, tasks.wait())
         .await

@@ -50,7 +50,7 @@ pub(super) struct ShutdownStages {
     /// Every response closes its connection.
     pub(super) closing: CancellationToken,
     /// The server closes idle connections.
-    pub(super) closing: CancellationToken,
+    pub(super) listener_closed: CancellationToken,
     /// The server closes all connections.
     pub(super) over: CancellationToken,
 }
@@ -145,12 +145,12 @@ where
     let mut connection = pin!(http.serve_connection(io, service));
     let mut evicted = pin!(permit.evicted().fuse());
     let mut over = pin!(stages.over.cancelled());
-    let mut closing = pin!(stages.closing.cancelled().fuse());
-    let mut is_closing = false;
+    let mut listener_closed = pin!(stages.listener_closed.cancelled().fuse());
+    let mut is_listener_closed = false;
     let mut evicted_at = None;
     // The time limit for the client to close its side of the connection.
     let mut closing_until = None;
-    let mut timer = pin!(sleep_until(tracker.due(timeouts, is_closing)));
+    let mut timer = pin!(sleep_until(tracker.due(timeouts, is_listener_closed)));
 
     std::future::poll_fn(|cx| {
         // This comes first, so that a request that has arrived is not lost.
@@ -167,7 +167,7 @@ where
         if over.as_mut().poll(cx).is_ready() {
             return Poll::Ready(CloseReason::Shutdown);
         }
-        is_closing |= closing.as_mut().poll(cx).is_ready();
+        is_listener_closed |= listener_closed.as_mut().poll(cx).is_ready();
         loop {
             let phase = tracker.phase();
             let due = match (evicted_at, closing_until, phase) {
@@ -176,7 +176,7 @@ where
                 }
                 (Some(at), _, _) => at + EVICTED_ANSWER_WITHIN,
                 (None, Some(until), ConnectionPhase::Idle) => until,
-                _ => tracker.due(timeouts, is_closing),
+                _ => tracker.due(timeouts, is_listener_closed),
             };
             // If the time is later, the timer fires first, so that most requests do not reset it.
             if due < timer.deadline() {
@@ -190,7 +190,7 @@ where
             let reason = match phase {
                 _ if evicted_at.is_some() => CloseReason::Evicted,
                 // Close the TLS session first, with a time limit.
-                ConnectionPhase::Idle if is_closing && closing_until.is_none() => {
+                ConnectionPhase::Idle if is_listener_closed && closing_until.is_none() => {
                     closing_until = Some(Instant::now() + timeouts.head);
                     connection.as_mut().graceful_shutdown();
                     if connection.as_mut().poll(cx).is_ready() {
@@ -253,11 +253,11 @@ impl PhaseTracker {
     }
 
     /// Returns the time at which the phase is too long.
-    fn due(&self, timeouts: PhaseTimeouts, is_closing: bool) -> Instant {
+    fn due(&self, timeouts: PhaseTimeouts, is_listener_closed: bool) -> Instant {
         let since = self.started + Duration::from_millis(self.state.load(Ordering::Relaxed) >> 2);
         since
             + match self.phase() {
-                ConnectionPhase::Idle if is_closing => timeouts.linger,
+                ConnectionPhase::Idle if is_listener_closed => timeouts.linger,
                 ConnectionPhase::Idle => timeouts.idle,
                 ConnectionPhase::Head | ConnectionPhase::Answering => timeouts.head,
                 ConnectionPhase::Handling => timeouts.request,

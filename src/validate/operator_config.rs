@@ -8,7 +8,7 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec, features::Features},
+    api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec},
     cluster::{
         ClusterView, Node,
         daemon_settings::DaemonSettings,
@@ -39,7 +39,7 @@ pub(crate) fn validate(
     for (name, _) in spec.config_daemon_env_vars.iter().flatten() {
         check_variable(name, validation);
     }
-    for warning in Features::new(spec.feature_gates.iter().flatten()).warnings() {
+    for warning in spec.features().warnings() {
         validation.add_warning(warning);
     }
 }

@@ -1,5 +1,5 @@
 //! Checks that generated files are up to date: the table of values, the install manifest, the CRDs, and the metrics in alerts and
-//! the dashboard. `make chart-readme` and `make install-manifest` write the first two.
+//! the dashboard. `make generate` writes the first two.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -13,11 +13,12 @@ use sriov_operator::cli::images::DeployedImage;
 use sriov_operator::metrics::Metrics;
 
 use super::helm::{Helm, chart, everything, render};
+use crate::support::generated;
 use crate::support::kinds::text;
 use crate::support::manifests::root;
 
 const README: &str = "deploy/chart/README.md";
-const OPENS: &str = "<!-- values: generated from values.yaml, `make chart-readme` -->\n";
+const OPENS: &str = "<!-- values: generated from values.yaml, `make generate` -->\n";
 const CLOSES: &str = "<!-- /values -->\n";
 
 #[test]
@@ -27,21 +28,13 @@ fn the_readme_lists_every_value_with_its_default() -> Result<()> {
     let (before, rest) = readme
         .split_once(OPENS)
         .context("the table's beginning is not marked")?;
-    let (listed, after) = rest
+    let (_, after) = rest
         .split_once(CLOSES)
         .context("the table's end is not marked")?;
     let table = table(&fs::read_to_string(
         root().join("deploy/chart/values.yaml"),
     )?)?;
-    if std::env::var_os("REGENERATE").is_some() {
-        fs::write(&path, format!("{before}{OPENS}{table}{CLOSES}{after}"))?;
-        return Ok(());
-    }
-    ensure!(
-        listed == table,
-        "{README} differs from values.yaml: make chart-readme"
-    );
-    Ok(())
+    generated::check(README, &format!("{before}{OPENS}{table}{CLOSES}{after}"))
 }
 
 /// Returns the table of values in the order of the file. A value needs a comment that starts with "--", or such a comment above
@@ -120,7 +113,7 @@ fn the_manifests_are_the_chart_with_its_defaults() -> Result<()> {
         let written = fs::read_to_string(root().join("deploy").join(file))?;
         ensure!(
             written == String::from_utf8(output.stdout)?,
-            "deploy/{file} is not up to date: make install-manifest"
+            "deploy/{file} is not up to date: make generate"
         );
     }
     Ok(())

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::support::manifests::root;
+use crate::{support::generated, support::manifests::root};
 
 /// A page of the documentation.
 pub(super) struct Page {
@@ -123,8 +123,8 @@ impl Page {
             return Ok(());
         }
         ensure!(
-            updating(),
-            "{path}: {name} is not as the code says; `make docs` writes it"
+            generated::is_writing(),
+            "{path}: {name} is not as the code says; `make generate` writes it"
         );
         self.text.replace_range(part, wanted);
         self.save()
@@ -145,8 +145,8 @@ impl Page {
             return Ok(());
         }
         ensure!(
-            updating(),
-            "{}, line {}: it says\n{is}and should say\n{wanted}`make docs` writes it",
+            generated::is_writing(),
+            "{}, line {}: it says\n{is}and should say\n{wanted}`make generate` writes it",
             self.path.display(),
             lines.start + 1
         );
@@ -164,10 +164,6 @@ impl Page {
     fn save(&self) -> Result<()> {
         Ok(std::fs::write(root().join(&self.path), &self.text)?)
     }
-}
-
-fn updating() -> bool {
-    std::env::var_os("UPDATE_DOCS").is_some()
 }
 
 #[test]

@@ -33,6 +33,7 @@ pub(crate) mod cluster;
 pub(crate) mod config_daemons;
 pub(crate) mod dockerfile;
 pub(crate) mod gateway;
+pub(crate) mod generated;
 pub(crate) mod issuer;
 pub(crate) mod kinds;
 pub(crate) mod load;

@@ -101,3 +101,20 @@ helm.sh/hook: pre-delete
 helm.sh/hook-weight: "0"
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
 {{- end -}}
+
+{{/* The operator's rules for the objects of the components, below the keys `namespace` and `cluster`. */}}
+{{- define "sriov-operator.objectRights" -}}
+{{- get (.Files.Get "files/object-rights.yaml" | fromYaml) .Values.operator.admissionControllers.serving | toYaml }}
+{{- end }}
+
+{{/* The names of the roles that the operator can bind in any serving mode, as a list in JSON. */}}
+{{- define "sriov-operator.boundRoles" -}}
+{{- $rights := (.Files.Get "files/object-rights.yaml" | fromYaml).dedicated }}
+{{- $roles := list }}
+{{- range concat $rights.namespace $rights.cluster }}
+{{- if has "bind" .verbs }}
+{{- $roles = concat $roles .resourceNames }}
+{{- end }}
+{{- end }}
+{{- $roles | uniq | toJson }}
+{{- end }}

@@ -49,7 +49,7 @@ async fn find(
     for name in names {
         match found(call("read", format!("Secret {name}"), api.get(name)).await) {
             Ok(secret) => {
-                results.extend(secret.filter(&is_wanted).map(|secret| Ok(secret.metadata)))
+                results.extend(secret.filter(&is_wanted).map(|secret| Ok(secret.metadata)));
             }
             Err(error) => results.push(Err(error)),
         }

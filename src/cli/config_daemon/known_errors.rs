@@ -1,6 +1,6 @@
 //! The errors of the config daemon with a known cause. The page about nodes without progress shows the same table.
 //!
-//! To add an error, add an entry to [`KNOWN_ERRORS`] and run `make docs`.
+//! To add an error, add an entry to [`KNOWN_ERRORS`] and run `make generate`.
 
 use serde::Serialize;
 

@@ -7,9 +7,7 @@ use serde_json::Value;
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
-    api::{
-        DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig, features::Features,
-    },
+    api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::process::start_up_switches,
     cluster::daemon_nodes::default_daemon_nodes,
@@ -109,7 +107,6 @@ async fn deployment_steps(
     let input = RenderInput {
         config: &config.spec,
         settings,
-        features: &Features::new(config.spec.feature_gates.iter().flatten()),
         hypershift: platform.is_hosted,
         cluster_tls: platform.tls_profile.as_ref().map(|(options, _)| options),
         has_control_plane_nodes: cluster.state.cluster.nodes().has_control_plane(),

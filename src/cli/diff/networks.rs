@@ -74,7 +74,7 @@ pub(super) fn compare(
             namespace: &namespace,
         });
         add_nads(cluster, network, &plan, report)?;
-        if let Some((object, view)) = object.zip(view.as_ref()) {
+        if let Some(object) = object {
             report.add(with_metadata(object, &plan));
         }
         if let Some(ready) = plan.ready.filter(|ready| !ready.status) {

@@ -20,7 +20,7 @@ use super::{
     process::start_up_switches,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, features::Features},
+    api::DEFAULT_CONFIG_NAME,
     certs::bundle::Bundle,
     cluster::daemon_nodes::linux_workers,
     inject,
@@ -135,13 +135,11 @@ impl RenderCommand {
         }
         let settings = settings.checked()?;
         let renderer = Renderer::new(settings.components.templates_dir.as_deref())?;
-        let features = Features::new(config.spec.feature_gates.iter().flatten());
         let [operator, injector] = registrations(&settings.certificate_mode());
         let condition = inject::match_condition(&start_up_switches(&settings.admission.injector));
         let input = RenderInput {
             config: &config.spec,
             settings: &settings,
-            features: &features,
             hypershift: self.platform == Some(PlatformChoice::Hypershift),
             cluster_tls: None,
             has_control_plane_nodes: true,
@@ -162,7 +160,7 @@ impl RenderCommand {
                 settings.process.namespace
             ));
         }
-        notes.warnings.extend(features.warnings());
+        notes.warnings.extend(config.spec.features().warnings());
         let mut objects = Vec::new();
         for (component, desired) in render::all(&renderer, &input, &Owners::default()) {
             if !self.component.is_empty()

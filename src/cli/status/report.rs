@@ -16,10 +16,7 @@ use super::{
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
-    api::{
-        SriovNetworkNodePolicy, SriovOperatorConfig,
-        features::{Feature, Features},
-    },
+    api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
     k8s::lease::current_holder,
     rollout_hold::rollout_settings,
@@ -130,7 +127,7 @@ pub(crate) struct ConditionStatus {
 
 impl ConfigStatus {
     fn new(config: &SriovOperatorConfig) -> Self {
-        let features = Features::new(config.spec.feature_gates.iter().flatten());
+        let features = config.spec.features();
         let gates = Feature::KNOWN.iter();
         let generation = config.metadata.generation;
         let conditions = config.status.iter().flat_map(|status| &status.conditions);

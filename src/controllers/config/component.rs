@@ -8,10 +8,10 @@ use super::{
     events::ConfigEvents,
     report::KeyReport,
     teardown,
-    webhooks::{WebhookPlan, Webhooks, is_webhook},
+    webhooks::{WebhookPlan, Webhooks},
 };
 use crate::{
-    api::{SriovOperatorConfig, features::Features},
+    api::SriovOperatorConfig,
     certs::published::WebhookConfiguration,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::Context,
@@ -43,7 +43,7 @@ impl Deployer {
         component: Component,
         issued: Option<&IssuedCertificates>,
     ) -> Option<KeyReport> {
-        let webhook = if is_webhook(component) && component.is_enabled(&config.spec) {
+        let webhook = if component.is_webhook() && component.is_enabled(&config.spec) {
             self.webhooks.plan(component, issued?).await?
         } else {
             self.webhooks.forget(component);
@@ -116,7 +116,6 @@ impl Deployer {
             default_nodes: &cluster.read(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
             config: &config.spec,
             settings,
-            features: &Features::new(config.spec.feature_gates.iter().flatten()),
             hypershift: platform.is_hosted,
             cluster_tls: platform.tls_profile.as_ref().map(|(options, _)| options),
             operator_registration: &mutating,

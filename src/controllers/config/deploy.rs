@@ -7,13 +7,10 @@ use tracing::{Instrument, info_span};
 
 use super::{
     ConfigController, ConfigKey, finalizer, key::add_all, owner_reference, report::KeyReport,
-    teardown, webhooks::is_webhook,
+    teardown,
 };
 use crate::{
-    api::{
-        SriovOperatorConfig,
-        features::{Feature, Features},
-    },
+    api::{SriovOperatorConfig, features::Feature},
     controllers::Error,
     k8s::apply::FinalizerChange,
     k8s::events::Reason,
@@ -119,7 +116,7 @@ impl ConfigController {
     /// Keeps the certificates, and triggers the webhooks if they can be registered in another way than before.
     async fn issue(&self, config: &SriovOperatorConfig) -> KeyReport {
         let mut report = KeyReport::default();
-        let features = Features::new(config.spec.feature_gates.iter().flatten());
+        let features = config.spec.features();
         let mut issued = self
             .certificates
             .reconcile(
@@ -145,7 +142,7 @@ impl ConfigController {
             before != issued
         };
         if has_changed {
-            for component in Component::ALL.into_iter().filter(|one| is_webhook(*one)) {
+            for component in Component::ALL.into_iter().filter(|one| one.is_webhook()) {
                 self.queue.add(ConfigKey::Component(component));
             }
         }

@@ -32,7 +32,7 @@ mod webhooks;
 use std::{sync::Arc, time::Duration};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube::{Api, Resource};
+use kube::Resource;
 use parking_lot::Mutex;
 use tokio::{sync::watch, time::sleep};
 

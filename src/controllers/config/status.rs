@@ -16,7 +16,7 @@ use super::{
     report::{ConfigReadiness, KeyReport},
 };
 use crate::{
-    api::{Condition, SriovOperatorConfig, condition::READY, features::Features},
+    api::{Condition, SriovOperatorConfig, condition::READY},
     controllers::{Context, ReconcileOutcome, calls::ResourceRef},
     k8s::{apply::FIELD_MANAGER, call::CallError, events::Reason},
 };
@@ -142,7 +142,7 @@ fn stored_conditions(config: &SriovOperatorConfig) -> &[Condition] {
 
 /// Returns a warning for each unknown feature gate of the config.
 fn unknown_gates(config: &SriovOperatorConfig) -> Vec<String> {
-    Features::new(config.spec.feature_gates.iter().flatten()).warnings()
+    config.spec.features().warnings()
 }
 
 fn conditions(

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use crate::{
-    k8s::apply::{Applier, Error, Kind, ObjectRef},
+    k8s::apply::{Applier, Error, ObjectRef},
     render::{Component, DEVICE_PLUGIN_CONFIG, ObjectName, SWITCHES},
     settings::ClusterType,
 };
@@ -32,11 +32,11 @@ pub(crate) struct Removal {
 /// because the API server could deny requests without an answer.
 pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> Removal {
     objects.reverse();
-    objects.sort_by_key(|object| !is_webhook_configuration(object.kind));
+    objects.sort_by_key(|object| !object.kind.is_webhook_configuration());
     let mut removal = Removal::default();
     let mut calls_may_come = false;
     for object in objects {
-        let is_configuration = is_webhook_configuration(object.kind);
+        let is_configuration = object.kind.is_webhook_configuration();
         if removal.is_registered && !is_configuration {
             break;
         }
@@ -96,10 +96,6 @@ fn kept(component: Component) -> Option<ObjectRef> {
 
 fn reference(name: &ObjectName) -> Option<ObjectRef> {
     ObjectRef::find(name.api_version, name.kind, name.name)
-}
-
-fn is_webhook_configuration(kind: &Kind) -> bool {
-    kind.group == "admissionregistration.k8s.io"
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ pub struct Kind {
 
 /// How the operator watches the objects of a kind. This decides which rights it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum KindWatch {
+pub enum KindWatch {
     /// All objects of the namespace, because the operator also reads those of the upstream operator, which lack the label.
     All,
     /// All objects with the operator's label.
@@ -147,13 +147,18 @@ impl Kind {
         Api::dynamic(client.clone(), &self.resource(), &Scope::Cluster)
     }
 
-    pub(super) fn watch(&self) -> KindWatch {
+    /// Returns how the operator watches the objects.
+    pub fn watch(&self) -> KindWatch {
         match (self.kind, self.group) {
             ("Role" | "ClusterRole", _) => KindWatch::Never,
             ("DaemonSet" | "Service", _) => KindWatch::All,
             (_, ADMISSION | MACHINE_CONFIG_GROUP) => KindWatch::ByName,
             _ => KindWatch::ByLabel,
         }
+    }
+
+    pub fn is_webhook_configuration(&self) -> bool {
+        self.group == ADMISSION
     }
 
     /// The operator has the right to watch the objects.

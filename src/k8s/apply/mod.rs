@@ -29,7 +29,7 @@ mod webhook_configuration;
 pub use applier::{Applied, Applier, Repair};
 pub use error::Error;
 pub use finalizers::{FinalizerChange, Finalizers};
-pub use kinds::Kind;
+pub use kinds::{Kind, KindWatch};
 pub use live::LiveObject;
 pub use object::{ObjectRef, UnmanagedKind};
 pub use ownership::{AdoptedFields, adoption, is_controlled_by, is_created, is_managed};

@@ -33,7 +33,7 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
 fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let images = &input.settings.components.images;
     let gate = Feature::BlockDevicePluginUntilConfigured;
-    if input.features.is_enabled(gate) {
+    if input.config.features().is_enabled(gate) {
         require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
     }
     require_image(&images.device_plugin, "SRIOV_DEVICE_PLUGIN_IMAGE")?;

@@ -59,7 +59,7 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         arguments: arguments(&input.settings.admission.injector),
     };
     let gate = Feature::ResourceInjectorMatchCondition;
-    let has_condition = input.features.is_enabled(gate);
+    let has_condition = input.config.features().is_enabled(gate);
     let failure_policy = match settings.injector_webhook.failure_policy {
         Some(policy) => policy,
         None if has_condition => FailurePolicy::Fail,

@@ -1,7 +1,7 @@
 //! The metrics exporter, the proxy that controls access to it, and the objects for Prometheus.
 
 use crate::{
-    api::features::{Feature, Features},
+    api::features::Feature,
     render::{
         ComponentError, RenderInput, RenderWarning,
         catalog::{APPS, CORE, EXPORTER_SERVICE, MONITORING, RBAC, object},
@@ -42,10 +42,7 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
         object(RBAC, "Role", "prometheus-k8s"),
         object(RBAC, "RoleBinding", "prometheus-k8s"),
     ],
-    is_enabled: |config| {
-        let features = Features::new(config.feature_gates.iter().flatten());
-        features.is_enabled(Feature::MetricsExporter)
-    },
+    is_enabled: |config| config.features().is_enabled(Feature::MetricsExporter),
     values,
 };
 

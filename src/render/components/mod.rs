@@ -1,9 +1,87 @@
-//! One file per component: the objects, when the component is enabled, and the few values that the templates cannot compute.
+//! The components that the config deploys. Each has a file with its objects, when it is enabled, and the few values that its
+//! templates cannot compute.
+//!
+//! To add a component, add a folder of templates, a file with its `mod`, and a line to the table here. Then run `make generate`.
 
-pub(super) mod config_daemon;
-pub(super) mod device_plugin;
-pub(super) mod injector;
-pub(super) mod machine_config;
-pub(super) mod metrics_exporter;
-pub(super) mod operator_webhook;
+mod config_daemon;
+mod device_plugin;
+mod injector;
+mod machine_config;
+mod metrics_exporter;
+mod operator_webhook;
 mod webhook;
+
+use std::fmt;
+
+use super::{ObjectName, definition::ComponentDefinition};
+use crate::api::SriovOperatorConfigSpec;
+
+/// Defines [`Component`] from a table: each component with its module.
+macro_rules! components {
+    ($($name:ident: $file:ident,)*) => {
+        /// A component that the config deploys.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum Component {
+            $($name,)*
+        }
+
+        impl Component {
+            /// All components, in the order in which the operator reconciles them.
+            pub const ALL: [Self; [$(stringify!($name)),*].len()] = [$(Self::$name),*];
+
+            pub(super) const fn definition(self) -> &'static ComponentDefinition {
+                match self {
+                    $(Self::$name => &$file::DEFINITION,)*
+                }
+            }
+        }
+    };
+}
+
+components! {
+    OperatorWebhook: operator_webhook,
+    Injector: injector,
+    ConfigDaemon: config_daemon,
+    DevicePlugin: device_plugin,
+    MetricsExporter: metrics_exporter,
+    MachineConfig: machine_config,
+}
+
+impl Component {
+    /// Returns whether the config enables the component. The platform can still rule it out.
+    pub fn is_enabled(self, config: &SriovOperatorConfigSpec) -> bool {
+        (self.definition().is_enabled)(config)
+    }
+
+    pub fn is_webhook(self) -> bool {
+        matches!(self, Self::OperatorWebhook | Self::Injector)
+    }
+
+    /// Returns the name in conditions, metrics and on the command line.
+    pub const fn name(self) -> &'static str {
+        self.definition().name
+    }
+
+    /// Returns the name of the DaemonSet, if the component has one. Its pods have the label `app` with this value.
+    pub fn daemon_set(self) -> Option<&'static str> {
+        let mut objects = self.objects().iter();
+        let daemon_set = objects.find(|object| object.kind == "DaemonSet")?;
+        Some(daemon_set.name)
+    }
+
+    /// Returns the RBAC objects that the upstream operator created. The operator deletes them.
+    pub const fn former_objects(self) -> &'static [ObjectName] {
+        self.definition().former_objects
+    }
+
+    /// Returns every object that the templates can create, in the order in which the operator applies them.
+    pub const fn objects(self) -> &'static [ObjectName] {
+        self.definition().objects
+    }
+}
+
+impl fmt::Display for Component {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}

@@ -1,4 +1,4 @@
-//! Compares the objects of each variant with its golden file. `UPDATE_GOLDEN=1 cargo test golden` writes the files.
+//! Compares the objects of each variant with its golden file. `make generate` writes the files.
 
 use std::{env, fmt::Write as _, fs, path::Path};
 
@@ -40,7 +40,7 @@ fn document(title: &str, object: &Value) -> String {
 #[test]
 fn golden() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/golden");
-    let update = env::var_os("UPDATE_GOLDEN").is_some();
+    let update = env::var_os("GENERATE").is_some();
     for (name, world) in variants::all() {
         let path = directory.join(format!("{name}.yaml"));
         let rendered = documents(&world);
@@ -55,14 +55,14 @@ fn golden() {
             .find(|(_, (is, was))| is != was)
         {
             panic!(
-                "{name}.yaml, line {}: is {is:?}, was {was:?}; UPDATE_GOLDEN=1 accepts it",
+                "{name}.yaml, line {}: is {is:?}, was {was:?}; `make generate` accepts it",
                 number + 1
             );
         }
         assert_eq!(
             rendered.len(),
             golden.len(),
-            "{name}.yaml ends early; UPDATE_GOLDEN=1 accepts it"
+            "{name}.yaml ends early; `make generate` accepts it"
         );
     }
 }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    api::{SriovOperatorConfigSpec, features::Features},
+    api::SriovOperatorConfigSpec,
     cluster::daemon_nodes::linux_workers,
     inject::{ControlSwitches, match_condition},
     settings::{Settings, tls::TlsOptions},
@@ -110,11 +110,9 @@ impl World {
     fn all(&self) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
         let spec: SriovOperatorConfigSpec = serde_json::from_value(self.config.clone()).unwrap();
         let settings = Settings::from_variables(self.environment.clone()).unwrap();
-        let features = Features::new(spec.feature_gates.iter().flatten());
         let input = RenderInput {
             config: &spec,
             settings: &settings,
-            features: &features,
             hypershift: self.hypershift,
             cluster_tls: self.cluster_tls.as_ref(),
             has_control_plane_nodes: true,

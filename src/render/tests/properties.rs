@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::super::{Component, Owners, Renderer};
 use super::World;
 use crate::{
-    api::{SriovOperatorConfigSpec, features::Features},
+    api::SriovOperatorConfigSpec,
     cluster::daemon_nodes::linux_workers,
     render::{Registration, RenderInput},
     settings::Settings,
@@ -95,7 +95,6 @@ fn contexts() -> Vec<(Component, Value)> {
     let input = RenderInput {
         config: &spec,
         settings: &settings,
-        features: &Features::new(spec.feature_gates.iter().flatten()),
         hypershift: false,
         cluster_tls: None,
         has_control_plane_nodes: true,

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::World;
 use crate::{
+    api::features::Feature,
     render::Registration,
     settings::{FailurePolicy, tls::TlsOptions},
 };
@@ -17,42 +18,37 @@ fn waiting() -> Registration {
 
 /// Enables all features, with settings that differ from the defaults.
 fn everything(world: World) -> World {
-    [
-        "parallelNicConfig",
-        "resourceInjectorMatchCondition",
-        "metricsExporter",
-        "manageSoftwareBridges",
-    ]
-    .into_iter()
-    .fold(world, |world, gate| world.gate(gate, true))
-    .config("useCDI", json!(true))
-    .config("disablePlugins", json!(["mellanox"]))
-    .config(
-        "configDaemonNodeSelector",
-        json!({"example.com/sriov": "true"}),
-    )
-    .config(
-        "configDaemonEnvVars",
-        json!({"B": "a: \"b\" \\ #", "A": "007"}),
-    )
-    .with("OVS_CNI_IMAGE", "example.com/ovs-cni")
-    .with("RDMA_CNI_IMAGE", "example.com/rdma-cni")
-    .with("IMAGE_PULL_SECRETS", "one, 123")
-    .with("SRIOV_CNI_BIN_PATH", "/opt/cni/bin")
-    .with("USE_EXTERNAL_DRAINER", "true")
-    .with("DEV_MODE", "TRUE")
-    .with("METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED", "true")
-    .with("METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES", "true")
-    .with("TLS_MIN_VERSION", "VersionTLS12")
-    .with(
-        "TLS_CIPHER_SUITES",
-        "ECDHE-ECDSA-AES128-GCM-SHA256,ECDHE-RSA-AES128-SHA",
-    )
-    .with("TLS_CURVE_PREFERENCES", "X25519,secp256r1")
-    .with("INJECTOR_EXEMPT_NAMESPACES", "openshift-monitoring")
-    .with("INJECTOR_TIMEOUT", "5s")
-    .with("WEBHOOK_CLIENTS", r#"[{"ipBlock":{"cidr":"10.0.0.0/28"}}]"#)
-    .with("METRICS_CLIENTS", r#"[{"podSelector":{}}]"#)
+    Feature::KNOWN
+        .iter()
+        .fold(world, |world, gate| world.gate(gate.name(), true))
+        .config("useCDI", json!(true))
+        .config("disablePlugins", json!(["mellanox"]))
+        .config(
+            "configDaemonNodeSelector",
+            json!({"example.com/sriov": "true"}),
+        )
+        .config(
+            "configDaemonEnvVars",
+            json!({"B": "a: \"b\" \\ #", "A": "007"}),
+        )
+        .with("OVS_CNI_IMAGE", "example.com/ovs-cni")
+        .with("RDMA_CNI_IMAGE", "example.com/rdma-cni")
+        .with("IMAGE_PULL_SECRETS", "one, 123")
+        .with("SRIOV_CNI_BIN_PATH", "/opt/cni/bin")
+        .with("USE_EXTERNAL_DRAINER", "true")
+        .with("DEV_MODE", "TRUE")
+        .with("METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED", "true")
+        .with("METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES", "true")
+        .with("TLS_MIN_VERSION", "VersionTLS12")
+        .with(
+            "TLS_CIPHER_SUITES",
+            "ECDHE-ECDSA-AES128-GCM-SHA256,ECDHE-RSA-AES128-SHA",
+        )
+        .with("TLS_CURVE_PREFERENCES", "X25519,secp256r1")
+        .with("INJECTOR_EXEMPT_NAMESPACES", "openshift-monitoring")
+        .with("INJECTOR_TIMEOUT", "5s")
+        .with("WEBHOOK_CLIENTS", r#"[{"ipBlock":{"cidr":"10.0.0.0/28"}}]"#)
+        .with("METRICS_CLIENTS", r#"[{"podSelector":{}}]"#)
 }
 
 /// Returns the variants by the names of their golden files.

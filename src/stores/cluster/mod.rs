@@ -100,7 +100,7 @@ impl ClusterStores {
     pub fn validate(
         &self,
         subject: &Subject<'_>,
-        rules: &ValidationSettings,
+        settings: &ValidationSettings,
         dry_run: bool,
         is_listed: bool,
     ) -> Result<Option<Validation>, StoreUnavailable> {
@@ -111,18 +111,18 @@ impl ClusterStores {
             self.check_filled().map_err(StoreUnavailable::NotFilled)?;
         }
         if subject.kind != ResourceKind::NodePolicy {
-            return Ok(Some(self.compare(subject, rules, &[])));
+            return Ok(Some(self.compare(subject, settings, &[])));
         }
         if !is_listed && !self.policies.health().is_live(Instant::now()) {
             return Ok(None);
         }
         // The lock makes two reviews at the same time see each other.
         let mut recent = self.recent.lock();
-        let validation = self.compare(subject, rules, &[]);
+        let validation = self.compare(subject, settings, &[]);
         let admitted = recent.at(Instant::now());
         let is_certain = is_listed
             || admitted.is_empty()
-            || self.compare(subject, rules, admitted).is_allowed() == validation.is_allowed();
+            || self.compare(subject, settings, admitted).is_allowed() == validation.is_allowed();
         if !is_certain {
             return Ok(None);
         }
@@ -136,11 +136,11 @@ impl ClusterStores {
     fn compare(
         &self,
         subject: &Subject<'_>,
-        rules: &ValidationSettings,
+        settings: &ValidationSettings,
         admitted: &[Arc<ParsedPolicy>],
     ) -> Validation {
         let cluster = &self.cluster.read();
-        validate::validate(subject, ClusterView { cluster, admitted }, rules)
+        validate::validate(subject, ClusterView { cluster, admitted }, settings)
     }
 
     /// Waits until the cache has a new list of the policies. Reviews that wait at the same time share a list.

@@ -67,8 +67,7 @@ spec:
       expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "sriov-operator.fullname" . }}'
   validations:
     - expression: >-
-        object.roleRef.name in ['system:auth-delegator', 'sriov-operator-webhook', 'sriov-operator-injector',
-        'sriov-operator-device-plugin', 'sriov-operator-metrics-exporter', 'sriov-operator-prometheus']
+        object.roleRef.name in {{ include "sriov-operator.boundRoles" . }}
       message: the operator can only bind the roles of its components
       reason: Forbidden
 ---

@@ -1,4 +1,3 @@
-{{- $dedicated := eq .Values.operator.admissionControllers.serving "dedicated" }}
 # The operator's rights in the cluster. Each rule names its use. Writes have the names of the objects where these are known.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -44,43 +43,8 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations]
-    resourceNames: [sriov-operator-webhook-config, network-resources-injector-config]
-    verbs: [get, list, watch, create, patch, delete]
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [validatingwebhookconfigurations]
-    resourceNames: [sriov-operator-webhook-config]
-    verbs: [get, list, watch, create, patch, delete]
-  # Bindings of the components to roles that exist. The operator can bind these roles only, and cannot change any role.
-  # The watch for changes selects a label, so it cannot have names.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterrolebindings]
-    verbs: [list, watch]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterrolebindings]
-    resourceNames: [sriov-operator-metrics-exporter{{ if $dedicated }}, sriov-operator-webhook, sriov-operator-injector{{ end }}]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterroles]
-    resourceNames: ["system:auth-delegator"{{ if $dedicated }}, sriov-operator-webhook, sriov-operator-injector{{ end }}]
-    verbs: [bind]
-  # The operator deletes the objects of the upstream operator, of an earlier version and of dedicated serving.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterroles]
-    resourceNames: [operator-webhook, network-resources-injector, sriov-metrics-kube-rbac-role]
-    verbs: [get, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [clusterrolebindings]
-    resourceNames:
-      - operator-webhook-role-binding
-      - network-resources-injector-role-binding
-      - sriov-metrics-kube-rbac-rolebinding
-      {{- if not $dedicated }}
-      - sriov-operator-webhook
-      - sriov-operator-injector
-      {{- end }}
-    verbs: [get, delete]
+  # The objects of the components.
+  {{- (include "sriov-operator.objectRights" . | fromYaml).cluster | toYaml | nindent 2 }}
   {{- if eq .Values.operator.clusterType "openshift" }}
   # The topology of the control plane, and the TLS profile.
   - apiGroups: [config.openshift.io]

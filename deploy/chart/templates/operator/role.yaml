@@ -1,9 +1,4 @@
-{{- $dedicated := eq .Values.operator.admissionControllers.serving "dedicated" }}
 {{- $secrets := .Values.operator.admissionControllers.certificates.secretNames }}
-{{- $bound := list "sriov-operator-device-plugin" "sriov-operator-metrics-exporter" "sriov-operator-prometheus" }}
-{{- if $dedicated }}
-{{- $bound = concat $bound (list "sriov-operator-webhook" "sriov-operator-injector") }}
-{{- end }}
 # The operator's rights in its namespace. Each rule names its use. Writes have the names of the objects where these are known.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -47,98 +42,16 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
-  # The watches for changes of deployed objects cover several objects, so they cannot have names.
+  # The ConfigMaps with settings. The watch for changes covers several objects, so it cannot have names.
   - apiGroups: [""]
-    resources: [services, serviceaccounts, configmaps]
-    verbs: [list, watch]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    verbs: [list, watch]
-  - apiGroups: [networking.k8s.io]
-    resources: [networkpolicies]
-    verbs: [list, watch]
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    verbs: [list, watch]
-  - apiGroups: [monitoring.coreos.com]
-    resources: [servicemonitors, prometheusrules]
+    resources: [configmaps]
     verbs: [list, watch]
   # `sriov-operator status` in a pod of the operator.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]
-  # The deployed objects.
-  - apiGroups: [""]
-    resources: [services]
-    resourceNames: [operator-webhook-service, network-resources-injector-service, sriov-network-metrics-exporter-service]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [""]
-    resources: [serviceaccounts]
-    resourceNames: [sriov-device-plugin, metrics-exporter-sa]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    resourceNames: [sriov-network-config-daemon, sriov-device-plugin, sriov-network-metrics-exporter]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [monitoring.coreos.com]
-    resources: [servicemonitors]
-    resourceNames: [sriov-network-metrics-exporter]
-    verbs: [get, create, patch, delete]
-  - apiGroups: [monitoring.coreos.com]
-    resources: [prometheusrules]
-    resourceNames: [sriov-vf-rules]
-    verbs: [get, create, patch, delete]
-  # Bindings of the components to the roles of this chart. The operator can bind these roles only, and cannot change any role.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    resourceNames: {{ toJson $bound }}
-    verbs: [get, create, patch, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [roles]
-    resourceNames: {{ toJson $bound }}
-    verbs: [bind]
-  {{- if $dedicated }}
-  # The workloads of dedicated serving.
-  {{- else }}
-  # The operator deletes the objects of the upstream operator and of dedicated serving.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    resourceNames: [sriov-operator-webhook, sriov-operator-injector]
-    verbs: [get, delete]
-  {{- end }}
-  - apiGroups: [""]
-    resources: [serviceaccounts]
-    resourceNames: [operator-webhook-sa, network-resources-injector-sa]
-    verbs: [get, {{ if $dedicated }}create, patch, {{ end }}delete]
-  - apiGroups: [networking.k8s.io]
-    resources: [networkpolicies]
-    resourceNames: [operator-webhook-allow-traffic-api-server, network-resources-injector-allow-traffic-api-server]
-    verbs: [get, {{ if $dedicated }}create, patch, {{ end }}delete]
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    resourceNames: [operator-webhook, network-resources-injector]
-    verbs: [get, {{ if $dedicated }}create, patch, {{ end }}delete]
-  # The operator deletes the roles and bindings that the upstream operator or an earlier version created.
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [roles]
-    resourceNames:
-      - sriov-plugin
-      - sriov-device-plugin-pod-access
-      - metrics-exporter-role
-      - prometheus-k8s
-      - operator-webhook
-      - network-resources-injector
-    verbs: [get, delete]
-  - apiGroups: [rbac.authorization.k8s.io]
-    resources: [rolebindings]
-    resourceNames:
-      - sriov-device-plugin
-      - sriov-device-plugin-pod-access
-      - metrics-exporter-rb
-      - prometheus-k8s
-      - operator-webhook
-      - network-resources-injector
-    verbs: [get, delete]
+  # The objects of the components.
+  {{- (include "sriov-operator.objectRights" . | fromYaml).namespace | toYaml | nindent 2 }}
   # The operator creates two ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]

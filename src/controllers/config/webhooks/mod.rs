@@ -258,8 +258,3 @@ impl Webhooks {
         Some(missing)
     }
 }
-
-/// Returns whether a component is a webhook.
-pub(crate) fn is_webhook(component: Component) -> bool {
-    matches!(component, Component::OperatorWebhook | Component::Injector)
-}
