@@ -1,5 +1,4 @@
-//! Reads the body of a request, with limits for the size, the time and the memory of all bodies together. Long responses have a limit
-//! for their memory, too.
+//! Reads the body of a request. Limits its size, its time, and the memory of all bodies and of all long responses.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -18,9 +17,9 @@ use super::http_error::HttpError;
 /// The size up to which a response needs no share of a budget. Nearly all responses are shorter.
 const SHORT_RESPONSE: usize = 16 * 1024;
 
-/// Limits the memory of all bodies together, or of all long responses. A client address gets only as much as it leaves free, so that
-/// no client can take the memory from the others. If many clients use all memory together, the requests of the one that uses the
-/// most end first. All users share the address of an API server, so a small body also gets the memory of a large one from its address.
+/// Limits the memory of all bodies together, or of all long responses. A client address can use only as much memory as it leaves free,
+/// so that no client can take all of it. If the memory is full, the requests of the client that uses the most end first. A small body
+/// can also evict a large body from the same address, because all users share the address of an API server.
 #[derive(Clone)]
 pub(super) struct BodyBudget(Arc<Mutex<MemoryUse>>);
 
@@ -47,7 +46,7 @@ struct MemoryShare {
     bytes: usize,
     /// The number of the body. `None` for a response, which cannot end early.
     body: Option<u64>,
-    /// Cancelled when another body gets the memory, which happens only while the budget is locked.
+    /// Canceled when another body gets the memory, which happens only while the budget is locked.
     eviction: CancellationToken,
 }
 
@@ -95,7 +94,7 @@ impl BodyBudget {
 }
 
 impl MemoryUse {
-    /// Takes bytes for a client, if it leaves as much free as it already uses.
+    /// Reserves bytes for a client. Returns false if less memory would stay free than the client already uses.
     fn take(&mut self, client: IpAddr, bytes: usize) -> bool {
         let used = self.used(client);
         let free = self.free.checked_sub(bytes);

@@ -71,8 +71,8 @@ impl ValidatingWebhook {
         }
     }
 
-    /// Returns no decision if it needs a new list of the policies. A decoded object can take a hundred times the memory of its review,
-    /// so the webhook drops it before the list.
+    /// Validates the object. Returns `None` if the decision needs a new list of the policies. A decoded object can take a hundred
+    /// times the memory of its review, so the webhook drops it before the list.
     fn validate_now(
         &self,
         request: &AdmissionRequest<'_>,

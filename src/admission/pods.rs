@@ -26,7 +26,7 @@ pub struct PodWebhook {
 }
 
 impl PodWebhook {
-    /// `failure_policy` returns the failure policy of the registered webhook configuration.
+    /// Creates the webhook. `failure_policy` returns the failure policy of the registered webhook configuration.
     pub fn new(
         stores: Arc<PodStores>,
         multus_namespace: String,

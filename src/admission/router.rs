@@ -51,7 +51,7 @@ use crate::{
 /// The longest reason of a denial in the log, in bytes. The response contains the whole reason.
 const MAX_LOGGED_REASON: usize = 4096;
 
-/// Reviews with more bytes wait for each other, and not for the smaller ones, so that these are always fast.
+/// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
 const LARGE_REVIEW: usize = 256 * 1024;
 
 /// The limits for all webhooks of a process together.
@@ -65,7 +65,7 @@ pub struct ReviewLimits {
     pub response_bytes: usize,
     /// The time limit for reading a body.
     pub body_time: Duration,
-    /// The number of concurrent reviews.
+    /// The number of concurrent reviews. Reviews of expensive webhooks do not count.
     pub reviews: usize,
 }
 
@@ -103,7 +103,7 @@ struct WebhookRoute {
     metrics: Arc<WebhookMetrics>,
 }
 
-/// Creates the routes of the webhooks. After `stop` is cancelled, requests without a decision get the HTTP status 503.
+/// Creates the routes of the webhooks. After `stop` is canceled, requests without a decision get the HTTP status 503.
 pub fn router(
     webhooks: impl IntoIterator<Item = Arc<dyn AdmissionWebhook>>,
     limits: ReviewLimits,
@@ -212,7 +212,7 @@ impl WebhookRoute {
         } else {
             return self.answer_review(body, started).await;
         };
-        // The task of the connection must not get the turn, because it can wait for all other connections of its client.
+        // The review gets its own task, because the task of the connection could hold the turn while it waits for its time share.
         let (route, body) = (self.clone(), Arc::clone(body));
         let task = tokio::spawn(async move {
             let answer = pin!(route.answer_review(&body, started));
@@ -274,7 +274,7 @@ impl WebhookRoute {
             webhook,
             operation = request.operation.as_str(),
         );
-        // A webhook can do its work before it returns the future, so that this call is a part of the future.
+        // A webhook can do its work before it returns the future. The `async` block lets `catch_unwind` cover that work too.
         let decision = async { self.webhook.decide(request).await };
         let decision = AssertUnwindSafe(decision.instrument(span)).catch_unwind();
         match decision.await {
@@ -292,7 +292,7 @@ impl WebhookRoute {
                 let reason = panic_message(panic.as_ref());
                 error!(
                     uid = &*request.uid,
-                    webhook, reason, "panic during a decision"
+                    webhook, reason, "failed to decide because of a panic"
                 );
                 let message = "internal error of sriov-operator; see the log of the operator";
                 Ok(self.decide_by_policy(request, "panic", message))
@@ -392,7 +392,7 @@ fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError> {
     if parts.method != Method::POST {
         return Err(HttpError::Method(parts.method.clone()));
     }
-    // An API server always sends the length. The sizes of chunks can be endless, and the limits of a body do not count them.
+    // An API server always sends the length. Chunk headers can have any length, and the limits of a body do not count them.
     if parts.headers.contains_key(TRANSFER_ENCODING) {
         return Err(HttpError::TransferEncoding);
     }

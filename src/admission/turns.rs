@@ -31,7 +31,7 @@ pub(super) struct Turns(Arc<Mutex<WaitingReviews>>);
 
 #[derive(Default)]
 struct WaitingReviews {
-    /// True while a review has the turn. Otherwise, nobody waits.
+    /// True while a review has the turn. If false, no review waits.
     is_taken: bool,
     /// The addresses that wait, or that have used more than `least_used`.
     clients: HashMap<IpAddr, ClientReviews>,
@@ -48,8 +48,8 @@ struct ClientReviews {
     waiting: BTreeMap<u64, oneshot::Sender<Turn>>,
 }
 
-/// A waiting review, which leaves the queue when this is dropped. Everybody who reaches the port can give up thousands of
-/// reviews in a second. In the queue, they would use memory, and the turns of the other reviews of their client.
+/// A waiting review, which leaves the queue when this is dropped. An untrusted client can cancel thousands of reviews in a second. If
+/// they stayed in the queue, they would use memory and delay the other reviews of their address.
 struct QueuedReview<'a> {
     turns: &'a Turns,
     client: IpAddr,
@@ -75,7 +75,7 @@ impl Turns {
         if !was_taken {
             self.pass_on();
         }
-        // The queue drops no sender without a turn while its review waits.
+        // Cannot fail, because the queue keeps the sender while the review waits.
         turn.await.unwrap_or(Turn(None))
     }
 
@@ -120,8 +120,8 @@ impl Turns {
     }
 }
 
-/// Runs `work`. If it can take long, another thread runs the other tasks meanwhile, such as probes and the Lease. The change of the
-/// thread takes longer than most decisions.
+/// Runs `work`. If it can take long, another thread runs the other tasks meanwhile, such as probes and the Lease. Short work stays on
+/// this thread, because the switch takes longer than most decisions.
 pub(super) async fn run_beside_other_tasks<T>(
     can_take_long: bool,
     mut work: impl Future<Output = T> + Unpin,
@@ -150,7 +150,7 @@ impl WaitingReviews {
         (number, receiver)
     }
 
-    /// Removes a review. Returns nothing if it has got its turn.
+    /// Removes a review. Returns `None` if the review has its turn already.
     fn remove(&mut self, client: IpAddr, number: u64) -> Option<oneshot::Sender<Turn>> {
         self.clients.get_mut(&client)?.waiting.remove(&number)
     }
