@@ -39,7 +39,6 @@ pub enum BundleError {
     Unreadable {
         /// The first block is 1.
         position: usize,
-        /// The error.
         source: CertificateError,
     },
 }
@@ -89,7 +88,6 @@ impl Bundle {
         }
     }
 
-    /// Returns whether the bundle contains this certificate.
     pub fn contains(&self, certificate: &Certificate) -> bool {
         self.0.contains(certificate)
     }
@@ -120,17 +118,15 @@ impl Bundle {
         other.0.iter().all(|certificate| self.contains(certificate))
     }
 
-    /// The certificates in their order.
     pub fn certificates(&self) -> &[Certificate] {
         &self.0
     }
 
-    /// Returns whether the bundle contains no certificate.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The normal form: all blocks, with a newline at the end of each.
+    /// Returns the bundle as PEM, with a newline at the end of each block.
     pub fn to_pem(&self) -> String {
         self.0.iter().map(Certificate::to_pem).collect()
     }

@@ -30,7 +30,7 @@ const MAX_COMMON_NAME: usize = 64;
 #[derive(Debug, thiserror::Error)]
 pub enum CaError {
     /// A certificate cannot contain this date.
-    #[error("failed to issue a certificate: {0} cannot be written into it")]
+    #[error("failed to issue a certificate: the date {0} is out of range")]
     Date(Timestamp),
     /// The key of the CA cannot sign. The message never contains its text.
     #[error("failed to issue a certificate: the key of the CA cannot sign")]

@@ -60,12 +60,10 @@ impl Certificate {
         })
     }
 
-    /// The certificate in DER.
     pub fn der(&self) -> &CertificateDer<'static> {
         &self.der
     }
 
-    /// The validity period.
     pub fn validity(&self) -> Validity {
         self.validity
     }
@@ -96,7 +94,7 @@ impl Certificate {
         self.can_serve_tls
     }
 
-    /// Returns whether `signer` is the issuer and its key verifies the signature. The dates can be any.
+    /// Returns whether `signer` is the issuer and its key verifies the signature. Does not check the dates.
     pub fn is_signed_by(&self, signer: &Self) -> bool {
         let (Ok((_, child)), Ok((_, parent))) = (
             parse_x509_certificate(&self.der),

@@ -24,7 +24,7 @@ use super::{
 pub struct PrivateKey(Vec<u8>);
 
 impl PrivateKey {
-    /// Takes any bytes.
+    /// Wraps the bytes without checking them.
     pub fn new(pem: impl Into<Vec<u8>>) -> Self {
         Self(pem.into())
     }
@@ -128,12 +128,11 @@ impl CertificateWithKey {
         self.chain.certificate()
     }
 
-    /// The private key.
     pub fn key(&self) -> &PrivateKey {
         &self.key
     }
 
-    /// The form that a TLS listener uses.
+    /// Returns the certificate and the key in the form that rustls needs.
     pub fn certified_key(&self) -> &Arc<CertifiedKey> {
         &self.certified
     }

@@ -13,12 +13,10 @@ pub const BACKDATE: Duration = Duration::from_secs(300);
 /// The longest pause between two reconciles of the certificates.
 pub const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The validity period of a certificate. Both ends belong to it.
+/// The validity period of a certificate. The period includes both ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Validity {
-    /// `notBefore`.
     pub not_before: Timestamp,
-    /// `notAfter`.
     pub not_after: Timestamp,
 }
 

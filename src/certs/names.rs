@@ -13,7 +13,6 @@ pub struct ServiceName {
 }
 
 impl ServiceName {
-    /// The Service `name` in `namespace`.
     pub fn new(name: impl Into<String>, namespace: impl Into<String>) -> Self {
         Self {
             name: name.into(),
@@ -47,14 +46,12 @@ impl fmt::Display for ServiceName {
 /// A Service, and the Secret with its serving certificate in the same namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Endpoint {
-    /// The Service.
     pub service: ServiceName,
     /// `metadata.name` of the Secret.
     pub secret: String,
 }
 
 impl Endpoint {
-    /// `service` with its certificate in the Secret `secret`.
     pub fn new(service: ServiceName, secret: impl Into<String>) -> Self {
         Self {
             service,

@@ -27,7 +27,6 @@ pub enum WebhookConfiguration {
 }
 
 impl WebhookConfiguration {
-    /// Every configuration.
     pub const ALL: [Self; 3] = [
         Self::OperatorMutating,
         Self::OperatorValidating,
@@ -47,7 +46,6 @@ impl WebhookConfiguration {
         }
     }
 
-    /// Its kind.
     pub const fn kind(self) -> &'static Kind {
         match self {
             Self::OperatorMutating | Self::Injector => &Kind::MUTATING_WEBHOOK_CONFIGURATION,

@@ -42,7 +42,6 @@ pub enum WebhookCallError {
     /// There was no answer in time.
     #[error("no answer within {TIME_LIMIT:?}")]
     TimedOut,
-    /// Another error.
     #[error("{0}")]
     Failed(String),
 }

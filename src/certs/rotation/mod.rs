@@ -7,7 +7,7 @@
 //!   └─────────────────── the successor issues new certificates ──────────────────────────────────┘
 //! ```
 //!
-//! Two rules keep every call answered:
+//! Two rules make sure that no webhook call fails:
 //!
 //! - A CA issues only after every live `caBundle` has contained it for the settle time. The only exception is a lost CA together
 //!   with a Secret that has no valid certificate.

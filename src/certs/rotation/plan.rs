@@ -121,7 +121,7 @@ impl RotationPlan {
     }
 }
 
-/// Decides the next step. If the step is done, the same input gives the same state and no further step.
+/// Decides the next step. Planning again after that step returns the same state and no further step.
 pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     let RotationInput {
         now,
@@ -188,8 +188,8 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     })
 }
 
-/// Returns whether the known CAs issued every valid serving certificate. They did not if the CA Secret was lost, damaged or
-/// restored from a backup. Then the CAs of the live bundles stay trusted.
+/// Returns whether the known CAs issued every valid serving certificate. This is false if the CA Secret was lost, damaged or restored
+/// from a backup. Then the CAs of the live bundles stay trusted.
 fn has_all_issuers(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -> bool {
     let bundle = state.bundle();
     state.current.is_some()
@@ -198,7 +198,7 @@ fn has_all_issuers(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -
         })
 }
 
-/// Lets the successor issue if no call can fail. Returns when it expires.
+/// Makes the successor the current CA if no webhook call can fail. Returns the expiry time of the activated CA.
 fn activate_successor(
     state: &mut CaState,
     now: Timestamp,

@@ -47,17 +47,17 @@ pub enum IssueReason {
 pub(super) struct IssuingState<'a> {
     pub(super) now: Timestamp,
     pub(super) lifetimes: Lifetimes,
-    /// If a successor waits to issue.
+    /// True if a successor waits to issue.
     pub(super) rotating: bool,
     /// The CA that issues.
     pub(super) current: Option<&'a Certificate>,
-    /// If every live bundle contains the current CA.
+    /// True if every live bundle contains the current CA.
     pub(super) is_published: bool,
     pub(super) bundle: &'a Bundle,
 }
 
 impl ServingSecret {
-    /// Reads the Secret for `service`. Without data, there is no Secret.
+    /// Reads the Secret for `service`. `None` means that there is no Secret.
     pub fn new(service: ServiceName, data: Option<&SecretData>) -> Self {
         Self {
             service,

@@ -47,7 +47,6 @@ pub struct CaState {
 /// A CA that does not issue yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Successor {
-    /// The CA.
     pub ca: CertificateWithKey,
     /// The time since which every live bundle has contained it.
     pub published: Option<Timestamp>,

@@ -1,8 +1,8 @@
 //! Writes the Secrets of the self-signed mode as [`super::rotation`] decides. Only the leader does this.
 //!
 //! A reconcile looks at the CA Secret and the serving Secrets in the caches, plans, writes the CA Secret, and then writes the
-//! serving Secrets. A write fails if the Secret has changed since, and the reconcile then starts again. Secrets that others manage
-//! never change. For the other modes, see [`SecretReconciler::release_to_issuer`].
+//! serving Secrets. A write fails if the Secret has changed since, and the reconcile then starts again. The operator never changes
+//! Secrets that others manage. For the other modes, see [`SecretReconciler::release_to_issuer`].
 
 mod new_issuer;
 mod object;
@@ -56,21 +56,21 @@ use object::is_managed;
 use report::ATTEMPTS;
 pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
 
-/// Keeps the Secrets with the CA and the serving certificates.
+/// Reconciles the Secrets with the CA and the serving certificates.
 pub struct SecretReconciler {
     api: Api<Secret>,
     namespace: String,
     lifetimes: Lifetimes,
     /// The cache of each Secret, by name.
     secrets: BTreeMap<String, Cache<Secret>>,
-    /// The caches may lack a write: that of the leader before, or one that got no answer.
+    /// True if the caches may lack a write of the previous leader, or a write that got no answer.
     is_outdated: AtomicBool,
 }
 
 type StoredSecret = Arc<Cached<Secret>>;
 
 impl SecretReconciler {
-    /// Keeps the CA Secret and the serving Secrets with these names.
+    /// Creates a reconciler for the CA Secret and the serving Secrets with these names.
     pub fn new<'a>(
         client: Client,
         caches: &Caches,
@@ -366,7 +366,7 @@ impl ServingView<'_> {
         }
     }
 
-    /// The Secret for the rotation.
+    /// Returns the Secret as an input for the rotation plan.
     fn planned(&self) -> ServingSecret {
         let secret = self.secret.as_deref();
         let data = secret.map(|secret| object::data(Some(secret)));

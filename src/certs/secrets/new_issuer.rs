@@ -19,7 +19,7 @@ pub enum NewIssuer {
 }
 
 impl SecretReconciler {
-    /// Gives up the Secrets to which the new issuer has written, and deletes those that are in its way. Deletes the CA Secret when
+    /// Releases the Secrets to which the new issuer has written, and deletes those that block it. Deletes the CA Secret when
     /// no `caBundle` contains the CA any more. Returns whether nothing is left to do.
     ///
     /// # Errors

@@ -51,8 +51,8 @@ pub(super) fn has_certificate_of_others(secret: &Secret) -> bool {
         .is_ok_and(|serving| serving.certificate().issuer_common_name() != CA_NAME)
 }
 
-/// Returns whether cert-manager has issued the certificate of a serving Secret. It keeps such a Secret, even if the operator
-/// created it, so the two would overwrite each other's certificates without end.
+/// Returns whether cert-manager has issued the certificate of a serving Secret. The operator does not write such a Secret, even if it
+/// created the Secret, because both would keep overwriting the certificate.
 pub(super) fn is_of_cert_manager(secret: &Secret) -> bool {
     is_annotated_by_cert_manager(secret) && has_certificate_of_others(secret)
 }
@@ -79,17 +79,14 @@ pub(super) fn data(secret: Option<&Cached<Secret>>) -> SecretData {
     data.unwrap_or_default()
 }
 
-/// The name of a Secret.
 pub(super) fn name(secret: &Secret) -> &str {
     secret.metadata.name.as_deref().unwrap_or_default()
 }
 
-/// The Secret with the CA.
 pub(super) fn ca_secret(namespace: &str, owner: &OwnerReference, data: SecretData) -> Secret {
     secret(CA_SECRET, namespace, owner, OPAQUE, data)
 }
 
-/// A serving Secret.
 pub(super) fn serving_secret(
     name: &str,
     namespace: &str,
@@ -188,8 +185,8 @@ fn secret(
     }
 }
 
-/// The owners of `wanted`, and those that others have added. An earlier config is no owner, because Kubernetes would delete the
-/// Secret with it.
+/// Returns the owners of `wanted`, and those that others have added. Omits an earlier config, because Kubernetes would delete the
+/// Secret with that config.
 fn owners(live: &Secret, wanted: &Secret) -> Vec<OwnerReference> {
     let wanted_owners = wanted.metadata.owner_references.clone().unwrap_or_default();
     let others = live

@@ -12,7 +12,7 @@ use crate::{
 /// The metadata of each Secret that exists, and the error of each failed request.
 pub type SecretResults = Vec<Result<ObjectMeta, CallError>>;
 
-/// Returns the CA Secret and these serving Secrets, as far as the operator manages them.
+/// Returns the CA Secret and these serving Secrets, if the operator manages them.
 pub async fn find_managed(
     api: &Api<Secret>,
     serving: &[&str],

@@ -132,7 +132,7 @@ impl ServingStore {
         slots.iter().map(|slot| slot.endpoint().clone()).collect()
     }
 
-    /// Changes when every Secret has been read, and when a certificate or its status changes.
+    /// Returns a receiver that is notified when every Secret has been read, and when a certificate or its status changes.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changed.subscribe()
     }

@@ -31,7 +31,7 @@ pub struct ServingStatus {
     pub reloads: Reloads,
 }
 
-/// The number of certificates from a Secret.
+/// Counts the certificates that a Secret has contained.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reloads {
     /// Certificates that are or were in use.
@@ -53,12 +53,12 @@ pub struct CertificateSlot {
     reloads: Reloads,
 }
 
-/// The content of the Secret is not used.
+/// Why and since when the certificate in the Secret is not used.
 #[derive(Clone, Debug)]
 struct UnusableSecret {
     error: UnusableCertificate,
     since: Timestamp,
-    /// If it has lasted for [`UNUSABLE_GRACE`].
+    /// True if the error has lasted for [`UNUSABLE_GRACE`].
     is_error: bool,
 }
 

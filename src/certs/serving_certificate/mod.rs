@@ -1,6 +1,5 @@
-//! A serving certificate, and the only answer to "does the API server accept it?" ([`CertificateChain::verify`]).
-//!
-//! Go's verifier decides in the API server. It accepts a path to a CA of the `caBundle`, or a serving certificate that is
+//! A serving certificate with its chain. Only [`CertificateChain::verify`] decides if the API server accepts a certificate.
+//! The API server uses the verifier of Go. It accepts a path to a CA of the `caBundle`, or a serving certificate that is
 //! itself in the bundle, with or without the CA bit. rustls is stricter, so this module adds the missing cases.
 
 use jiff::Timestamp;
@@ -48,7 +47,6 @@ pub enum UnusableCertificate {
     Invalid {
         /// The key of the Secret.
         name: &'static str,
-        /// The error.
         reason: String,
     },
     /// The private key is invalid, or TLS cannot use this kind of key.
@@ -101,12 +99,12 @@ impl CertificateChain {
         })
     }
 
-    /// The certificate itself.
+    /// Returns the serving certificate, without the intermediate certificates.
     pub fn certificate(&self) -> &Certificate {
         &self.certificate
     }
 
-    /// All certificates, the own one first.
+    /// Returns the serving certificate, and then the intermediate certificates.
     pub fn certificates(&self) -> impl Iterator<Item = &Certificate> {
         [&self.certificate].into_iter().chain(&self.intermediates)
     }
