@@ -162,7 +162,7 @@ pub(super) fn network_kind(network: &NetworkRef) -> Kind {
     Kind::in_namespace(GROUP, network.kind.as_str(), network.kind.plural())
 }
 
-/// The error of an object that does not decode.
+/// Returns the error for an object that cannot be decoded.
 pub(crate) fn undecodable(object: &str, error: serde_json::Error) -> CallError {
     CallError::new("decode", object, kube::Error::SerdeError(error))
 }

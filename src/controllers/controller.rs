@@ -22,7 +22,6 @@ use crate::{
 /// The parts of the process that the controllers share.
 #[derive(Clone)]
 pub struct Context {
-    /// The client.
     pub client: Client,
     /// A client that does not repeat a request if the API server answers with a temporary error.
     pub client_without_retry: Client,
@@ -70,7 +69,7 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The longest pause between two attempts for a key that fails.
     const LONGEST_RETRY: Duration = Duration::from_secs(30);
 
-    /// If the first reconcile waits until all caches are filled. If not, the controller has to look at [`Inputs::lists`].
+    /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has to check [`Inputs::lists`].
     const WAITS_FOR_LISTS: bool = true;
 
     /// Creates the controller at the beginning of a leadership. `inputs` connects it to the caches.
@@ -82,7 +81,7 @@ pub trait Controller: Sized + Send + Sync + 'static {
         future::ready(())
     }
 
-    /// Brings the cluster to the wanted state as far as `key` is concerned. Never runs twice at a time for one key.
+    /// Brings the objects of `key` to the desired state. Two reconciles of one key never run at the same time.
     fn reconcile(
         &self,
         key: &Self::Key,

@@ -79,7 +79,6 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
         }
     }
 
-    /// The queue of the controller.
     pub fn queue(&self) -> &Queue<K> {
         &self.queue
     }
@@ -89,7 +88,7 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
         &self.lists
     }
 
-    /// Reads a cache.
+    /// Registers a cache that the controller reads. Its changes trigger no reconcile.
     pub fn read<T: Send + Sync + 'static>(&mut self, cache: Cache<T>) -> Cache<T> {
         let list = (cache.name().to_owned(), cache.as_any_cache());
         if self.lists.0.iter().all(|(name, _)| name != cache.name()) {
@@ -99,8 +98,8 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
         cache
     }
 
-    /// Reads a cache, and calls `on_change` for each object that exists and for every change. It adds the keys that the
-    /// change concerns to the queue.
+    /// Reads a cache, and calls `on_change` for each object that exists and for every change. `on_change` adds the affected keys to
+    /// the queue.
     pub fn watch<T: Send + Sync + 'static>(
         &mut self,
         cache: Cache<T>,

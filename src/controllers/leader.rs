@@ -49,7 +49,7 @@ pub async fn run<C: Controller>(
     }
 }
 
-/// Works on the queue for as long as it is polled.
+/// Reconciles the keys in the queue until this future is dropped.
 async fn lead<C: Controller>(controller: &C, inputs: Inputs<C::Key>, metrics: &Metrics) {
     let Inputs {
         queue,
@@ -88,7 +88,7 @@ async fn reconcile<C: Controller>(
     let outcome = match controller.reconcile(&key).await {
         Ok(outcome) => outcome,
         Err(error) if error.is_outdated() => {
-            debug!(controller = C::NAME, ?key, %error, "the cluster has changed meanwhile");
+            debug!(controller = C::NAME, ?key, %error, "an object changed during the reconcile, retrying");
             ReconcileOutcome::Retry
         }
         Err(error) => {

@@ -102,8 +102,8 @@ impl NodeDelays {
         self.table.lock().get(node)
     }
 
-    /// Also returns whether the operator may still change the node state without an administrator. Both answers are from the same
-    /// moment, so that a node is never ready between its reconcile and its hold.
+    /// Returns the delays of a node, and whether the operator may still change its node state without an administrator. One lock
+    /// covers both, so that a node never counts as ready between its reconcile and its hold.
     pub(super) fn get_with_pending(&self, node: &str) -> (NodeDelay, bool) {
         let table = self.table.lock();
         let delay = table.get(node);

@@ -104,7 +104,7 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
             || due.is_some_and(|due| *due <= Instant::now())
     }
 
-    /// Returns true if no key is unsettled.
+    /// Returns true if no reconcile is due, runs or has failed.
     pub(crate) fn is_settled(&self) -> bool {
         let state = self.0.state.lock();
         let first = state.order.first();
@@ -113,7 +113,8 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
             && first.is_none_or(|(due, _)| *due > Instant::now())
     }
 
-    /// Returns true if more than `count` keys are due, and fewer have failed. So the backlog ends by itself.
+    /// Returns true if more than `count` keys are due. Returns false if `count` or more keys have failed, because such a backlog may
+    /// never end.
     pub(crate) fn has_backlog(&self, count: usize) -> bool {
         let state = self.0.state.lock();
         let last = state.order.iter().nth(count);

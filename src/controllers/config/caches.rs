@@ -16,7 +16,7 @@ use crate::{
     stores::{Cache, Cached, NamespaceSummary},
 };
 
-/// The pause before the operator writes its conditions again. The upstream operator answers each of these writes with its own.
+/// The pause before the operator writes its conditions again. A running upstream operator overwrites them after each write.
 const CONDITIONS_PAUSE: Duration = Duration::from_secs(5);
 
 /// A version of the `SriovOperatorConfig` named `default`.
@@ -94,7 +94,6 @@ impl ConfigCaches {
         self.namespaces.get("", &self.namespace)
     }
 
-    /// Returns what the controller has to do.
     pub(crate) fn goal(&self) -> ConfigGoal {
         if !self.config.health().is_filled() {
             return ConfigGoal::Unknown;

@@ -273,7 +273,7 @@ impl Certificates {
                 WebhookConfiguration::OF_INJECTOR,
             ),
         ] {
-            // The service CA replaces the bundle of a configuration that asks for it, so nothing can be kept then.
+            // Blocking helps only while a configuration lacks the annotation, because the service CA replaces the bundle of the others.
             let mut live = configurations.iter().filter_map(|one| published.get(*one));
             if !live.any(|one| !one.asks_service_ca) {
                 continue;
@@ -315,7 +315,7 @@ impl Certificates {
     }
 }
 
-/// Reports an error. Only some errors can end without help.
+/// Adds an error to the report. Only a transient error causes a retry.
 fn add_error(report: &mut KeyReport, error: &SecretError) {
     if error.is_transient() {
         report.add_error("certificates", error);

@@ -1,4 +1,4 @@
-//! Reconciles the keys while there is a config: checks the installation, keeps the certificates, and deploys the components.
+//! Reconciles the keys while there is a config: checks the installation, issues the certificates, and deploys the components.
 
 use std::{sync::Arc, time::Duration};
 
@@ -83,7 +83,7 @@ impl ConfigController {
     }
 
     /// Returns whether no operator in another namespace owns cluster-scoped objects. This is checked once in each leadership, because
-    /// another installation finds the objects of this one from then on.
+    /// a later installation finds the objects of this one and deploys nothing.
     async fn is_alone(&self, report: &mut KeyReport) -> bool {
         if self.progress.lock().is_alone {
             return true;
@@ -113,7 +113,7 @@ impl ConfigController {
         true
     }
 
-    /// Keeps the certificates, and triggers the webhooks if they can be registered in another way than before.
+    /// Reconciles the certificates. If the result has changed, triggers a reconcile of the webhook components.
     async fn issue(&self, config: &SriovOperatorConfig) -> KeyReport {
         let mut report = KeyReport::default();
         let features = config.spec.features();

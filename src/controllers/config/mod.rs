@@ -3,7 +3,7 @@
 //! ```text
 //! key            reconcile                                                     triggers
 //! Config         adds the finalizer, checks that no other installation exists  all other keys
-//! Certificates   keeps the Secrets with the CA and the serving certificates    the webhooks
+//! Certificates   writes the Secrets with the CA and the serving certificates   the webhooks
 //! Component(x)   applies the objects of one component                          Status
 //! Status         writes the conditions from the last report of each key
 //! ```
@@ -225,7 +225,7 @@ impl Controller for ConfigController {
 }
 
 impl Drop for ConfigController {
-    /// Only the leader has metrics of the CA.
+    /// Removes the metrics of the CA, because only the leader reports them.
     fn drop(&mut self) {
         self.certificates.forget();
     }

@@ -35,12 +35,12 @@ const GRACE: Duration = Duration::from_secs(60);
 const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// How long the operator waits after a change, since many pods can change at the same time.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// How soon the operator reads the Events of a pod again that does not say why it does not start.
+/// The pause before the operator reads the Events of a pod again, while the cause of its failure is unknown.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
 /// The longest reason and message of a pod, in bytes.
 const MAX_CAUSE_BYTES: usize = 300;
 
-/// A pod of a component. `None` if the pod says nothing about its component.
+/// A pod of a component. `None` if the pod does not count for the readiness of its component.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Pod")]
 struct ComponentPod(Option<PodHealth>);
@@ -56,7 +56,7 @@ impl From<Pod> for ComponentPod {
 struct PodHealth {
     component: Component,
     is_ready: bool,
-    /// A container crashes again and again. It is ready in between.
+    /// True if a container is in a crash loop. The pod can be ready between two crashes.
     is_crashing: bool,
     /// Since when the pod is ready or not ready.
     since: Timestamp,
@@ -67,7 +67,7 @@ struct PodHealth {
 /// Why a pod is not ready, as the pod reports it.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct PodCause {
-    /// The same word for as long as the cause lasts.
+    /// The reason, which does not change while the cause lasts.
     reason: String,
     message: String,
 }
@@ -160,7 +160,7 @@ struct FailingPods {
 }
 
 impl FailingPods {
-    /// Keeps the message for as long as the cause lasts, because the kubelet counts up the pause in it.
+    /// Keeps the message for as long as the cause lasts, because the kubelet's message contains a back-off time that keeps changing.
     fn keep_message(&mut self, before: Option<&PodCause>) {
         let before = before.filter(|before| before.reason == self.cause.reason);
         if let Some(before) = before.filter(|before| !before.message.is_empty()) {
@@ -184,7 +184,7 @@ impl FailingPods {
     }
 }
 
-/// Returns the components whose pods fail, and when this changes although no pod does.
+/// Returns the components whose pods fail, and the time at which the result changes even if no pod changes.
 fn find_failing<'a>(
     pods: &(impl Iterator<Item = (&'a str, &'a PodHealth)> + Clone),
     was_ready: bool,
@@ -225,7 +225,7 @@ fn find_failing<'a>(
 pub(crate) struct PodFindings {
     /// One text for each component whose pods fail.
     pub(crate) failing: Vec<(Component, String)>,
-    /// When the findings change although no pod does.
+    /// The time until the findings change, even if no pod changes.
     pub(crate) changes_in: Option<Duration>,
 }
 
@@ -266,7 +266,7 @@ impl Pods {
         self.cache.health().is_filled()
     }
 
-    /// Returns when the API server has shown the pods.
+    /// Waits until the API server has shown the pods.
     pub(crate) async fn wait_listed(&self) {
         self.cache.health().wait_filled().await;
     }

@@ -19,7 +19,7 @@ fn generation(config: &SriovOperatorConfig) -> Generation {
 /// The progress of one leadership.
 pub(crate) struct ConfigProgress {
     began: Instant,
-    /// This is the only installation in the cluster.
+    /// True if the cluster has no other installation of the operator.
     pub(crate) is_alone: bool,
     /// The uid of the config that passed the checks of [`ConfigKey::Config`].
     pub(crate) accepted_config: Option<String>,

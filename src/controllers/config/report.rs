@@ -30,7 +30,7 @@ pub(crate) struct KeyReport {
 }
 
 impl KeyReport {
-    /// Adds an error that a retry can end.
+    /// Adds an error that a retry can resolve.
     pub(crate) fn add_error(&mut self, subject: impl Display, error: impl Display) {
         self.has_to_retry = true;
         self.add_lasting_error(subject, error);
@@ -58,7 +58,7 @@ impl KeyReport {
         self.requeue_within(retry_in);
     }
 
-    /// Says that the platform does not support the config.
+    /// Records that the platform does not support the config.
     pub(crate) fn set_unsupported(&mut self, reason: impl Into<String>) {
         self.unsupported.get_or_insert(reason.into());
     }

@@ -109,7 +109,7 @@ impl ConfigStatusWriter {
         match &readiness {
             ConfigReadiness::Ready => info!("the SriovOperatorConfig is ready"),
             ConfigReadiness::Unsupported(message) | ConfigReadiness::Failed(message) => {
-                warn!(%message, "not ready");
+                warn!(%message, "the SriovOperatorConfig is not ready");
             }
         }
         let status = json!({"conditions": conditions});

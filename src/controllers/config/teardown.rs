@@ -23,7 +23,7 @@ pub(crate) struct Removal {
     pub(crate) removed: Vec<ObjectRef>,
     /// Objects that could not be deleted.
     pub(crate) errors: Vec<Error>,
-    /// A webhook configuration stays, so that the API server still needs its backend and its certificate.
+    /// True if a webhook configuration could not be deleted. The API server then still needs its backend and its certificate.
     pub(crate) is_registered: bool,
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn objects(component: Component, cluster_type: ClusterType) -> Vec<Ob
     former.chain(created(component, cluster_type)).collect()
 }
 
-/// Returns the same objects, and those that stay while the component is disabled. The operator deletes them with the config.
+/// Returns the [`objects`] of a component, and those that stay while the component is disabled. The operator deletes them with the config.
 pub(crate) fn all_objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectRef> {
     let mut objects = objects(component, cluster_type);
     objects.extend(kept(component));

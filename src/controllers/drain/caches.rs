@@ -85,12 +85,12 @@ impl DrainCaches {
         })
     }
 
-    /// Uses the drain budget. Be quick, because all changes of nodes wait meanwhile.
+    /// Calls `read` with the locked drain budget. Keep `read` short, because all changes of nodes wait for the lock.
     pub(crate) fn budget<R>(&self, read: impl FnOnce(&mut DrainBudget) -> R) -> R {
         read(&mut self.budget.lock())
     }
 
-    /// Returns why an administrator does not let a drain begin, and when this can change by itself.
+    /// Returns the hold that delays the drain of a node, and the next time at which a hold can change by itself.
     pub(crate) fn hold(&self, node: &str, now: Timestamp) -> Option<(Hold, Option<Timestamp>)> {
         let (pools, config) = (self.pools.node_pools(), self.config.list());
         let config = rollout_settings(config.first().map(|config| &config.body));
@@ -100,7 +100,7 @@ impl DrainCaches {
         Some((hold.clone(), holds.changes_at()))
     }
 
-    /// Records that the drain of a node cannot begin. The node needs neither a place in its pool nor a paused MachineConfigPool.
+    /// Records that the drain of a node cannot begin. The node needs neither a share of the drain budget nor a paused MachineConfigPool.
     pub(crate) fn record_held(&self, node: &str) {
         self.give_back(node);
         if self.held.lock().insert(node.into()) {

@@ -1,6 +1,5 @@
 //! The conditions of the config about nodes: `Draining`, and `NodesStalled` if config daemons make no progress. Pure.
-//!
-//! A condition exists from the first time when it was True. The controller of the config writes the other conditions.
+//! The operator adds a condition when it is True for the first time. The controller of the config writes the other conditions.
 
 use std::collections::BTreeMap;
 

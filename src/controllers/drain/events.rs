@@ -23,7 +23,7 @@ pub(crate) struct DrainEvents {
 
 impl DrainEvents {
     pub(crate) fn new(context: &Context, queue: &Queue<DrainKey>) -> Self {
-        // The nodes of an earlier leadership.
+        // Forget the blocked drains of an earlier leadership.
         context
             .delays
             .update_all(|delay| delay.blocked_drain = None);

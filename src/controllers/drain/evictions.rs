@@ -280,7 +280,7 @@ impl PodCalls {
         let object = format!("Pod {namespace}/{name}");
         match self.slots.call("evict", object, evicted).await {
             Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
-            // If the error is outdated, the pod does not exist any more.
+            // An error with `is_outdated` means that the pod with this uid does not exist any more.
             Ok(_) | Err(_) => Ok(()),
         }
     }

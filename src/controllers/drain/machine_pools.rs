@@ -81,7 +81,7 @@ impl MachinePools {
             Ok(pool) => pool,
             Err(reason) => return Ok(PoolPause::Unknown(reason)),
         };
-        // Before the pool is read, so that every later change of the pool triggers a reconcile of the node.
+        // Add the node before the pool is read, so that every later change of the pool triggers a reconcile of the node.
         openshift.waiting.lock().insert(name.into());
         let _turn = self.turn.lock().await;
         let live = match self.writer.read_pool(&pool).await {
@@ -181,7 +181,7 @@ impl MachinePools {
         };
         if check_dns_subdomain(config).is_err() {
             return Ok(Err(format!(
-                "the annotation {ANNOTATION} of the Node is {}, which is no name",
+                "the annotation {ANNOTATION} of the Node is {}, which is not a valid MachineConfig name",
                 quote(config)
             )));
         }

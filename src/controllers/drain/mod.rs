@@ -298,7 +298,7 @@ impl Drains {
         request: DrainRequest,
     ) -> Result<ReconcileOutcome, Error> {
         let pause = self.machine_pools.pause(name, node).await?;
-        // The time limit does not contain the time for which the node waits for its MachineConfigPool.
+        // The time limit does not count the time for which the node waits for its MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
         if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;
@@ -402,7 +402,7 @@ impl Drains {
 
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
     async fn reconcile_conditions(&self) -> Result<ReconcileOutcome, Error> {
-        // Only after this time, a new leader knows which nodes cannot drain.
+        // A new leader needs this time to find the nodes that cannot drain.
         let left = (LEADER_SETTLE + BATCH_DELAY).saturating_sub(self.started.elapsed());
         if !left.is_zero() {
             return Ok(ReconcileOutcome::RequeueAfter(left));

@@ -24,7 +24,7 @@ pub(crate) struct DrainedPod {
     requests: Vec<Box<str>>,
 }
 
-/// How far the deletion of a pod is.
+/// The progress of the deletion of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PodDeletion {
     /// Nobody deletes the pod.
@@ -36,7 +36,7 @@ pub(crate) enum PodDeletion {
     Interrupted,
 }
 
-/// The decoded fields of a pod. An error in another field would hide the pod from the drain.
+/// The decoded fields of a pod. Other fields are skipped, because an error in one of them would hide the pod from the drain.
 #[derive(Deserialize)]
 struct PodFields {
     metadata: PodMetadataFields,

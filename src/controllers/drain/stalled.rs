@@ -39,7 +39,7 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(crate) struct StalledNodes {
     pub(crate) count: usize,
-    /// The first of the nodes.
+    /// The stalled nodes that the condition names, at most [`LISTED_NODES`].
     pub(crate) listed: Vec<StalledNode>,
     /// When to check again, if no node state changes before.
     pub(crate) check_in: Option<Duration>,
@@ -104,7 +104,7 @@ impl StalledNodeFinder {
                 Some(left) => found.check_in = found.check_in.into_iter().chain([left]).min(),
             }
         }
-        // Other nodes wait for the drained ones.
+        // List draining and drained nodes first, because other nodes wait for them.
         stalled.sort_by_key(|(_, state, _)| !is_draining_or_drained(state.drain_progress()));
         let names: Vec<&str> = stalled.iter().map(|(name, ..)| &**name).collect();
         let waiting = self.find_waiting(&names).len();

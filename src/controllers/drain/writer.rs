@@ -84,8 +84,8 @@ impl DrainWriter {
         self.patch_state(name, state, annotations).await
     }
 
-    /// Records the start of a drain. The API server gives up after a short time, so that it writes nothing when another replica
-    /// is the leader.
+    /// Records the start of a drain. The request has a short timeout, so that the API server cannot apply it after another replica has
+    /// become the leader.
     pub(crate) async fn start_drain(
         &self,
         name: &str,

@@ -20,7 +20,7 @@ use crate::{
     stores::{Caches, NamespaceSummary, StoredNad},
 };
 
-/// The namespaces of the `NetworkAttachmentDefinition`s whose annotation names the network of the same name.
+/// For each network, the namespaces that have a `NetworkAttachmentDefinition` with its name and its owner annotation.
 type Marked = Arc<Mutex<BTreeMap<NetworkRef, BTreeSet<String>>>>;
 
 /// The caches of the controller.
@@ -90,7 +90,7 @@ impl NetworkCaches {
         of_kind(&self.networks, kind)
     }
 
-    /// The namespaces where the annotation of the `NetworkAttachmentDefinition` with the network's name names the network.
+    /// Returns the namespaces that have a `NetworkAttachmentDefinition` with the name and the owner annotation of the network.
     pub(crate) fn marked(&self, network: &NetworkRef) -> Vec<String> {
         let marked = self.marked.lock();
         marked.get(network).into_iter().flatten().cloned().collect()
@@ -115,7 +115,7 @@ fn named(networks: &[Cache<StoredNetwork>; 3], namespace: &str, name: &str) -> V
         .collect()
 }
 
-/// The networks in a namespace, and those for it.
+/// Returns the networks that are in a namespace, or that name it as their target or their last target.
 fn related_to(networks: &[Cache<StoredNetwork>; 3], namespace: &str) -> Vec<NetworkRef> {
     let mut found = Vec::new();
     for kind in NetworkKind::ALL {

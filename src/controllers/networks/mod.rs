@@ -63,7 +63,7 @@ impl Controller for Networks {
     type Context = Context;
     const NAME: &'static str = "networks";
     const DUTY: &'static str = "create NetworkAttachmentDefinitions";
-    // The turns limit the reconciles.
+    // `NamespaceTurns` limits the number of concurrent reconciles.
     const WORKERS: usize = usize::MAX;
 
     fn start(context: &Context, inputs: &mut Inputs<NetworkRef>) -> Self {
@@ -133,8 +133,8 @@ impl Networks {
                 .await?;
             self.record_network(network, answer);
         }
-        // A user can give an object the marks of any network, and make its deletion fail. So no write waits for the namespaces that the
-        // network does not name.
+        // A user can put the owner annotation of any network on an object, and make its deletion fail. So the objects in namespaces
+        // that the network does not name are deleted last, where they cannot block a write.
         let stale = mem::take(&mut plan.delete).into_iter();
         let (named, others): (Vec<_>, Vec<_>) = stale.partition(|stale| {
             let mut named = object.named_namespaces(&network.namespace);
@@ -209,7 +209,7 @@ impl Networks {
         for stale in stale {
             let deleted = self.writer.delete(&network.name, stale).await;
             if deleted.is_ok() {
-                // If the network returns to this namespace, the missing object is no drift.
+                // If the network returns to this namespace, the missing object does not count as drift.
                 self.drift.forget(network);
                 info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
             }

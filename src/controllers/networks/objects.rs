@@ -62,12 +62,11 @@ struct StoredNetworkStatus {
 }
 
 impl StoredNetwork {
-    /// Returns whether it is being deleted.
+    /// Returns whether the network is being deleted.
     pub(crate) fn is_terminating(&self) -> bool {
         self.metadata.deletion_timestamp.is_some()
     }
 
-    /// The conditions of its status.
     pub(crate) fn conditions(&self) -> &[Condition] {
         self.status
             .as_ref()
@@ -75,7 +74,7 @@ impl StoredNetwork {
             .unwrap_or_default()
     }
 
-    /// Returns whether it has the operator's finalizer.
+    /// Returns whether the network has the operator's finalizer.
     pub(crate) fn has_finalizer(&self) -> bool {
         let mut finalizers = self.metadata.finalizers.iter();
         finalizers.any(|finalizer| finalizer == NETWORK_FINALIZER)

@@ -25,7 +25,6 @@ use crate::{
     stores::StoredNad,
 };
 
-/// Sends the requests of the controller.
 #[derive(Clone)]
 pub(crate) struct NetworkWriter {
     client: Client,
@@ -67,7 +66,7 @@ impl NetworkWriter {
         call("apply", &object, api.patch(name, &params, &patch)).await
     }
 
-    /// Adopts the fields that the operators did not apply. Returns the new version.
+    /// Adopts the fields that this operator or the upstream operator wrote without server-side apply. Returns the new version.
     async fn adopt(
         &self,
         api: &Api<DynamicObject>,

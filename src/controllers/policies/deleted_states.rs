@@ -42,7 +42,7 @@ impl DeletedStates {
     }
 }
 
-/// Returns the state of a node about which nothing is known.
+/// Returns an empty placeholder for a deleted node state that this leader has not seen.
 pub(super) fn unknown_state() -> Arc<Cached<NodeStateSummary>> {
     Arc::new(Cached {
         uid: Box::default(),

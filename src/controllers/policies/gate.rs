@@ -32,7 +32,7 @@ struct GateNodes {
     /// The nodes that were not reconciled since the start of this leadership. `None` before the first reconcile of all nodes.
     unchecked: Option<BTreeSet<Box<str>>>,
     held: BTreeMap<Box<str>, HoldReason>,
-    /// The nodes that have asked since the last decision.
+    /// The nodes that have requested a release since the last decision.
     undecided: BTreeSet<Box<str>>,
     canaries: BTreeMap<Box<str>, CanaryAttempts>,
 }
@@ -93,7 +93,7 @@ impl RolloutGate {
         nodes.unchecked.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Records that a node has no change that can wait. Returns whether it had one.
+    /// Records that a node has no waiting change. Returns whether it had one.
     pub(crate) fn forget_change(&self, node: &str) -> bool {
         let mut nodes = self.nodes.lock();
         nodes.mark_reconciled(node);
@@ -130,7 +130,7 @@ impl RolloutGate {
         None
     }
 
-    /// Returns the progress of a canary that changed at `since`. After a failure, its config daemon tries again and again. Meanwhile the
+    /// Returns the progress of a canary that changed at `since`. After a failure, its config daemon keeps retrying. Meanwhile the
     /// canary counts as failed, because the conditions of all nodes that wait for it would change with each attempt.
     pub(crate) fn canary_progress(
         &self,

@@ -73,7 +73,7 @@ use crate::{
 
 /// How long the controller collects changes before it decides.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// The objects whose annotations hold nodes: a pool, or `None` for the config.
+/// The object whose annotations hold nodes: the name of a pool, or `None` for the config.
 type Holder = Option<Arc<str>>;
 
 /// The subject of a reconcile.
@@ -352,7 +352,7 @@ impl NodePolicies {
             .publish_current(&about, Reason::InvalidPolicy, &errors);
     }
 
-    /// Returns whether the config daemon runs on a node with this node state. A deleted node state counts, because the node still has its NICs.
+    /// Returns the placement of the config daemon on a node. `state` can be a deleted node state, because the node still has its NICs.
     fn placement(&self, name: &str, state: Option<&NodeStateSummary>) -> DaemonPlacement {
         let (config, pools) = (self.config(), self.pools.node_pools());
         let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());

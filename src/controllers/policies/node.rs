@@ -84,7 +84,7 @@ impl NodePolicies {
         let edit = plan.resources.as_ref().and_then(|resources| {
             PluginEdit::of_resources(name, resources, stored_key.as_deref(), restart)
         });
-        // A repair restores what the node had before, so that nothing holds it.
+        // A repair is never held, because it restores the spec that the node had before.
         let is_new = cause == Some(WriteCause::Wanted) && is_new_spec(known, has_plugin, spec_hash);
         self.record_spec(name, is_new);
         let changes_plugin = has_spec && is_configured && edit.is_some();
@@ -157,7 +157,7 @@ impl NodePolicies {
         Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
-    /// Tells the controller of drains if a new spec waits.
+    /// Tells the controller of drains if the node has a new spec that is not written yet.
     fn record_spec(&self, name: &str, is_new: bool) {
         if is_new {
             let node = self.nodes.get("", name);
@@ -169,7 +169,7 @@ impl NodePolicies {
         }
     }
 
-    /// Returns why the spec differs, or when the operator may repair it, because another field manager keeps changing it.
+    /// Returns why the spec differs. If another field manager keeps changing the spec, the error is the time until the next repair.
     fn cause(
         &self,
         node: &str,

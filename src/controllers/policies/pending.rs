@@ -1,9 +1,9 @@
-//! Shows the other controllers which nodes this controller has still to compare with the policies.
+//! Shows the other controllers which nodes this controller still has to compare with the policies.
 
 use super::PolicyKey;
 use crate::controllers::{node_delays::NodeQueue, queue::WeakQueue};
 
-/// More waiting nodes keep the API server busy for seconds.
+/// The number of waiting nodes above which the queue has a backlog. So many writes keep the API server busy for seconds.
 const BACKLOG: usize = 100;
 
 impl NodeQueue for WeakQueue<PolicyKey> {

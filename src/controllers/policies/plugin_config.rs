@@ -38,7 +38,7 @@ const MAX_EDITS: usize = 500;
 /// The pause between two writes.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// A change that waits for the next write, and who waits for its result.
+/// A change that waits for the next write, and the channel for its result.
 type WaitingEdit = (PluginEdit, oneshot::Sender<Result<(), NodeWriteError>>);
 /// The name of the object in messages.
 const OBJECT: &str = "ConfigMap device-plugin-config";

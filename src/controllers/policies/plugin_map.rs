@@ -21,7 +21,7 @@ use crate::{
 const RESTARTS: &str = "sriovnetwork.openshift.io/device-plugin-restarts";
 /// The largest size of all keys and values. The limit of the API server is 1 MiB.
 const MAX_BYTES: usize = 1_000_000;
-/// The largest value of a node. The config daemon of a compromised node can report hundreds of NICs with long names, which must leave
+/// The largest value of a node. The config daemon of a compromised node can report hundreds of NICs with long names. The limit leaves
 /// room for the other nodes.
 const MAX_NODE_BYTES: usize = 50_000;
 /// From this size on, new values contain no fields with default values.

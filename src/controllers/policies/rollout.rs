@@ -222,7 +222,7 @@ impl NodePolicies {
         for node in nodes {
             let waiting = self.gate.get(node);
             if let Some(waiting) = waiting.filter(|waiting| waiting.change.needs_drain.is_none()) {
-                // The node has not reported its NICs, so that a drain is possible.
+                // Assume a drain, because the node has not reported its NICs.
                 self.gate.set_needs_drain(node, waiting.spec_hash, true);
             }
         }

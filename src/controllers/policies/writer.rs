@@ -165,7 +165,7 @@ impl NodeWriter {
         self.patch_state(node, &patch).await.map(drop)
     }
 
-    /// The answer contains only the metadata, because node states are large.
+    /// Patches a node state. Returns only the metadata, because node states are large.
     async fn patch_state(&self, node: &str, patch: &Value) -> Result<ObjectMeta, Error> {
         let (params, patch) = (patch_params(), Patch::Merge(patch));
         let written = self.states.patch_metadata(node, &params, &patch);

@@ -229,7 +229,8 @@ impl Pools {
         Ok(next_repair.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
-    /// Applies the MachineConfig of a MachineConfigPool, and returns if this was a repair. The inner error says why the operator leaves it as it is.
+    /// Applies the MachineConfig of a MachineConfigPool, and returns the repair if the object had drifted. The inner error says why
+    /// the operator does not write the object.
     async fn enable_offload(
         &self,
         machine_pool: &String,

@@ -19,7 +19,6 @@ use crate::{
     stores::{Cached, StoredPool},
 };
 
-/// Sends the requests.
 pub(crate) struct PoolWriter {
     client: Client,
     namespace: String,

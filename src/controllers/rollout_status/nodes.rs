@@ -21,13 +21,13 @@ pub(super) struct NodeTable {
     pub(super) states: Cache<NodeStateSummary>,
     timeout: ProgressTimeout,
     known: Mutex<HashMap<Box<str>, NodeReadiness>>,
-    /// When the spec of a node state has changed, until the config daemon begins to apply it.
+    /// The time of the last spec change, for each node whose config daemon has not begun to apply the spec.
     unread: Mutex<HashMap<Box<str>, Instant>>,
     /// The node states that lose their conditions. The config daemon of version 1.5 replaces the whole status every 30 seconds.
     lost: Mutex<Repairs<Box<str>>>,
 }
 
-/// A node at the moment.
+/// The current state and progress of a node.
 pub(super) struct CurrentNode {
     pub(super) state: Arc<Cached<NodeStateSummary>>,
     drain: DrainPhase,

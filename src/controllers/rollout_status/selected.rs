@@ -19,7 +19,7 @@ use crate::{
 
 /// How long a status waits for pending nodes. After this time, they count as progressing.
 const PENDING_LIMIT: Duration = Duration::from_secs(2);
-/// The same for a new leader, which compares all nodes.
+/// How long a status waits for pending nodes under a new leader, which first compares all nodes.
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// How often the controller asks for pending nodes.
 const PENDING_CHECK: Duration = Duration::from_millis(250);
@@ -209,7 +209,7 @@ impl RolloutStatus {
         Ok((outcome, version.map(|version| (version, status))))
     }
 
-    /// Returns the error of the config because of which the operator changes no node.
+    /// Returns the error in the config that stops the operator from changing nodes.
     fn config_error(&self) -> Option<String> {
         let config = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME)?;
         let error = daemon_selector(&config).err()?;

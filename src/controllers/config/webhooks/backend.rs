@@ -50,7 +50,7 @@ impl From<&Service> for LiveService {
     }
 }
 
-/// Knows the backends of both webhooks.
+/// Reads the Services and the backends of both webhooks.
 pub(super) struct Backends {
     namespace: String,
     readiness: Arc<HealthChecks>,
@@ -106,7 +106,8 @@ impl Backends {
         live.is_some_and(|live| live.as_daemon_set().is_some_and(has_no_node))
     }
 
-    /// Returns what the wanted backend lacks to answer calls. `old` is the Service while it leads to another backend.
+    /// Returns what the operator waits for before the wanted backend can answer calls. `old` is the Service while it leads to another
+    /// backend.
     pub(super) async fn missing(
         &self,
         component: Component,

@@ -57,7 +57,7 @@ impl Webhooks {
         }
     }
 
-    /// Calls the webhook through its Service. Returns what the webhook lacks to be registered.
+    /// Calls the webhook through its Service. Returns what the operator waits for before it registers the webhook.
     async fn missing_answer(
         &self,
         webhook: &DeployedWebhook<'_>,

@@ -246,7 +246,7 @@ impl Webhooks {
         state.moved_at = Some(Instant::now());
     }
 
-    /// Returns what the wanted backend lacks to answer calls.
+    /// Returns what the operator waits for before the wanted backend can answer calls, and requeues the component meanwhile.
     async fn missing_backend(
         &self,
         webhook: &DeployedWebhook<'_>,

@@ -123,7 +123,7 @@ impl<'a> DeployedWebhook<'a> {
             };
         }
         match live.filter(|live| !live.bundle().is_empty()) {
-            // The bundle of the mode before. Without it, calls fail until the new issuer writes another one.
+            // Keep the bundle of the previous certificate mode. Without it, calls fail until the new issuer writes another one.
             Some(live) if live.is_own => Registration {
                 ca_bundle: Some(live.bundle().to_pem()),
                 failure_policy: None,

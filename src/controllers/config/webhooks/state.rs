@@ -14,7 +14,7 @@ pub(super) struct WebhookState {
     accepted_since: Option<Instant>,
     /// When the Service changed to another backend.
     pub(super) moved_at: Option<Instant>,
-    /// If the API server can call the webhook: a call through the Service has succeeded, or the configurations existed before.
+    /// True if a call through the Service has succeeded, or if the webhook configurations existed before.
     pub(super) is_reachable: bool,
     /// The time of the first failed call.
     pub(super) unreachable_since: Option<Instant>,
@@ -31,8 +31,8 @@ impl WebhookState {
         }
     }
 
-    /// Returns the time until every API server knows that it can accept the certificate without the `inherited` CAs. `None` if it
-    /// cannot.
+    /// Returns the time until every API server accepts the certificate without the `inherited` CAs. Returns `None` if `is_accepted` is
+    /// false.
     pub(super) fn settles_in(
         &mut self,
         is_accepted: bool,

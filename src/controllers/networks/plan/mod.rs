@@ -114,7 +114,7 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
             ..NetworkPlan::nothing()
         };
     };
-    // Everything in a terminating namespace is deleted soon. Now there is an operator that can remove the finalizer.
+    // Kubernetes soon deletes everything in a terminating namespace. Remove the finalizer now, while the operator still runs.
     if object.is_terminating() || view.is_terminating(&view.network.namespace) {
         if !object.has_finalizer() {
             // The garbage collector deletes the NetworkAttachmentDefinition.
@@ -167,7 +167,7 @@ impl NetworkView<'_> {
 
     /// Returns the `NetworkAttachmentDefinition`s that belong to the network, except the one in namespace `kept`.
     fn own_nads(&self, kept: Option<&str>) -> Vec<StaleNad> {
-        // Annotations only say where to look. The owner decides.
+        // The annotations only name the namespaces to search. `owner` decides if an object belongs to the network.
         let mut namespaces: BTreeSet<&str> = self.marked.iter().map(String::as_str).collect();
         if let Some(object) = self.object {
             namespaces.extend(object.named_namespaces(&self.network.namespace));
@@ -239,7 +239,8 @@ impl NetworkView<'_> {
         }
     }
 
-    /// The annotation lets the upstream operator find the `NetworkAttachmentDefinition`. Without a namespace in the spec, it names none.
+    /// Returns the change of the annotation with which the upstream operator finds the `NetworkAttachmentDefinition`. Only networks in
+    /// the operator's namespace get the annotation.
     fn last_namespace(
         &self,
         object: &StoredNetwork,
