@@ -57,14 +57,14 @@ pub async fn call_within<T>(
 pub struct CallSlots(Arc<Semaphore>);
 
 impl Default for CallSlots {
-    /// 16 slots keep an API server busy that needs milliseconds for a write.
+    /// Returns 16 slots. They are enough to keep an API server busy, because a write takes milliseconds.
     fn default() -> Self {
         Self::new(16)
     }
 }
 
 impl CallSlots {
-    /// At most `slots` calls at the same time.
+    /// Allows at most `slots` calls at the same time.
     pub fn new(slots: usize) -> Self {
         Self(Arc::new(Semaphore::new(slots)))
     }
@@ -94,7 +94,7 @@ pub struct CallError {
 }
 
 impl CallError {
-    /// The error of a request.
+    /// Creates the error from the error of a request.
     pub fn new(verb: &'static str, object: impl Display, error: kube::Error) -> Self {
         match error {
             kube::Error::Api(status) => Self::denied(verb, object, status),
@@ -107,7 +107,7 @@ impl CallError {
         }
     }
 
-    /// The API server answered with an error.
+    /// Creates the error from an error response of the API server.
     pub fn denied(verb: &'static str, object: impl Display, status: Box<Status>) -> Self {
         Self {
             verb,
@@ -117,7 +117,7 @@ impl CallError {
         }
     }
 
-    /// The caller found that the object has changed since it was read.
+    /// Creates the error for an object that has changed since the caller read it.
     pub fn conflict(verb: &'static str, object: impl Display) -> Self {
         let status = Status::failure("the object has changed since it was read", "Conflict");
         Self::denied(verb, object, Box::new(status.with_code(409)))
@@ -133,7 +133,7 @@ impl CallError {
         self.status.as_deref()
     }
 
-    /// The object does not exist. This says nothing if the API server does not know the kind, see
+    /// The object does not exist. This is false if the API server does not know the kind, see
     /// [`Self::is_unknown_kind`].
     pub fn is_not_found(&self) -> bool {
         self.has_status(|status| status.code == 404 && status.reason == "NotFound")
@@ -197,7 +197,7 @@ pub fn found<T>(result: Result<T, CallError>) -> Result<Option<T>, CallError> {
     }
 }
 
-/// Deletes only the object with this uid, and not another one with the same name.
+/// Returns the parameters that delete only the object with this uid, and not another one with the same name.
 pub fn with_uid(uid: &str) -> DeleteParams {
     DeleteParams::default().preconditions(Preconditions {
         uid: Some(uid.to_owned()),
@@ -217,7 +217,7 @@ fn is_namespace_terminating(status: &Status) -> bool {
         .any(|cause| cause.reason == "NamespaceTerminating")
 }
 
-/// The message with those causes that it does not contain. The causes of a denied eviction name the disruption budget.
+/// Returns the message of a status, and appends the causes that it lacks. The causes of a denied eviction name the disruption budget.
 fn message_of(status: &Status) -> String {
     let mut message = status.message.clone();
     for cause in status.details.iter().flat_map(|details| &details.causes) {

@@ -17,7 +17,7 @@ use super::{
 /// The default number of objects in a page of a list. For nodes, this is about a megabyte. The pages are small, because several
 /// caches are filled at the same time.
 const PAGE_SIZE: u32 = 100;
-/// The same for objects that untrusted users can create, with more than a megabyte each.
+/// The page size for objects that untrusted users can create, because each can have more than a megabyte.
 pub const SMALL_PAGE: u32 = 20;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the API server keeps one watch open. This limits how long a dead connection goes unnoticed.
@@ -93,8 +93,8 @@ impl Collection {
         self
     }
 
-    /// An unknown kind is an error, and no empty collection. Use this if the operator deletes or changes something because of missing
-    /// objects: a proxy in front of the API server can also answer with 404.
+    /// Treats an unknown kind as an error instead of an empty collection. Use this if the operator deletes or changes something
+    /// because of missing objects. A proxy in front of the API server can also answer with 404.
     #[must_use]
     pub fn required(mut self) -> Self {
         self.is_required = true;

@@ -32,7 +32,7 @@ use tracing::warn;
 use super::call::{CallError, call_within};
 use crate::text::{escape_control, shorten};
 
-/// How many Events can wait. If more wait, the conditions say enough.
+/// How many Events can wait to be sent. Further Events are dropped.
 const QUEUE: usize = 128;
 const CREATE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest `note` that the API server accepts, in bytes.
@@ -98,7 +98,7 @@ reasons! {
     PolicyConflict: Warning Validate,
     /// An externally managed NIC has fewer virtual functions than a policy needs.
     VirtualFunctionsMissing: Warning Configure,
-    /// A pool selects no node.
+    /// The node selector of a pool is invalid, so the pool selects no node.
     InvalidPool: Warning Validate,
     /// Several pools select a node, so its RDMA mode is not clear.
     AmbiguousPools: Warning Validate,
@@ -130,7 +130,7 @@ reasons! {
     RolloutContinued: Normal Rollout,
 }
 
-/// Publishes Events. Clones share the queue and the memory.
+/// Publishes Events. Clones share the queue and the published notes.
 #[derive(Clone, Debug)]
 pub struct Events {
     queue: mpsc::Sender<Event>,
@@ -139,7 +139,7 @@ pub struct Events {
     recorded: Arc<Mutex<HashMap<Topic, PublishedNotes>>>,
 }
 
-/// An object, as text, and what is recorded about it.
+/// The [`identity`] of an object, and the reason of its Events.
 type Topic = (String, Reason);
 /// The notes that still apply, each with the time when it was published.
 type PublishedNotes = HashMap<String, Instant>;
@@ -256,7 +256,7 @@ impl Events {
     }
 }
 
-/// Returns what distinguishes an object from all others.
+/// Returns the kind, namespace, name and uid of an object as one text.
 fn identity(object: &ObjectReference) -> String {
     let part = |part: &Option<String>| part.clone().unwrap_or_default();
     let parts = [&object.kind, &object.namespace, &object.name, &object.uid];

@@ -47,7 +47,7 @@ struct WatchState {
 enum Connection {
     #[default]
     None,
-    /// All events are here from then on.
+    /// The watch is connected. The cache has all missed events from `caught_up` on.
     Up {
         caught_up: Instant,
     },
@@ -75,7 +75,7 @@ impl Health {
         }
     }
 
-    /// The API server has sent something.
+    /// Records that the API server has sent something.
     pub(crate) fn sign_of_life(&self, now: Instant) {
         let mut state = self.state.lock();
         let caught_up = match state.connection {
@@ -89,7 +89,7 @@ impl Health {
         state.error = None;
     }
 
-    /// The watch has ended. Changes are not seen until the next sign of life.
+    /// Records that the watch has ended. Changes are not seen until the next sign of life.
     pub(crate) fn disconnected(&self, now: Instant) {
         let connection = &mut self.state.lock().connection;
         if let Connection::Up { .. } = connection {
@@ -97,7 +97,7 @@ impl Health {
         }
     }
 
-    /// A list or a watch has failed. Returns whether the error is another one than before.
+    /// Records that a list or a watch has failed. Returns whether the error differs from the last one.
     pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> bool {
         self.disconnected(now);
         let mut state = self.state.lock();
@@ -105,35 +105,35 @@ impl Health {
         before.is_none_or(|before| before.to_string() != error.to_string())
     }
 
-    /// The first list has ended. A kind that the API server does not know is an empty list.
+    /// Records that the first list has ended. A kind that the API server does not know is an empty list.
     pub(crate) fn fill(&self) {
         self.filled
             .send_if_modified(|filled| !std::mem::replace(filled, true));
     }
 
-    /// The first list has ended.
+    /// Returns whether the first list has ended.
     pub fn is_filled(&self) -> bool {
         *self.filled.borrow()
     }
 
-    /// Returns when the first list has ended.
+    /// Waits until the first list has ended.
     pub async fn wait_filled(&self) {
         // Fails only if the sender is dropped, and `self` has it.
         let _ = self.filled.subscribe().wait_for(|filled| *filled).await;
     }
 
-    /// The API server knows the kind of the objects, or not.
+    /// Records if the kind of the objects is unknown to the API server.
     pub(crate) fn set_unknown_kind(&self, is_unknown: bool) {
         self.unknown_kind
             .send_if_modified(|unknown| std::mem::replace(unknown, is_unknown) != is_unknown);
     }
 
-    /// The API server does not know the kind of the objects.
+    /// Returns true if the API server does not know the kind of the objects.
     pub fn is_unknown_kind(&self) -> bool {
         *self.unknown_kind.borrow()
     }
 
-    /// Returns when the API server begins to know the kind. Waits forever if it knows the kind already.
+    /// Waits until the kind changes from unknown to known.
     pub async fn wait_known_kind(&self) {
         let mut unknown = self.unknown_kind.subscribe();
         // They fail only if the sender is dropped, and `self` has it.
@@ -141,13 +141,13 @@ impl Health {
         let _ = unknown.wait_for(|unknown| !*unknown).await;
     }
 
-    /// The API server has sent something lately.
+    /// Returns whether the cache is filled, and the API server has sent something within `FRESH_FOR`.
     pub fn is_fresh(&self, now: Instant) -> bool {
         let last_sign = self.state.lock().last_sign;
         self.is_filled() && last_sign.is_some_and(|sign| now.duration_since(sign) < FRESH_FOR)
     }
 
-    /// Every change is seen as soon as it is made.
+    /// Returns whether the watch is connected and has caught up, so that the cache shows each change at once.
     pub fn is_live(&self, now: Instant) -> bool {
         let connection = self.state.lock().connection;
         let caught_up = matches!(connection, Connection::Up { caught_up } if now >= caught_up);
@@ -200,12 +200,12 @@ impl Health {
         }
     }
 
-    /// A list begins. Returns the requests that it answers.
+    /// Returns the number of requests so far, which a list that begins now answers.
     pub(crate) fn begin_list(&self) -> u64 {
         *self.requests.borrow()
     }
 
-    /// A list has ended.
+    /// Records the result of a list, and sends it to the callers of [`Self::refresh`].
     pub(crate) fn end_list(&self, requests: u64, result: Result<(), CallError>) {
         if result.is_ok() {
             self.fill();
@@ -213,7 +213,7 @@ impl Health {
         drop(self.answers.send_replace((requests, result)));
     }
 
-    /// Returns when a list is requested that the one before does not answer.
+    /// Waits until a caller requests a list after the `answered` requests.
     pub(crate) async fn list_requested(&self, answered: u64) {
         let mut requests = self.requests.subscribe();
         let _ = requests.wait_for(|requests| *requests > answered).await;

@@ -20,7 +20,7 @@ const TRIES: u32 = 20;
 const TRY_PAUSE: Duration = Duration::from_millis(500);
 /// The pause between two lists if the CRD does not change. Another API server may know the kind.
 const UNKNOWN_KIND_PAUSE: Duration = Duration::from_secs(300);
-/// The same pause if the operator cannot read the CRD.
+/// The pause between two lists if the operator cannot read the CRD.
 const UNREADABLE_CRD_PAUSE: Duration = Duration::from_secs(60);
 /// The period in which the cache of a missing kind reports that it is current.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(20);

@@ -1,4 +1,4 @@
-//! Everything that talks to the API server. Of the operator, it knows only the names that its objects and Events have.
+//! Everything that talks to the API server. This module knows nothing about the operator except the names of its objects and Events.
 
 pub mod apply;
 pub mod cache;

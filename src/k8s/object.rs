@@ -14,7 +14,6 @@ use crate::json_scan::{elements, member};
 pub struct Key {
     /// Empty for a cluster-scoped object.
     pub namespace: Box<str>,
-    /// The name.
     pub name: Box<str>,
 }
 

@@ -20,7 +20,7 @@ use super::{
     watch::AnyCache,
 };
 
-/// All caches of a process. Clones are the same.
+/// All caches of a process. Clones share the caches.
 #[derive(Clone)]
 pub struct Reflectors(Arc<StartedCaches>);
 
@@ -68,7 +68,7 @@ impl Reflectors {
         self.cache_with(collection, from_json)
     }
 
-    /// Does the same for a `T` that needs its own decoder. Only the `decode` of the first call is used.
+    /// Like [`Self::cache`], for a `T` that needs its own decoder. Only the `decode` of the first call is used.
     pub fn cache_with<T: Send + Sync + 'static>(
         &self,
         collection: Collection,
@@ -91,7 +91,7 @@ impl Reflectors {
         cache
     }
 
-    /// Returns the metrics of the caches.
+    /// Returns the status of each cache.
     pub fn status(&self) -> Vec<CacheStatus> {
         let caches = self.0.caches.lock();
         let status =

@@ -1,8 +1,8 @@
 //! One call to the API server for everybody who asks before it begins.
 //!
 //! Reviews use it for objects that a watch has not shown yet. The number of calls does not depend on the number of
-//! reviews, so that a flood of reviews cannot overload the API server. Each call runs in its own task: a request that
-//! nobody polls would keep its connection and its place in the client.
+//! reviews, so that a flood of reviews cannot overload the API server. Each call runs in its own task, because a request that nobody
+//! polls would block its connection and the client.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +30,7 @@ struct SharedCallState<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
-    /// `call` must have a time limit.
+    /// Creates the shared call. `call` must have a time limit.
     pub(crate) fn new<F>(call: impl Fn() -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = T> + Send + 'static,

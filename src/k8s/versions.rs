@@ -1,7 +1,7 @@
 //! Decides which version of an object is newer. Pure.
 //!
-//! A cache receives changes from two sources. The watch shows every change, in order. The answers to this process's own
-//! writes come beside it, before the watch shows the write or long after. Three rules bring both together:
+//! A cache receives changes from two sources. The watch shows every change, in order. The answers to the writes of this process can
+//! arrive before the watch shows the write, or long after. Three rules bring both together:
 //!
 //! 1. An answer counts if the watch has not shown its version yet. Otherwise the watch has shown this write already, and
 //!    maybe that the object was changed or deleted since.
@@ -33,14 +33,14 @@ struct OwnWrite {
 }
 
 impl OwnWrite {
-    /// The write is newer than what the API server shows of the object.
+    /// Returns whether the write is newer than this version of the object.
     fn is_newer_than(&self, uid: &str, version: u64) -> bool {
         self.version > version || self.deleted.as_deref() == Some(uid)
     }
 }
 
 impl Versions {
-    /// A list is requested. It contains all writes that were answered before.
+    /// Records that a list is requested. The list contains all writes that were answered before.
     pub(crate) fn begin_list(&mut self) {
         self.lists += 1;
     }
@@ -56,25 +56,25 @@ impl Versions {
         self.written.contains_key(key)
     }
 
-    /// The list contains the object in this version. Returns whether that counts.
+    /// Returns whether the cache accepts this version of a listed object. A newer write of this process has priority.
     pub(crate) fn is_listed(&self, key: &Key, uid: &str, version: u64) -> bool {
         let write = self.last_write(key);
         !write.is_some_and(|write| write.is_newer_than(uid, version))
     }
 
-    /// The list does not contain the object. Returns whether the object is deleted.
+    /// Returns whether an object that is missing from a list is deleted. A newer write may have created the object.
     pub(crate) fn is_unlisted(&self, key: &Key, list: u64) -> bool {
         self.last_write(key)
             .is_none_or(|write| write.version <= list)
     }
 
-    /// The list has ended. It shows the objects as they were at this version.
+    /// Records the end of a list. The list shows the objects as they were at this version.
     pub(crate) fn end_list(&mut self, version: u64) {
         self.shown = version;
         self.written.retain(|_, (list, _)| *list == self.lists);
     }
 
-    /// The watch shows the object in this version. Returns whether that counts.
+    /// Records that the watch shows this version of an object. Returns whether the cache accepts the version.
     pub(crate) fn record_change(&mut self, key: &Key, uid: &str, version: u64) -> bool {
         self.shown = version;
         let counts = self.is_listed(key, uid, version);
@@ -84,8 +84,7 @@ impl Versions {
         counts
     }
 
-    /// The watch shows that the object was deleted, at this version. Returns whether that counts: a newer write may have created
-    /// the object again.
+    /// Records that the watch shows a deletion at this version. Returns false if a newer write has created the object again.
     pub(crate) fn record_deletion(&mut self, key: &Key, version: u64) -> bool {
         self.shown = version;
         let counts = self.is_unlisted(key, version);
@@ -95,12 +94,12 @@ impl Versions {
         counts
     }
 
-    /// The watch has shown every change up to this version.
+    /// Records that the watch has shown every change up to this version.
     pub(crate) fn bookmark(&mut self, version: u64) {
         self.shown = version;
     }
 
-    /// The API server answered an own write with the object in this version. Returns whether that counts.
+    /// Records the answer to a write of this process. Returns whether the cache accepts this version of the object.
     pub(crate) fn record_write(&mut self, key: &Key, uid: &str, version: u64) -> bool {
         let write = self.written.get(key);
         let is_old = write.is_some_and(|(_, write)| write.is_newer_than(uid, version));
@@ -115,7 +114,7 @@ impl Versions {
         counts
     }
 
-    /// This process has deleted the object with this uid, which the cache still has in this version.
+    /// Records that this process has deleted the object with this uid, which the cache still has in this version.
     pub(crate) fn delete(&mut self, key: &Key, uid: &str, version: u64) {
         let write = OwnWrite {
             version,

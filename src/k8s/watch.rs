@@ -52,17 +52,17 @@ fn limited(pause: Duration) -> Duration {
 
 /// A cache of any type. It receives what the API server shows of a collection.
 pub(crate) trait AnyCache: Send + Sync + 'static {
-    /// A list is requested.
+    /// Records that a list is requested.
     fn begin_list(&self);
-    /// The list contains this object.
+    /// Stores an object of a list.
     fn put_listed(&self, object: RawObject);
-    /// The list contained these objects, and no others.
+    /// Ends a list, and removes the objects that are not `listed`.
     fn end_list(&self, listed: &HashSet<Key>, version: u64);
-    /// The object was created or changed.
+    /// Stores an object that was created or changed.
     fn put(&self, object: RawObject);
-    /// The object was deleted.
+    /// Removes an object that was deleted.
     fn remove(&self, object: &RawObject);
-    /// All changes up to this version were shown.
+    /// Records that the watch has shown all changes up to this version.
     fn bookmark(&self, version: u64);
     /// Returns the health of the watch.
     fn health(&self) -> &Health;
@@ -170,12 +170,12 @@ impl Reflector {
         Ok(version)
     }
 
-    /// Records changes after `version`. Returns when only a new list helps.
+    /// Records changes after `version`. Returns when the watch cannot continue without a new list.
     async fn watch(&self, mut version: u64, pauses: &mut WatchBackoff) {
         loop {
             let began = Instant::now();
             match self.watch_once(&mut version).await {
-                // The API server ends each watch when its time is over. One that ends at once is in trouble.
+                // The API server ends each watch when its time is over. If a watch ends at once, something is wrong, so back off.
                 Ok(()) if began.elapsed() >= Duration::from_secs(1) => {
                     self.cache.health().disconnected(Instant::now());
                     pauses.reset();
@@ -186,8 +186,8 @@ impl Reflector {
                 }
                 Err(error) => {
                     self.record_error(&error);
-                    // An API server that was away can return with a backup of etcd. It would accept a watch from a version that it has
-                    // not reached yet, and show no changes.
+                    // An API server that was unavailable can return with a restored backup of etcd. It would accept a watch from a
+                    // version that it has not reached yet, and show no changes.
                     let is_away = error.status().is_none_or(|status| status.code > 500);
                     if is_away || error.is_expired() || error.is_unknown_kind() {
                         return;
@@ -198,7 +198,7 @@ impl Reflector {
         }
     }
 
-    /// Watches until the API server ends the watch. `version` follows.
+    /// Watches until the API server ends the watch. Sets `version` to the version of each event.
     async fn watch_once(&self, version: &mut u64) -> Result<(), CallError> {
         let what = self.collection.name();
         let events = self.collection.watch(&self.client, *version).await?;

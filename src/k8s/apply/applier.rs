@@ -64,13 +64,13 @@ pub struct Applier {
 }
 
 impl Applier {
-    /// An applier that watches nothing. It sends at least one request about each object.
+    /// Creates an applier that watches nothing. It sends at least one request about each object.
     pub fn new(client: Client, namespace: &str) -> Self {
         let known = Arc::new(KnownObjects::without_caches(namespace));
         Self::with(client, namespace, known, Vec::new())
     }
 
-    /// An applier that watches `objects`, and calls `on_change` if one of them needs a reconcile.
+    /// Creates an applier that watches `objects`, and calls `on_change` if one of them needs a reconcile.
     pub fn watching(
         client: Client,
         namespace: &str,
@@ -102,7 +102,7 @@ impl Applier {
         }
     }
 
-    /// Sets the uid of the `SriovOperatorConfig`. Owner references contain it, so a new uid requires a look at all objects.
+    /// Sets the uid of the `SriovOperatorConfig`. Owner references contain it, so the applier reads all objects again after a new uid.
     pub fn set_config_uid(&self, uid: &str) {
         let mut installation = self.installation.lock();
         if installation.config_uid.as_deref() != Some(uid) {
@@ -133,7 +133,7 @@ impl Applier {
         self.apply_to(rendering, None).await
     }
 
-    /// Does the same, but fails with a conflict if the live object does not have this `resourceVersion`.
+    /// Like [`Self::apply`], but fails with a conflict if the live object does not have this `resourceVersion`.
     pub async fn apply_to(
         &self,
         rendering: &Value,
@@ -274,7 +274,7 @@ impl Applier {
         applied
     }
 
-    /// Returns the owner of a live object. If that is not the operator, this is known until the object changes.
+    /// Returns the owner of a live object. Remembers an owner other than the operator until the object changes.
     fn owner_of(&self, object: &ObjectRef, live: &DynamicObject) -> ObjectOwner {
         let owner = self.installation.lock().owner_of(live);
         if owner != ObjectOwner::Operator {
@@ -295,7 +295,7 @@ impl Applier {
         require_operator(object, self.owner_of(object, live))
     }
 
-    /// Returns the error that names the other installation to which an object belongs, if it does.
+    /// Returns an error that names the other installation, if the object belongs to one.
     pub async fn other_installation(&self, object: &ObjectRef) -> Result<Option<Error>, Error> {
         let owner = if let Some(KnownObject::OfOthers { owner, .. }) = self.known.get(object) {
             Some(owner)
@@ -340,7 +340,7 @@ impl Applier {
         Ok(managed.and_then(|live| serde_json::to_value(live).ok()))
     }
 
-    /// Reads an object. No object of an unknown kind exists.
+    /// Reads an object. Returns `None` if the object or its kind does not exist.
     async fn find(&self, object: &ObjectRef) -> Result<Option<DynamicObject>, Error> {
         match self.calls.get(object).await {
             Err(Error::UnknownKind(_)) => Ok(None),
@@ -352,7 +352,7 @@ impl Applier {
     pub(super) async fn get(&self, object: &ObjectRef) -> Result<Option<DynamicObject>, Error> {
         match self.calls.get(object).await {
             Err(Error::UnknownKind(_)) if !self.known.confirm_unknown_kind(object).await => {
-                // Another API server knows the kind already, so that the next attempt succeeds.
+                // Another API server knows the kind already, so the next attempt succeeds.
                 Err(CallError::conflict("read", object).into())
             }
             found => found,

@@ -23,7 +23,6 @@ pub enum Error {
         "{object} belongs to the operator in namespace {namespace}: a cluster can have one installation, so delete the other one first"
     )]
     OtherInstallation {
-        /// The object.
         object: ObjectRef,
         /// The namespace of the other installation.
         namespace: String,
@@ -31,7 +30,6 @@ pub enum Error {
     /// The rendered object does not fit the schema of its kind. This is an error in a template, and a retry does not help.
     #[error("the template of {object} is invalid: {message}")]
     Malformed {
-        /// The object.
         object: ObjectRef,
         /// The answer of the API server on one line.
         message: String,
@@ -39,7 +37,6 @@ pub enum Error {
     /// Another field manager keeps changing the object, so the operator waits before the next repair.
     #[error("field manager {manager} keeps changing {object}")]
     Conflict {
-        /// The object.
         object: ObjectRef,
         /// The other field manager.
         manager: String,
@@ -74,7 +71,7 @@ impl Error {
         matches!(self, Self::Call(error) if error.status().is_some_and(Status::is_invalid))
     }
 
-    /// The error of a request about this object.
+    /// Converts the error of a request about this object.
     pub(super) fn of_call(object: &ObjectRef, error: CallError) -> Self {
         if error.is_unknown_kind() {
             return Self::UnknownKind(object.clone());

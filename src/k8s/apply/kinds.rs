@@ -161,7 +161,7 @@ impl Kind {
         self.group == ADMISSION
     }
 
-    /// The operator has the right to watch the objects.
+    /// Returns whether the operator watches the objects.
     pub fn is_watched(&self) -> bool {
         self.watch() != KindWatch::Never
     }

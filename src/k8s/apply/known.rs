@@ -59,7 +59,7 @@ pub(super) struct KnownObjects {
 }
 
 impl KnownObjects {
-    /// Without caches, everything that is known holds until it is forgotten.
+    /// Creates an instance without caches. Each result stays valid until the caller forgets it.
     pub(super) fn without_caches(namespace: &str) -> Self {
         Self {
             namespace: namespace.to_owned(),
@@ -103,7 +103,7 @@ impl KnownObjects {
         })
     }
 
-    /// A cache shows a change of the object.
+    /// Calls `on_change` if a cache shows that the object differs from its known state.
     fn changed(&self, object: &ObjectRef) {
         let known = self.known.lock().get(object).cloned();
         if let (Some(caches), Some(known)) = (&self.caches, known)
@@ -206,7 +206,7 @@ impl KnownObjects {
 
     fn record(&self, object: &ObjectRef, known: KnownObject, answer: Option<&DynamicObject>) {
         let cache = self.cache(object, &known);
-        // Before the cache, which would otherwise report a change.
+        // Update `known` first, because the cache would otherwise report this write as a change.
         self.known.lock().insert(object.clone(), known);
         if let Some((cache, answer)) = cache.zip(answer) {
             cache.record_write(answer);
@@ -230,8 +230,8 @@ impl KnownObjects {
         cache.is_some_and(|cache| cache.health().is_unknown_kind())
     }
 
-    /// Returns whether nobody knows the kind of the object, after one API server has said so. Otherwise, the request can succeed later:
-    /// another API server already knows the kind.
+    /// Returns whether the cache confirms that the kind of the object is unknown. If not, another API server already knows the kind,
+    /// and a later request can succeed.
     pub(super) async fn confirm_unknown_kind(&self, object: &ObjectRef) -> bool {
         let caches = self.caches.as_ref();
         let Some(cache) = caches.and_then(|caches| caches.deployed.get(object)) else {

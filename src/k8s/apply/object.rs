@@ -9,9 +9,7 @@ use super::Kind;
 /// Kind and name of an object. If its kind has a namespace, the object is in the namespace of the operator.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ObjectRef {
-    /// The kind.
     pub kind: &'static Kind,
-    /// The name.
     pub name: String,
 }
 

@@ -98,8 +98,8 @@ pub fn is_controlled_by(metadata: &ObjectMeta, config_uid: &str) -> bool {
     owners.any(|owner| owner.controller == Some(true) && owner.uid == config_uid)
 }
 
-/// Returns the namespace of the installation that a cluster-scoped object names. The owner counts most, because somebody may have
-/// changed the rest.
+/// Returns the namespace of the installation that a cluster-scoped object names. The owner reference has priority, because somebody
+/// may have changed the other fields.
 fn installation(live: &DynamicObject) -> Option<&str> {
     let metadata = &live.metadata;
     if metadata.namespace.is_some() {
@@ -144,7 +144,7 @@ fn is_written_by(entry: &ManagedFieldsEntry, manager: &str) -> bool {
     entry.manager.as_deref() == Some(manager) && entry.subresource.is_none()
 }
 
-/// Returns whether the entry only has the type of a Secret. The operator cannot give it up when another issuer gets the Secret.
+/// Returns whether the entry only has the type of a Secret. The operator cannot release that field when another issuer gets the Secret.
 fn has_only_type(entry: &ManagedFieldsEntry) -> bool {
     let fields = entry.fields_v1.as_ref();
     let fields = fields.and_then(|fields| fields.0.as_object());
@@ -175,7 +175,7 @@ pub enum AdoptedFields {
     None,
     /// The fields of the upstream operator, which writes whole objects.
     OfUpstream,
-    /// The same, and the fields that this operator wrote when it created the object.
+    /// The fields of the upstream operator, and those that this operator wrote when it created the object.
     OfCreation,
 }
 

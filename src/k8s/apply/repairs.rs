@@ -40,7 +40,7 @@ impl<K> Default for Repairs<K> {
 }
 
 impl<K: Clone + Ord> Repairs<K> {
-    /// Returns whether an object can be repaired now.
+    /// Checks that an object can be repaired now. The error says how long the next repair has to wait.
     pub fn check_repair(&self, object: &K, now: Instant) -> Result<(), FieldManagerConflict> {
         let Some(repaired) = self.0.get(object) else {
             return Ok(());

@@ -14,13 +14,13 @@ const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
 pub struct LiveWebhookConfiguration {
     /// The `caBundle` of its webhooks. `None` if one of them has no bundle.
     pub ca_bundle: Option<Vec<u8>>,
-    /// If the operator has written every bundle, and nobody has changed one since.
+    /// True if the operator has written every bundle, and nobody has changed one since.
     pub is_own: bool,
     /// The `resourceVersion`.
     pub version: String,
-    /// If the API server ignores a failed call (`failurePolicy: Ignore`).
+    /// True if the API server ignores a failed call (`failurePolicy: Ignore`).
     pub ignores_failures: bool,
-    /// If it asks OpenShift's service CA to write the bundles.
+    /// True if the configuration asks OpenShift's service CA to write the bundles.
     pub asks_service_ca: bool,
 }
 

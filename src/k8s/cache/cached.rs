@@ -10,7 +10,7 @@ use crate::k8s::{call::CallError, object::RawObject};
 /// An object in a cache. It dereferences to the part that is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cached<T> {
-    /// The uid, which tells it from other objects with the same name.
+    /// The uid, which distinguishes the object from others with the same name.
     pub uid: Box<str>,
     /// The resource version.
     pub version: u64,
@@ -19,7 +19,7 @@ pub struct Cached<T> {
 }
 
 impl<T> Cached<T> {
-    /// The object after a write of this process.
+    /// Returns the object with the version and the body after a write of this process.
     #[must_use]
     pub fn with(&self, version: u64, body: T) -> Self {
         Self {
@@ -31,7 +31,7 @@ impl<T> Cached<T> {
 }
 
 impl<T: DeserializeOwned> Cached<T> {
-    /// An object that the API server returned for a read.
+    /// Decodes an object that the API server returned for a read.
     pub fn read(answer: &impl Serialize) -> Result<Self, CallError> {
         let decode = || {
             let text = serde_json::to_string(answer)?;

@@ -1,4 +1,4 @@
-//! The objects in a cache. The watch and the writes of this process change them, and the subscribers hear of each change.
+//! The objects in a cache. The watch and the writes of this process change them, and each change notifies the subscribers.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},

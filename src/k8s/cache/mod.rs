@@ -46,7 +46,7 @@ impl<T> Clone for Cache<T> {
 }
 
 impl<T: Send + Sync + 'static> Cache<T> {
-    /// An empty cache, and the task that keeps it equal to the collection. Use `Reflectors::cache` to share a cache.
+    /// Returns an empty cache, and the task that keeps it equal to the collection. Use `Reflectors::cache` to share a cache.
     pub fn new(
         client: &Client,
         collection: Collection,
@@ -73,7 +73,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         self.read(|objects| objects.values().cloned().collect())
     }
 
-    /// Looks at all objects without a copy. No change is made meanwhile, so be quick.
+    /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the cache wait meanwhile.
     pub fn read<R>(&self, read: impl FnOnce(&BTreeMap<Key, Arc<Cached<T>>>) -> R) -> R {
         read(&self.0.objects.read())
     }
@@ -109,7 +109,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         drop(self.0.order.lock());
     }
 
-    /// Follows all changes, for those who look at the whole cache after each.
+    /// Returns a receiver that is notified after each change. It does not say which object has changed.
     pub fn changes(&self) -> watch::Receiver<()> {
         self.0.changed.subscribe()
     }
@@ -162,7 +162,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         }
     }
 
-    /// Records that this process has deleted the object with this uid, and that nothing delays its end.
+    /// Records that this process has deleted the object with this uid, and that no finalizer delays the deletion.
     pub fn record_deletion(&self, namespace: &str, name: &str, uid: &str) {
         let key = Key::new(namespace, name);
         let mut order = self.0.order.lock();
@@ -198,7 +198,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         CacheStatus::of(&*self.0, &self.0.name)
     }
 
-    /// The same cache, for those who do not read the objects.
+    /// Returns the same cache without its type, for callers that do not read the objects.
     pub(crate) fn as_any_cache(&self) -> Arc<dyn AnyCache> {
         Arc::clone(&self.0) as _
     }

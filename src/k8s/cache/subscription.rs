@@ -7,7 +7,6 @@ use crate::k8s::object::Key;
 
 /// A change of one object.
 pub struct Change<'a, T> {
-    /// Which object.
     pub key: &'a Key,
     /// The object before the change. None if it did not exist.
     pub before: Option<&'a Arc<Cached<T>>>,

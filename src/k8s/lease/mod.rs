@@ -84,8 +84,8 @@ impl Elector {
         }
     }
 
-    /// Makes this account the owner of the Lease. Kubernetes deletes the Lease with the account, because an uninstallation deletes
-    /// the roles before the last replica has ended.
+    /// Makes this account the owner of the Lease. Kubernetes then deletes the Lease with the account. The last replica cannot do that,
+    /// because an uninstallation deletes its roles first.
     #[must_use]
     pub fn owned_by(mut self, account: Option<OwnerReference>) -> Self {
         if let Some((candidate, _)) = &mut self.candidate {
@@ -179,7 +179,7 @@ impl LeaseCandidate {
         }
     }
 
-    /// The watch shows a change of the Lease.
+    /// Passes the Lease from the cache to the election, and logs a new holder.
     fn observe(&mut self) {
         let lease = self.cache.get(&self.namespace, LEASE_NAME);
         let before = self.election.holder().map(str::to_owned);
