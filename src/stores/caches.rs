@@ -42,8 +42,8 @@ impl Cache<SriovOperatorConfig> {
 
 /// The caches of a process. Clones are the same caches.
 ///
-/// The first call of a function starts the watch, which lasts as long as the process. So a replica watches what only the
-/// leader needs from its first leadership on.
+/// The first call of a function starts the watch, which lasts as long as the process. So a replica starts the watches that only the
+/// leader needs when it first becomes the leader.
 #[derive(Clone)]
 pub struct Caches {
     reflectors: Reflectors,
@@ -92,12 +92,10 @@ impl Caches {
         self.config().get(&self.namespace, DEFAULT_CONFIG_NAME)
     }
 
-    /// The Namespaces.
     pub fn namespaces(&self) -> Cache<NamespaceSummary> {
         self.get(Collection::new("/api/v1/namespaces").required())
     }
 
-    /// The Nodes.
     pub fn nodes(&self) -> Cache<NodeSummary> {
         self.get(Collection::new("/api/v1/nodes").required())
     }
@@ -132,7 +130,7 @@ impl Caches {
         self.reflectors.cache_with(stored_nad::collection(), decode)
     }
 
-    /// The `ConfigMap` `nri-control-switches`. `start_up` applies to what it does not set.
+    /// The `ConfigMap` `nri-control-switches`. `start_up` has the values that the ConfigMap does not set.
     pub fn switches(&self, start_up: ControlSwitches) -> Cache<LoadedControlSwitches> {
         let config_map = Collection::of::<ConfigMap>(Some(&self.namespace))
             .required()

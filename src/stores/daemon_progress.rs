@@ -1,4 +1,4 @@
-//! How far the config daemon of a node is. The controllers and the commands get the same answer from these functions.
+//! The progress of the config daemon of a node. The controllers and the commands get the same answer from these functions.
 
 use jiff::Timestamp;
 

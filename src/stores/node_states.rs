@@ -248,7 +248,8 @@ impl NodeStateSummary {
         }
     }
 
-    /// The same state after the operator wrote this. A drain can have begun in between, so its progress comes from the `answer`.
+    /// Returns the state after the operator has written `written`. A drain can have begun in between, so its progress comes from the
+    /// `answer`.
     #[must_use]
     pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
         let annotations = answer.annotations.as_ref();
@@ -275,12 +276,12 @@ impl NodeStateSummary {
         }
     }
 
-    /// Returns whether the config daemon configures the node.
+    /// Returns whether the config daemon is configuring the node now.
     pub fn is_in_progress(&self) -> bool {
         matches!(self.report, DaemonReport::InProgress(_))
     }
 
-    /// How far the operator is with the drain of the node.
+    /// Returns the annotation in which the operator records the progress of the drain.
     pub fn drain_progress(&self) -> Option<&str> {
         self.drain.current.as_deref()
     }

@@ -11,14 +11,13 @@ pub const OPERATOR: &str = "sriov-operator";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "NodeBody")]
 pub struct NodeSummary {
-    /// The labels.
     pub labels: LabelList,
     /// `spec.providerID`, empty if absent.
     pub provider_id: Box<str>,
     /// True if the condition `Ready` is False or Unknown.
     pub is_down: bool,
     unschedulable: bool,
-    /// Most nodes of a cluster without the config daemon have none of them.
+    /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
     annotations: Option<Box<NodeAnnotations>>,
 }
 

@@ -1,4 +1,4 @@
-//! Policies and supported NICs as admission and the controllers use them: parsed, with what is wrong with them.
+//! Policies and supported NICs as admission and the controllers use them: parsed, with their errors.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -15,7 +15,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "SriovNetworkNodePolicy")]
 pub struct StoredPolicy {
-    /// The policy, or why it is not understood.
+    /// The policy, or why it cannot be parsed.
     pub parsed: Result<Arc<ParsedPolicy>, FieldError>,
     pub status: StoredStatus,
 }
@@ -39,7 +39,6 @@ pub(super) struct ConfigMapData {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(from = "ConfigMapData")]
 pub struct SupportedNics {
-    /// The NICs.
     pub ids: NicIds,
     /// The errors of the lines that are ignored.
     pub ignored: Vec<String>,

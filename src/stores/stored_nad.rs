@@ -35,7 +35,7 @@ pub(super) fn collection() -> Collection {
 pub struct StoredNad {
     /// The annotations that the injector needs.
     pub(super) nad: Nad,
-    /// It is being deleted.
+    /// True if the object is being deleted.
     pub(crate) is_terminating: bool,
     /// The network or other owner that its annotation names.
     marked: Option<Box<OwnerMark>>,
@@ -171,7 +171,7 @@ impl StoredNad {
         self.last_other_manager.as_deref()
     }
 
-    /// Returns its owner.
+    /// Returns the owner of the object, as `network` sees it.
     ///
     /// Everybody can write or copy the annotation, so the annotation alone proves nothing. An owner reference proves the owner,
     /// because it contains the uid of the network. Otherwise, an operator must have written the object. In the operator's

@@ -55,7 +55,7 @@ pub struct ClusterStores {
 }
 
 impl ClusterStores {
-    /// Follows the caches.
+    /// Creates the stores, and subscribes them to the caches.
     pub fn new(caches: &Caches) -> Arc<Self> {
         let cluster: Arc<RwLock<Cluster>> = Arc::default();
         let recent = Arc::new(RecentPolicies::default());
@@ -152,7 +152,7 @@ impl ClusterStores {
         list.await.map_err(StoreUnavailable::Policies)
     }
 
-    /// Looks at the cluster, which does not change meanwhile.
+    /// Calls `look` with the cluster, which does not change meanwhile.
     pub fn read<R>(&self, look: impl FnOnce(&Cluster) -> R) -> R {
         look(&self.cluster.read())
     }
@@ -191,7 +191,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!(
-                        "{ignored} NICs, because it has too many or their names are too long"
+                        "{ignored} NICs are ignored, because the node reports too many NICs or too long names"
                     );
                     cache.report_ignored(change.key, &reason);
                 }
@@ -241,7 +241,7 @@ fn follow_nics(nics: &Cache<SupportedNics>, cluster: Arc<RwLock<Cluster>>) -> Su
     })
 }
 
-/// The pools only decide about warnings, so that no review waits for the first list of this cache.
+/// Follows the pools. No review waits for their first list, because they only affect warnings.
 fn follow_pools(pools: &Cache<StoredPool>, cluster: Arc<RwLock<Cluster>>) -> Subscription {
     pools.subscribe(move |change| {
         if change.has_changed(|pool| &pool.nodes) {
@@ -251,7 +251,7 @@ fn follow_pools(pools: &Cache<StoredPool>, cluster: Arc<RwLock<Cluster>>) -> Sub
     })
 }
 
-/// The settings only decide about warnings, so that no review waits for the first list of this cache.
+/// Follows the settings of the config daemon. No review waits for the first list, because they only affect warnings.
 fn follow_config(
     config: &Cache<SriovOperatorConfig>,
     cluster: Arc<RwLock<Cluster>>,

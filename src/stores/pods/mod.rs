@@ -30,8 +30,8 @@ pub struct PodStores {
 }
 
 impl PodStores {
-    /// Follows the caches. Requests that a review waits for use `review_client`. `start_up` applies to what the `ConfigMap`
-    /// does not set.
+    /// Creates the stores, and subscribes them to the caches. Requests that a review waits for use `review_client`. `start_up` has the
+    /// values that the `ConfigMap` does not set.
     pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
         let nads: Arc<RwLock<Nads>> = Arc::default();
         let cache = caches.nads();
@@ -76,7 +76,7 @@ impl PodStores {
         })
     }
 
-    /// Looks at the NADs that the watch has shown. They do not change meanwhile.
+    /// Calls `look` with the NADs that the watch has shown. They do not change meanwhile.
     pub fn read<R>(&self, look: impl FnOnce(&Nads) -> R) -> Result<R, String> {
         self.check_filled()?;
         Ok(look(&self.nads.read()))
