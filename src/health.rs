@@ -27,7 +27,7 @@ type Check = Box<dyn Fn() -> BoxFuture<'static, CheckResult> + Send + Sync>;
 pub struct HealthChecks(Vec<(&'static str, Check)>);
 
 impl HealthChecks {
-    /// Returns no checks, which succeeds.
+    /// Creates an empty set of checks, which always succeeds.
     pub fn new() -> Self {
         Self::default()
     }

@@ -95,7 +95,7 @@ metrics! {
     tasks: Gauge[], "sriov_operator_tasks", "Running asynchronous tasks, including one per connection";
 }
 
-/// Updates metrics of a state, such as the size of a store.
+/// A function that updates metrics before a scrape, such as the size of a store.
 type Refresh = Box<dyn Fn(&Metrics) + Send + Sync>;
 
 type LabelSet<const N: usize> = [(&'static str, Cow<'static, str>); N];

@@ -55,7 +55,7 @@ pub struct ServerOptions {
     pub idle_timeout: Duration,
     /// The time for requests in progress after the listener has closed.
     pub shutdown_timeout: Duration,
-    /// Cancelled after `shutdown_timeout`. The handlers must respond within one second then.
+    /// Canceled after `shutdown_timeout`. The handlers must respond within one second then.
     pub give_up: CancellationToken,
 }
 
@@ -207,7 +207,7 @@ pub async fn serve(
                 Ok((stream, client)) => server.start(stream, client.ip(), &tasks),
                 Err(error) if is_client_error(&error) => {}
                 Err(error) => {
-                    // An idle client must not block the others.
+                    // Free a file descriptor, so that idle clients cannot block new ones.
                     server.limit.evict_one();
                     if warned.is_none_or(|at| at.elapsed() >= WARNING_PERIOD) {
                         warned = Some(Instant::now());

@@ -178,7 +178,7 @@ where
                 (None, Some(until), ConnectionPhase::Idle) => until,
                 _ => tracker.due(timeouts, is_listener_closed),
             };
-            // If the time is later, the timer fires first, so that most requests do not reset it.
+            // Reset the timer only for an earlier time. If it fires too early, it is set again below. So most requests need no reset.
             if due < timer.deadline() {
                 timer.as_mut().reset(due);
             }
@@ -252,7 +252,7 @@ impl PhaseTracker {
             .unwrap_or(ConnectionPhase::Idle)
     }
 
-    /// Returns the time at which the phase is too long.
+    /// Returns the deadline of the current phase.
     fn due(&self, timeouts: PhaseTimeouts, is_listener_closed: bool) -> Instant {
         let since = self.started + Duration::from_millis(self.state.load(Ordering::Relaxed) >> 2);
         since

@@ -43,7 +43,7 @@ struct LimitState {
 }
 
 struct Connections {
-    /// The order of the next use of a connection.
+    /// The counter that orders the connections by their last use.
     next: u64,
     /// The number of open connections, including the evicted ones.
     open: usize,
@@ -61,7 +61,7 @@ struct ConnectionPool {
     by_address: HashMap<IpAddr, BTreeMap<u64, CancellationToken>>,
 }
 
-/// The place of an open connection. Drop it when the connection ends.
+/// Counts an open connection toward the limit. Drop it when the connection ends.
 pub(super) struct ConnectionPermit {
     shared: Arc<LimitState>,
     address: IpAddr,

@@ -273,7 +273,7 @@ impl Supervisor {
 async fn next_signal(signals: &mut mpsc::Receiver<StopSignal>) -> StopSignal {
     match signals.recv().await {
         Some(signal) => signal,
-        // The sender exists no longer, so that no signal can arrive.
+        // No signal can arrive, because the sender is dropped.
         None => std::future::pending().await,
     }
 }
