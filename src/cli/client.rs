@@ -43,7 +43,7 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Returns the clients for these kubeconfig files, as [`connect`].
+    /// Creates both clients with [`connect`].
     pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Self> {
         Ok(Self {
             operator: connect(kubeconfig).await?,
@@ -57,8 +57,8 @@ pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Client> {
     build(config(kubeconfig, None).await?)
 }
 
-/// Returns a client that does not repeat denied requests. The API server denies an eviction like an overload, and the other clients
-/// would repeat it within milliseconds.
+/// Returns a client that does not retry requests. The API server denies an eviction with 429, as it does under overload, and the other
+/// clients would retry it within milliseconds.
 pub(crate) async fn connect_without_retry(kubeconfig: &[PathBuf]) -> Result<Client> {
     let mut config = config(kubeconfig, None).await?;
     config.default_retry = false;
@@ -179,7 +179,7 @@ impl ClusterArgs {
         self.connect_to(self.namespace.as_deref()).await
     }
 
-    /// Does the same for a command whose `--namespace` is not the namespace of the operator.
+    /// Connects like [`Self::connect`], for a command whose `--namespace` is not the namespace of the operator.
     pub(crate) async fn connect_ignoring_namespace(&self) -> Result<ConnectedCluster> {
         self.connect_to(None).await
     }

@@ -24,7 +24,6 @@ pub(crate) struct CrdsCommand {
 }
 
 impl CrdsCommand {
-    /// Runs the command.
     pub(crate) fn run(&self) -> Result<()> {
         let Some(directory) = &self.directory else {
             return output::objects(&mut stdout().lock(), self.output, &crd::all());

@@ -64,7 +64,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
         return Ok(Vec::new());
     }
     let kinds = [ResourceKind::NodePolicy.as_str()].into();
-    // No setting decides if a node waits.
+    // The default settings are enough, because no setting affects a hold.
     let settings = operator_settings::assume(namespace, &GivenSettings::default())?;
     let mut state = ClusterState::new(settings);
     live::read_each(cluster, &kinds, |object| state.insert(&object)).await?;
@@ -146,7 +146,7 @@ fn rollout_node<'a>(
     now: Timestamp,
 ) -> Option<RolloutNode<'a>> {
     let daemon = state.daemon(name)?;
-    // Only the operator knows its time limit. Its condition says if the time is over.
+    // Only the operator knows its progress timeout. The condition `Degraded` shows if the timeout has expired.
     let timeout = ProgressTimeout(if daemon.is_degraded {
         Duration::ZERO
     } else {

@@ -118,7 +118,6 @@ pub(crate) fn default_images() -> Result<Images> {
 }
 
 impl ImagesCommand {
-    /// Runs the command.
     pub(crate) fn run(&self) -> Result<()> {
         let images = DeployedImage::all()?;
         let lines = images.iter().flat_map(|image| [image.image.as_str(), "\n"]);

@@ -1,4 +1,4 @@
-//! Finds out that only this process cannot reach the API server, so that `/healthz` fails and the kubelet restarts it.
+//! Detects that only this process cannot reach the API server, so that `/healthz` fails and the kubelet restarts it.
 //!
 //! The API server sends something to a working watch every minute. If the watch of the `SriovOperatorConfig` has been silent for
 //! minutes, a new client sends the same request over a new connection. An answer proves that the API server is up and that
@@ -24,7 +24,7 @@ use crate::{
 
 /// The silence after which a new client sends a request.
 const SILENCE: Duration = Duration::from_secs(180);
-/// The time between two looks at the watch.
+/// The time between two checks of the watch.
 const PERIOD: Duration = Duration::from_secs(30);
 /// The time limit of the request.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
@@ -73,7 +73,7 @@ async fn follow_with<C>(
         } else {
             Ok(())
         };
-        // Returns the previous finding.
+        // `send_replace` returns the previous result, which is not needed.
         drop(finding.send_replace(found));
     }
 }

@@ -138,7 +138,7 @@ fn parse<P: Parser>(arguments: Vec<OsString>) -> Result<P> {
     };
     if let Some(error) = settings::invalid_setting(&error) {
         let error = anyhow::Error::from(error);
-        // The usual exit code of an error means that `diff` has found a difference.
+        // `diff` fails with exit code 2, because 1 means that it has found a difference.
         if arguments.get(1).is_some_and(|name| name == "diff") {
             print_error(&error);
             std::process::exit(2);
@@ -152,7 +152,7 @@ fn parse<P: Parser>(arguments: Vec<OsString>) -> Result<P> {
         .iter()
         .filter_map(|name| command.find_subcommand(name));
     let examples = subcommands.next().and_then(clap::Command::get_after_help);
-    // A failure to print has no other place to go.
+    // Ignores a failure to print, because it cannot be reported.
     let _ = error.print();
     if let Some(examples) = examples.filter(|_| error.use_stderr()) {
         eprintln!("\n{examples}");

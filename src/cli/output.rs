@@ -218,7 +218,7 @@ fn escaped(value: &Variable) -> Cow<'static, str> {
     }
 }
 
-/// A longer cell does not widen its column, because cells contain texts of users.
+/// The widest column. A longer cell does not widen its column, because cells contain texts of users.
 const MAX_COLUMN: usize = 256;
 
 /// Aligns the columns of tables. Neighboring lines with tabs are the rows of a table, and the tabs separate their cells.

@@ -100,7 +100,7 @@ impl Process {
                     () = task => anyhow::ensure!(leaving.is_cancelled(), "exited unexpectedly"),
                     () = stopping.cancelled() => {}
                 }
-                // The supervisor takes an exit before the end of the stage for a failure.
+                // The supervisor treats an exit before the end of the stage as a failure.
                 stopping.cancelled().await;
                 Ok(())
             });

@@ -67,7 +67,7 @@ pub(crate) async fn read_part<T>(
     read_with(request, right, &format!("failed to {right}: ")).await
 }
 
-/// Does the same for a report that names the part before the reason.
+/// Sends a request like [`read_part`]. The reason does not name the part, because the report of the caller does.
 pub(crate) async fn read_named_part<T>(
     request: impl Future<Output = Result<T, kube::Error>>,
 ) -> Readable<T> {

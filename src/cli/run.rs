@@ -119,7 +119,7 @@ fn elect(
             let leads = *changes.borrow_and_update() == Leadership::Leading;
             metrics.leader.with(["sriov-operator"]).set(leads.into());
             if changes.changed().await.is_err() {
-                // The election has ended before the tasks of this stage do.
+                // The election stops before this task does, and an early exit would be a failure.
                 std::future::pending::<()>().await;
             }
         }

@@ -260,7 +260,7 @@ fn observe(readiness: &Readiness, metrics: &Metrics) {
     });
 }
 
-/// Sets a counter to what was counted elsewhere.
+/// Sets a counter to a total that another component counts.
 fn set(counter: &Counter, count: u64) {
     counter.inner().store(count, Ordering::Relaxed);
 }

@@ -1,4 +1,4 @@
-//! Checks one object after the other: what the API server does with it, and what the webhooks answer.
+//! Checks objects one after the other, as the API server and the webhooks do.
 
 use anyhow::{Result, bail};
 use serde::Serialize;
@@ -19,7 +19,7 @@ use crate::{
     validate::{self, NicClaim, ResourceKind, StatusCause, Subject, ValidationSettings},
 };
 
-/// Checks objects against a state, which the valid objects change.
+/// Checks objects against a cluster state, and adds the valid objects to that state.
 pub(crate) struct Checker {
     rules: ValidationSettings,
     networks: NetworkSettings,
@@ -61,7 +61,7 @@ impl Checker {
         }
     }
 
-    /// Checks the documents that admission reviews, in their order. The others count as part of the cluster for all of them.
+    /// Checks the documents that admission reviews, in their order. All other documents are added to the cluster state first.
     pub(crate) fn check_all(&mut self, documents: &[Document]) -> Vec<CheckedObject> {
         let (reviewed, others): (Vec<&Document>, Vec<&Document>) = documents
             .iter()
@@ -76,7 +76,7 @@ impl Checker {
         reviewed.into_iter().map(check).collect()
     }
 
-    /// Does the same. Fails if admission would deny one of the objects.
+    /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the objects.
     pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
         let checked = self.check_all(documents);
         let Some(denied) = checked.iter().find(|object| !object.allowed) else {

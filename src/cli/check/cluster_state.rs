@@ -27,7 +27,7 @@ use crate::{
     validate::ResourceKind,
 };
 
-/// The name of a node that stands for all nodes with some labels begins with this text.
+/// The name prefix of a placeholder node, which represents all nodes that one node selector selects.
 pub(crate) const ANY_NODE: &str = "selected by ";
 /// The annotation in which `kubectl apply` stores the last file.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -37,7 +37,7 @@ pub(crate) struct ClusterState {
     pub(crate) namespace: String,
     /// False without a cluster: other objects may exist.
     pub(crate) is_complete: bool,
-    /// False if the nodes only stand for all nodes that the policies select.
+    /// False if the state contains only placeholder nodes, see [`ANY_NODE`].
     pub(crate) has_nodes: bool,
     pub(crate) settings: Settings,
     /// The node selector of the deployed config daemon.
@@ -94,8 +94,8 @@ impl ClusterState {
         }
     }
 
-    /// Returns the state of an unknown cluster. If the documents contain no nodes, the state has a node for the labels that each
-    /// policy selects, so that the policies are compared with each other.
+    /// Returns the state of an unknown cluster. If the documents contain no nodes, the state has a placeholder node for the node
+    /// selector of each policy, so that the policies are compared with each other.
     pub(crate) fn unknown(settings: Settings, documents: &[Document]) -> Self {
         let mut state = Self::new(settings);
         state.is_complete = false;
@@ -151,7 +151,7 @@ impl ClusterState {
                 self.daemon_selector = BTreeMap::deserialize(selector).ok();
             }
             "SriovNetworkNodeState" if namespace == self.namespace => {
-                // The cluster reports a spec that cannot be decoded.
+                // Ignores a spec that cannot be decoded.
                 if let Ok(spec) = serde_json::from_value(object["spec"].clone()) {
                     self.node_state_specs.insert(name.to_owned(), spec);
                 }

@@ -21,7 +21,7 @@ use crate::{
     validate::ResourceKind,
 };
 
-/// Reads what objects of these kinds are checked against.
+/// Reads the cluster state that is needed to check objects of these kinds.
 pub(crate) async fn read(
     cluster: &ConnectedCluster,
     given: &GivenSettings,
@@ -32,7 +32,8 @@ pub(crate) async fn read(
     Ok(state)
 }
 
-/// Passes the same objects to `add`. Reads only what matters, because the user may have no right to the rest.
+/// Passes each object that a check of these kinds needs to `add`. Reads no other objects, because the user may have no right to read
+/// them.
 pub(crate) async fn read_each(
     cluster: &ConnectedCluster,
     kinds: &BTreeSet<&str>,
@@ -56,7 +57,7 @@ pub(crate) async fn read_each(
         own(policy, &plural(ResourceKind::NodePolicy)),
     ];
     for kind in ResourceKind::ALL {
-        // The node states also depend on the config and the pools. The pools also limit the drains because of a change of the config.
+        // The node states also depend on the config and the pools. The pools also limit the drains that a change of the config causes.
         let has_effect = match kind {
             ResourceKind::OperatorConfig => has(policy) || has(ResourceKind::PoolConfig.as_str()),
             ResourceKind::PoolConfig => has(policy) || has(ResourceKind::OperatorConfig.as_str()),
@@ -90,7 +91,7 @@ pub(crate) async fn read_each(
         let api = kind.api(client, namespace);
         match call("read", format!("{} {name}", kind.kind), api.get(name)).await {
             Ok(object) => add(serde_json::to_value(object)?),
-            // These objects only make the answers more exact.
+            // These objects are optional, because they only make the report more exact.
             Err(error) if error.is_not_found() || error.is_forbidden() => {}
             Err(error) => return Err(error.into()),
         }

@@ -5,8 +5,8 @@
 //! dump | API server | none -> ClusterState +-> Checker, node_states -> CheckReport
 //! ```
 //!
-//! [`Checker`] calls the functions that answer the API server. Before, it does what the API server does: it sets defaults and
-//! validates the schema. The command changes nothing.
+//! [`Checker`] calls the functions that answer the API server. Like the API server, it first sets the defaults and validates the
+//! schema. The command changes nothing.
 
 pub(super) mod checker;
 pub(super) mod cluster_state;

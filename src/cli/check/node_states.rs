@@ -1,4 +1,4 @@
-//! The node states that follow from the files. They come from the functions that the controller of the node policies uses.
+//! Computes the node states that result from the files, with the functions that the controller of the node policies uses.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The settings of the operator: those of its Deployment, and the flags and variables of the user, which win.
+//! Reads the settings of the operator from its Deployment. The flags and variables of the user override them.
 
 use std::ffi::OsString;
 
@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// The variable that this operator and the upstream operator need. Their other pods do not have it.
+/// The variable that identifies the container of this operator or the upstream operator. Their other pods do not have it.
 const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 /// The label of the pods of this operator.
 const OWN_LABEL: (&str, &str) = ("app.kubernetes.io/name", "sriov-operator");
@@ -49,7 +49,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> R
     Ok(settings)
 }
 
-/// Returns the settings with which the operator would start. A Deployment in the files counts instead of that in the cluster.
+/// Returns the settings with which the operator would start. A Deployment in the files replaces the one in the cluster.
 pub(crate) async fn resolve(
     cluster: &ConnectedCluster,
     given: &GivenSettings,
@@ -82,7 +82,8 @@ pub(crate) async fn resolve(
         flags.extend(flags_among(operator.args.as_deref().unwrap_or_default()));
     }
     let mut settings = complete(flags, given, &cluster.namespace)?;
-    // The paths of a Deployment are in its pods. Its author must not choose which local files a command prints.
+    // The paths in a Deployment refer to files in its pods. The author of the Deployment must not choose which local files a command
+    // prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
     if !given.0.iter().any(is_given) && settings.components.templates_dir.take().is_some() {
         print_to_stderr(

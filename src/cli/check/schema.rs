@@ -28,7 +28,7 @@ static SCHEMAS: LazyLock<HashMap<String, Schema>> = LazyLock::new(|| {
     });
     schemas.collect()
 });
-/// Allows everything. A test ensures that each kind has a schema.
+/// The fallback schema, which allows everything. A test ensures that each kind has its own schema.
 static OPEN: Schema = Schema(Value::Null);
 
 /// Returns the name of a kind in URLs.
@@ -52,7 +52,7 @@ impl Schema {
         complete(&self.0, object);
     }
 
-    /// Returns what the schema does not allow.
+    /// Returns an error for each field that the schema does not allow.
     pub fn errors(&self, object: &Value) -> Vec<FieldError> {
         let mut errors = Vec::new();
         check(&self.0, object, &mut Path::default(), &mut errors);

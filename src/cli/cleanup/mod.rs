@@ -54,11 +54,11 @@ use crate::{
 const CONFIG: &str = "SriovOperatorConfig";
 /// How many requests run at the same time.
 const AT_ONCE: usize = 16;
-/// How often the command checks what is left.
+/// How often the command checks for remaining objects.
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// How long the command is silent while it waits for an operator.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The defaults of the operator.
+/// The default durations of the operator's leader election.
 const ELECTION: LeaderElection = LeaderElection {
     lease_duration: Duration::from_secs(15),
     renew_deadline: Duration::from_secs(10),
@@ -92,7 +92,6 @@ pub(crate) struct CleanupCommand {
 }
 
 impl CleanupCommand {
-    /// Runs the command.
     pub(crate) fn run(&self) -> Result<()> {
         process::runtime()?.block_on(self.clean())
     }
@@ -139,7 +138,7 @@ struct Cleaner {
     namespace: String,
     secrets: SecretNames,
     dry_run: bool,
-    /// The config as an owner. Without a uid if there is none.
+    /// The owner reference to the config. The uid is empty if there is no config.
     owner: OwnerReference,
     /// The steps that were printed. Each is printed once.
     steps: BTreeSet<String>,
@@ -230,7 +229,7 @@ impl Cleaner {
         loop {
             let leads = !may_lead || *leadership.borrow_and_update() == Leadership::Leading;
             let mut problems = Vec::new();
-            // An operator that does not finish gets half of the time.
+            // If the running operator has not finished after half of the timeout, this process deletes the objects too.
             if leads || began.elapsed() >= timeout / 2 {
                 problems = self.tear_down().await;
             }
@@ -238,7 +237,7 @@ impl Cleaner {
             if problems.is_empty() {
                 problems = unreadable;
             }
-            // Nobody else deletes the objects, and waiting brings no right.
+            // Waiting does not help if no operator runs and all problems are missing rights.
             let lacks_rights = leads
                 && !problems.is_empty()
                 && problems.iter().all(|problem| problem.is_forbidden)
@@ -325,7 +324,7 @@ impl Cleaner {
         self.read(&self.namespaced(), "Lease", LEASE_NAME).await
     }
 
-    /// Deletes the Lease, unless an operator holds it. It delays nothing, so a missing right is no problem.
+    /// Deletes the Lease, unless an operator holds it. Ignores errors, because a remaining Lease blocks nothing.
     async fn delete_lease(&mut self) {
         let Ok(Some(lease)) = self.lease().await else {
             return;

@@ -1,5 +1,5 @@
-//! Removes the changes of the operator from Nodes and MachineConfigPools: a label, annotations, and the cordon or the pause of a drain that
-//! did not end. Without an operator, nobody else removes it.
+//! Removes the changes of the operator from Nodes and MachineConfigPools: a label, annotations, and the cordon or the pause of a drain
+//! that did not end. Without an operator, nobody else removes them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -138,7 +138,7 @@ impl Cleaner {
         let params = ListParams::default();
         let pools = match call("list", "MachineConfigPools", api.list_metadata(&params)).await {
             Ok(pools) => pools.items,
-            // An operator without that right has paused none.
+            // If the operator lacks this right, it has paused no pool.
             Err(error) if error.is_forbidden() => return,
             Err(error) => return self.problems.push(error.into()),
         };

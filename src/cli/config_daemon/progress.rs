@@ -1,4 +1,4 @@
-//! The next step of a config daemon for the commands: the answer of [`NodeStateSummary`], with the whole text of an error.
+//! The progress of a config daemon as the commands show it. Unlike [`NodeStateSummary`], it contains the whole text of an error.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ use crate::{
     stores::NodeStateSummary,
 };
 
-/// The commands report a config daemon earlier than the operator, because their user looks for a problem and no alert fires. A node
-/// needs less time to restart.
+/// The time without progress after which the commands report a config daemon. It is longer than the restart of a node. It is shorter
+/// than the operator's default timeout, because a command fires no alert.
 const QUIET: ProgressTimeout = ProgressTimeout(Duration::from_secs(600));
 
 /// The progress of the config daemon of a node.
@@ -80,7 +80,8 @@ pub(crate) fn reported_error(state: &SriovNetworkNodeState) -> Option<&str> {
     errors.find(|error| !error.is_empty())
 }
 
-/// Returns true if the condition `Degraded` is True. Only the operator knows its time limit for a node.
+/// Returns true if the condition `Degraded` is True. The commands need this condition, because only the operator knows its progress
+/// timeout.
 pub(crate) fn is_degraded(state: &SriovNetworkNodeState) -> bool {
     find_degraded(state).is_some()
 }

@@ -56,7 +56,7 @@ impl DiffCluster {
             platform: Platform::default(),
             live: BTreeMap::new(),
         };
-        // The networks of pods are all `NetworkAttachmentDefinition`s.
+        // The kind `Pod` makes `read_each` read all `NetworkAttachmentDefinition`s.
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
         let kinds = kinds.into_iter().chain(["Pod"]).collect();
         read_each(connected, &kinds, |object| cluster.insert(object)).await?;
@@ -111,7 +111,7 @@ impl DiffCluster {
         let stored = self.state.stored(object);
         let mut metadata =
             stored.map_or_else(|| json!({"uid": NEW_UID}), |it| it["metadata"].clone());
-        // The state decides which annotations stay.
+        // `ClusterState::insert` decides which of the stored annotations stay.
         json_patch::merge(&mut metadata, &json!({"annotations": null}));
         json_patch::merge(&mut metadata, &object["metadata"]);
         object["metadata"] = metadata;

@@ -28,7 +28,7 @@ use crate::{
 
 /// How many objects are read at the same time.
 const AT_ONCE: usize = 16;
-/// Stands for a value that the operator creates when it runs.
+/// The placeholder for a value that the operator creates when it runs.
 const CREATED: &str = "(created by the operator)";
 
 /// The action of the operator on one object.
@@ -191,7 +191,7 @@ fn published(live: LiveWebhookConfiguration) -> Option<String> {
     String::from_utf8(live.ca_bundle?).ok()
 }
 
-/// Names the CA bundle of a webhook if the operator creates it.
+/// Sets the placeholder [`CREATED`] as the `caBundle` of each webhook that has none yet.
 fn name_new_bundle(preview: &mut Preview) {
     let Some(after) = &mut preview.after else {
         return;

@@ -100,7 +100,7 @@ pub(super) async fn compare(
     Ok(())
 }
 
-/// Reads the MachineConfigs for hardware offload. The others are large.
+/// Reads only the MachineConfigs for hardware offload, because the others are large.
 async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, DynamicObject>> {
     let api = Kind::MACHINE_CONFIG.api(&cluster.client, "");
     let params = ListParams::default();

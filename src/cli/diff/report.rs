@@ -113,7 +113,7 @@ impl ObjectChange {
         format!("{action} {}\n", self.name())
     }
 
-    /// Returns a unified diff. Other programs know a missing object by the name `/dev/null`.
+    /// Returns a unified diff. A missing object has the name `/dev/null`, as other diff programs expect.
     fn diff(&self, colors: bool) -> Result<String> {
         let yaml = |object: &Option<Value>| -> Result<String> {
             let Some(object) = object else {
@@ -150,7 +150,7 @@ impl ObjectChange {
     }
 }
 
-/// Removes what is no part of the desired state.
+/// Removes the status and the metadata that the API server sets.
 fn without_volatile(mut object: Value) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.remove("status");

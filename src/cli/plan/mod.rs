@@ -56,7 +56,6 @@ pub(crate) struct PlanCommand {
 }
 
 impl PlanCommand {
-    /// Runs the command.
     pub(crate) fn run(&self) -> Result<()> {
         let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
         let report = match self.source.dumped()? {

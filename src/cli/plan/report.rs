@@ -47,7 +47,7 @@ struct EffectCounts {
     configure: usize,
     fail: usize,
     nothing: usize,
-    /// The nodes with a worse effect that is possible, which also count for their certain effect.
+    /// The nodes for which a worse effect is possible. They are also counted under their certain effect.
     unclear: usize,
 }
 

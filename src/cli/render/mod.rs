@@ -105,7 +105,6 @@ fn component_names() -> clap::builder::PossibleValuesParser {
 }
 
 impl RenderCommand {
-    /// Runs the command.
     pub(crate) fn run(self) -> Result<()> {
         let output = self.output;
         let (objects, notes) = self.rendered()?;

@@ -43,7 +43,8 @@ use crate::{
 /// The most config daemons whose log is read.
 const MAX_LOGS: usize = 5;
 
-/// The objects from which the report is created. Those without a comment are in the namespace of the operator.
+/// The objects from which the report is created. Namespaced objects are from the namespace of the operator, unless the comment of the
+/// field says otherwise.
 #[derive(Clone, Debug)]
 pub(crate) struct StatusObjects {
     pub(crate) now: Timestamp,
@@ -76,7 +77,7 @@ pub(crate) struct StatusObjects {
 /// An object of which only the metadata is read.
 pub(crate) type Metadata = PartialObjectMeta<DynamicObject>;
 
-/// Reads everything.
+/// Reads all objects that the report needs.
 pub(crate) async fn gather(
     cluster: &ConnectedCluster,
     secret_names: &SecretNames,

@@ -65,7 +65,6 @@ pub(crate) struct StatusCommand {
 }
 
 impl StatusCommand {
-    /// Runs the command.
     pub(crate) fn run(&self) -> Result<()> {
         process::runtime()?.block_on(self.show())
     }

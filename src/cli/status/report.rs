@@ -55,7 +55,6 @@ pub(crate) struct StatusReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct StatusProblem {
     pub(crate) what: String,
-    /// The remedy.
     pub(crate) remedy: String,
 }
 

@@ -40,7 +40,7 @@ fn names(gates: &Value, on: bool) -> Result<String, Error> {
     })
 }
 
-/// Moves the nodes and networks to the end that need no attention.
+/// Sorts the nodes or networks that need attention before the others.
 fn unsettled_first(list: &Value) -> Result<Vec<Value>, Error> {
     let mut list: Vec<Value> = list.try_iter()?.collect();
     list.sort_by_cached_key(|item| {
@@ -65,7 +65,7 @@ fn left(until: &str, now: Timestamp) -> String {
     }
 }
 
-/// Returns the time between two moments in its largest unit.
+/// Returns the time between `at` and `now`, such as `90 s` or `5 h`.
 fn distance(at: &str, now: Timestamp) -> String {
     let Ok(at) = at.parse::<Timestamp>() else {
         return "-".to_owned();

@@ -13,7 +13,7 @@ use crate::{
     field_error::annotation_path,
 };
 
-/// A node drains again and again if there are so many drains within an hour. After this time, the API server deletes an Event.
+/// The number of `DrainStarted` Events from which the command reports repeated drains. The API server keeps an Event for an hour.
 const MANY_DRAINS: usize = 3;
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -26,7 +26,7 @@ use crate::{
 
 /// The most different networks that are read.
 const MAX_NETWORKS: usize = 20;
-/// The number of nodes in one answer of the API server, and the most answers.
+/// The number of nodes in one page of a list, and the most pages that are read.
 const NODES_PER_PAGE: u32 = 250;
 const MAX_PAGES: usize = 40;
 /// The most nodes whose pods are read.
