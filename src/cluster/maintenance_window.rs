@@ -58,7 +58,7 @@ impl MaintenanceWindow {
         Ok(Self(windows))
     }
 
-    /// Returns whether a window is open at a time.
+    /// Returns the state at `now`: open with the closing time, or closed with the next opening time.
     pub fn state(&self, now: Timestamp) -> WindowState {
         let mut closes = None;
         let mut opens: Option<Zoned> = None;
@@ -76,7 +76,7 @@ impl MaintenanceWindow {
         match (closes, opens) {
             (Some(closes), _) => WindowState::Open { closes },
             (None, Some(opens)) => WindowState::Closed { opens },
-            // Only at the end of the calendar.
+            // This happens only near the latest possible timestamp.
             (None, None) => WindowState::Closed {
                 opens: Timestamp::MAX.to_zoned(TimeZone::UTC),
             },
@@ -132,7 +132,7 @@ impl WeeklyWindow {
         })
     }
 
-    /// Returns the begin and the end of the window from yesterday on.
+    /// Returns the begin and the end of each occurrence of the window, from yesterday on.
     fn periods(&self, now: Timestamp) -> impl Iterator<Item = (Timestamp, Timestamp)> {
         let today = self.zone.to_datetime(now).date();
         let days = (-1..=DAYS_AHEAD).filter_map(move |day| today.checked_add(day.days()).ok());

@@ -83,7 +83,6 @@ impl Cluster {
         self.nodes.insert(name, labels, provider_id);
     }
 
-    /// Removes a node.
     pub fn remove_node(&mut self, name: &str) {
         self.nodes.remove(name);
     }
@@ -107,7 +106,6 @@ impl Cluster {
         }
     }
 
-    /// Removes a node state.
     pub fn remove_state(&mut self, name: &str) {
         self.states.remove(name);
         self.in_progress.remove(name);
@@ -134,12 +132,10 @@ impl Cluster {
         }
     }
 
-    /// Removes a policy.
     pub fn remove_policy(&mut self, name: &str) {
         self.policies.remove(name);
     }
 
-    /// Removes all policies.
     #[cfg(test)]
     pub fn remove_policies(&mut self) {
         self.policies.clear();
@@ -163,7 +159,6 @@ impl Cluster {
         self.daemon_settings = settings;
     }
 
-    /// Returns the settings of the config daemon.
     pub fn daemon_settings(&self) -> DaemonSettings {
         self.daemon_settings
     }
@@ -178,7 +173,7 @@ impl Cluster {
         self.states.get(node).map(AsRef::as_ref)
     }
 
-    /// Returns the NICs of a node, for use without the cluster.
+    /// Returns the NICs of a node as a shared list, which does not borrow the cluster.
     pub fn shared_nics(&self, node: &str) -> Arc<[Nic]> {
         self.states.get(node).cloned().unwrap_or_default()
     }
@@ -188,7 +183,7 @@ impl Cluster {
         self.states.keys().filter_map(|name| self.nodes.get(name))
     }
 
-    /// Returns the names of the nodes that config daemons configure, sorted.
+    /// Returns the names of the nodes whose `syncStatus` is `InProgress`, sorted.
     pub fn in_progress(&self) -> impl ExactSizeIterator<Item = &str> {
         self.in_progress.iter().map(AsRef::as_ref)
     }

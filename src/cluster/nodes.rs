@@ -8,7 +8,7 @@ use std::{
 
 /// A label as `key=value`, which is unambiguous because keys contain no `=`.
 ///
-/// All nodes with a label share its text, so that two labels are equal if their addresses are.
+/// All nodes with a label share its text, so that two labels are equal if their memory addresses are.
 type Label = Arc<str>;
 
 /// The parts of a Node that admission and the controllers need.
@@ -16,7 +16,7 @@ type Label = Arc<str>;
 pub struct Node {
     name: Arc<str>,
     provider_id: Box<str>,
-    /// Sorted by address.
+    /// Sorted by memory address.
     labels: Box<[Label]>,
 }
 
@@ -153,7 +153,8 @@ impl Nodes {
         self.by_name.is_empty()
     }
 
-    /// Looks up the labels of a node selector. Returns `None` if no node has one of them, so that the selector selects no node.
+    /// Looks up the labels of a node selector. Returns `None` if one of the labels is on no node, because the selector then selects no
+    /// node.
     pub fn selection(&self, selector: &BTreeMap<String, String>) -> Option<NodeSelection> {
         let labels = selector.iter().map(|(key, value)| {
             let known = self.by_label.get_key_value(&*label_text(key, value));
