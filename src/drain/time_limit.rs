@@ -20,13 +20,13 @@ pub struct TimeLimit {
 }
 
 impl TimeLimit {
-    /// Returns the time that is left. A start in the future comes from another clock.
+    /// Returns the time that is left. A start in the future counts as now, because the clock of another leader can be ahead.
     pub fn left(&self, now: Timestamp) -> Duration {
         let elapsed = span(self.since, now);
         self.timeout.after.saturating_sub(elapsed)
     }
 
-    /// Returns what happens after the time limit. `reason` says why pods do not stop.
+    /// Returns the message about an exceeded time limit. `reason` says why pods do not stop.
     pub fn exceeded(&self, reason: Option<&str>) -> String {
         let Self {
             pool,

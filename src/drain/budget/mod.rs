@@ -1,7 +1,7 @@
 //! The drain budget: which nodes may drain now, so that no pool exceeds its `maxUnavailable`.
 //!
-//! [`DrainBudget`] keeps what is known of each node. Every answer is computed anew from all nodes, which takes less than a
-//! millisecond for ten thousand nodes, and a drain takes minutes.
+//! [`DrainBudget`] keeps the labels and the drain progress of each node. It computes each decision from all nodes. This takes less than
+//! a millisecond for ten thousand nodes, while a drain takes minutes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -177,8 +177,8 @@ impl DrainBudget {
         self.next_nodes()
     }
 
-    /// Asks whether a node may drain. If it may, it counts as draining until its node state shows the end of the drain, or until
-    /// [`Self::give_back`]. Otherwise, the node waits.
+    /// Claims a share of the budget for a node. On success, the node counts as draining until its node state shows the end of the
+    /// drain, or until [`Self::give_back`]. Otherwise, the node waits.
     pub fn claim(&mut self, name: &str) -> Result<(), DrainDenial> {
         let known = self.nodes.get_key_value(name);
         let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
