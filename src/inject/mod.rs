@@ -192,7 +192,8 @@ fn inject_resources<'p>(
     Ok(record)
 }
 
-/// Returns the container with this name, or the first one without a name. The API server denies a pod without containers.
+/// Returns the container with this name, or the first container if no name is given. Returns `None` for a pod without containers, which
+/// the API server denies.
 fn container_for_devices<'s, 'a>(
     spec: &'s PodSpecParts<'a>,
     name: Option<&str>,

@@ -167,7 +167,7 @@ fn mount_state(container: &ContainerParts<'_>) -> MountState {
 
 /// Returns true if a path is equivalent to [`MOUNT_PATH`], such as `//etc/./podnetinfo`. A relative path starts at the root.
 fn is_mount_path(path: &str) -> bool {
-    // This is fast for nearly all paths.
+    // Nearly all paths fail this fast check.
     if !path.contains(VOLUME) {
         return false;
     }
@@ -182,8 +182,8 @@ fn is_mount_path(path: &str) -> bool {
     parts.iter().eq(&["etc", VOLUME])
 }
 
-/// Returns the files with the hugepages of a container: its requests and limits for each page size. The API server denies a
-/// container with a longer name later, so that such a name is not repeated in each file.
+/// Returns the files with the hugepages of a container: its requests and limits for each page size. Returns no files if the name of the
+/// container is too long, because each file would repeat the name. The API server denies such a pod later.
 fn hugepages<'s>(container: &'s ContainerParts<'_>) -> Vec<VolumeItem<'s>> {
     let mut items = Vec::new();
     let Some(resources) = &container.resources else {

@@ -102,7 +102,7 @@ impl<'v> NodeLabels<'v> {
             patch.create(PodPart::NodeSelector, &labels);
             return warnings;
         };
-        // The pod can have many labels as well, so that a search in a list would take minutes.
+        // Uses a map, because the pod can have many labels as well, and searches in a list would take minutes.
         let own: HashMap<&str, &str> = own.iter().collect();
         for (key, (value, nad)) in &self.required {
             let current = own.get(*key).copied().and_then(string);
