@@ -192,7 +192,7 @@ pub fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
     Ok(elements)
 }
 
-/// Decodes a list or an object. Denies a string first, because serde needs long to quote all of it in its error.
+/// Decodes a list or an object. Fails early for a string, because serde is slow to quote a long string in its error.
 pub fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
     if json.trim_ascii_start().starts_with('"') {
         return Err(serde_json::Error::custom("invalid type: string"));
