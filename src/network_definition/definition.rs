@@ -25,7 +25,7 @@ pub const OWNER_ANNOTATION: &str = "sriovnetwork.openshift.io/owner-ref";
 pub const LAST_NAMESPACE_ANNOTATION: &str =
     "operator.sriovnetwork.openshift.io/last-network-namespace";
 
-/// Differs in each process, so that nobody can look for two texts with one fingerprint.
+/// The hasher for fingerprints. Its key is random in each process, so that nobody can search for two texts with the same fingerprint.
 static FINGERPRINTS: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// The settings that apply to all networks.
@@ -56,7 +56,6 @@ impl NetworkSettings {
 /// The `NetworkAttachmentDefinition` that a network needs. It has the name of the network.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct WantedNad {
-    /// The network.
     pub network: NetworkRef,
     /// The namespace of the `NetworkAttachmentDefinition`.
     pub namespace: String,
@@ -66,12 +65,13 @@ pub struct WantedNad {
     pub config: String,
     /// The uid of the network, if both are in one namespace, because an owner has to be in the namespace of its objects.
     pub owner_uid: Option<String>,
-    /// The labels and annotations that it has from the network.
+    /// The labels and annotations that are copied from the network.
     pub metadata: PassedMetadata,
 }
 
 impl WantedNad {
-    /// Derives it from the spec of a network, which is null if the network has none. A network that is not stored has no uid.
+    /// Derives the `NetworkAttachmentDefinition` from the spec of a network. `spec` is null if the network has none, and `uid` is
+    /// `None` if the network is not stored.
     ///
     /// # Errors
     /// Every error of the spec.
@@ -136,7 +136,8 @@ impl WantedNad {
         })
     }
 
-    /// Adds labels and annotations of the network. An annotation that names a resource would give pods devices of other networks.
+    /// Adds the labels and annotations of the network. Drops annotations that name a resource, because they would give pods devices of
+    /// other networks.
     #[must_use]
     pub fn with_metadata(mut self, metadata: PassedMetadata, settings: &NetworkSettings) -> Self {
         self.metadata = metadata;
@@ -146,7 +147,7 @@ impl WantedNad {
         self
     }
 
-    /// The object, with only the fields that the operator owns.
+    /// Returns the object, with only the fields that the operator owns.
     pub fn object(&self) -> Value {
         let mut annotations = json!(self.metadata.annotations);
         annotations[OWNER_ANNOTATION] = self.network.to_string().into();
@@ -178,12 +179,12 @@ impl WantedNad {
     }
 }
 
-/// Returns a number that stands for a value in this process, so that the value itself can be dropped.
+/// Returns a hash of a value, so that the caller can drop the value. The hash is valid only in this process.
 pub fn fingerprint(value: impl Hash) -> u64 {
     FINGERPRINTS.hash_one(value)
 }
 
-/// The fingerprint of a CNI configuration. It is the same for the same JSON in another layout.
+/// Returns the fingerprint of a CNI configuration. It is the same for the same JSON in another layout.
 pub fn config_fingerprint(config: &str) -> u64 {
     if has_more_values(config, MAX_VALUES) {
         return fingerprint(config);

@@ -1,5 +1,5 @@
-//! Turns a `SriovNetwork`, `SriovIBNetwork` or `OVSNetwork` into a `NetworkAttachmentDefinition`. Pure. Admission denies a
-//! network with the same functions that the controller uses.
+//! Turns a `SriovNetwork`, `SriovIBNetwork` or `OVSNetwork` into a `NetworkAttachmentDefinition`, with pure functions. Admission denies
+//! a network with the same functions that the controller uses.
 //!
 //! ```text
 //! spec ----> config (CNI configuration, json) -> definition (name, namespace, annotations, owner)
@@ -34,10 +34,9 @@ pub enum NetworkKind {
 }
 
 impl NetworkKind {
-    /// Every kind.
     pub const ALL: [Self; 3] = [Self::Sriov, Self::Ib, Self::Ovs];
 
-    /// The kind's name.
+    /// Returns the value of the field `kind`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Sriov => "SriovNetwork",
@@ -46,12 +45,12 @@ impl NetworkKind {
         }
     }
 
-    /// The kind of that name.
+    /// Parses the value of the field `kind`.
     pub fn parse(kind: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|known| known.as_str() == kind)
     }
 
-    /// The plural, which is a part of URL paths.
+    /// Returns the plural, which is a part of URL paths.
     pub fn plural(self) -> &'static str {
         match self {
             Self::Sriov => "sriovnetworks",
@@ -64,11 +63,8 @@ impl NetworkKind {
 /// A network by kind and name.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct NetworkRef {
-    /// Its kind.
     pub kind: NetworkKind,
-    /// Its namespace.
     pub namespace: String,
-    /// Its name.
     pub name: String,
 }
 

@@ -33,7 +33,7 @@ pub struct PassedMetadata {
 }
 
 impl PassedMetadata {
-    /// Chooses from the labels and annotations of a network.
+    /// Keeps the labels and annotations of a network whose keys are not excluded.
     pub fn new(
         mut labels: BTreeMap<String, String>,
         mut annotations: BTreeMap<String, String>,

@@ -178,7 +178,7 @@ impl<'a> JsonFields<'a> {
     }
 }
 
-/// The text of a field that contains JSON, unless it is blank.
+/// Returns the text of a field, unless it is blank.
 fn non_blank(text: Option<&str>) -> Option<&str> {
     text.filter(|text| !text.trim_ascii().is_empty())
 }
