@@ -60,7 +60,7 @@ impl SelectedNode {
     /// Computes the desired state of the node. `stored` is the spec of its node state, of which a node without reported NICs keeps a
     /// part.
     ///
-    /// This takes long if the node reports many NICs. So it uses no cluster, which would be locked meanwhile.
+    /// This takes long if the node reports many NICs. It uses copies of the data, so that the cluster is not locked meanwhile.
     pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
         let policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
         plan(&NodeView {

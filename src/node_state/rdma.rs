@@ -1,4 +1,4 @@
-//! The RDMA mode of a node: that of the one pool that selects it.
+//! The RDMA mode of a node, which comes from the pool that selects the node.
 
 use crate::cluster::pool::Pool;
 

@@ -25,7 +25,7 @@ use crate::{
 pub struct Resource {
     /// The name without the prefix.
     pub resource_name: String,
-    /// If the device plugin does not report the NUMA nodes of the devices.
+    /// True if the device plugin does not report the NUMA nodes of the devices.
     #[serde(skip_serializing_if = "is_false")]
     pub exclude_topology: bool,
     pub selectors: Selectors,

@@ -33,7 +33,7 @@ pub struct Selectors {
     /// Selects only RDMA devices. `None` means false.
     #[serde(rename = "IsRdma", skip_serializing_if = "Option::is_none")]
     pub is_rdma: Option<bool>,
-    /// If pods get `/dev/vhost-net`. `None` means false.
+    /// True if pods get `/dev/vhost-net`. `None` means false.
     #[serde(rename = "NeedVhostNet", skip_serializing_if = "Option::is_none")]
     pub need_vhost_net: Option<bool>,
     /// The kind of vDPA device.
