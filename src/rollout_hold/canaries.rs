@@ -27,7 +27,7 @@ pub(super) struct CanaryGroup<'a> {
 }
 
 impl<'a> CanaryGroup<'a> {
-    /// Decides about the free nodes and the marks.
+    /// Releases or holds the nodes in `free`, and decides how the marks of the canaries change.
     pub(super) fn decide(
         mut self,
         settings: &RolloutSettings,
@@ -74,7 +74,7 @@ impl<'a> CanaryGroup<'a> {
         }
     }
 
-    /// Adds canaries until there are enough. Nodes that are ready come first, because another one cannot show if the change works.
+    /// Adds canaries until there are enough. Prefers ready nodes, because a node that is not ready cannot show if the change works.
     fn choose(&mut self, count: usize) {
         let missing = count.saturating_sub(self.canaries.len());
         let mut candidates = self.free.clone();

@@ -15,7 +15,7 @@ use crate::cluster::{
 #[derive(Debug)]
 pub struct CurrentHolds<'a> {
     pools: &'a [Pool],
-    /// Those of the pools, in the same order, and the one of the config at the end.
+    /// The holds of the pools in the order of `pools`, followed by the hold of the config.
     holds: Vec<CurrentHold>,
 }
 

@@ -19,13 +19,13 @@ pub struct PendingChange {
     pub needs_drain: Option<bool>,
 }
 
-/// How far the config daemon of a node is.
+/// The progress of the config daemon of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum CanaryProgress {
     /// The node is configured, and does not drain.
     #[default]
     Ready,
-    /// The config daemon or the operator works on the node. Without a change, it has failed at this time.
+    /// The config daemon or the operator works on the node. Without progress, the node counts as failed at `fails_at`.
     Working { fails_at: Option<Timestamp> },
     /// The config daemon reports an error, or makes no progress.
     Failed { reason: String },
@@ -76,9 +76,9 @@ pub struct RolloutDecisions<'a> {
     /// The nodes with a pending change, and the held ones.
     pub nodes: BTreeMap<&'a str, HoldDecision>,
     pub marks: Vec<(&'a str, MarkChange)>,
-    /// The nodes that are held because nobody knows if they need a drain.
+    /// The nodes that are held only because it is not known yet if they need a drain.
     pub unclear: Vec<&'a str>,
-    /// When another decision is possible although nothing changes in the cluster.
+    /// The next time at which the decision can change without a change in the cluster.
     pub next: Option<Timestamp>,
 }
 

@@ -10,13 +10,13 @@ use super::reported::ReportedPf;
 pub enum NodeEffect {
     #[default]
     Nothing,
-    /// It configures the node without a drain.
+    /// The config daemon configures the node without a drain.
     Configure,
-    /// It configures the node after the eviction of the pods that use virtual functions.
+    /// The config daemon configures the node after the eviction of the pods that use virtual functions.
     Drain,
-    /// It restarts the node after the eviction of all pods.
+    /// The config daemon restarts the node after the eviction of all pods.
     Restart,
-    /// It reports an error and does not change the node.
+    /// The config daemon reports an error and does not change the node.
     Fail,
 }
 

@@ -24,7 +24,7 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
     };
     let (stored, new) = (mode(view.before), mode(view.after));
     let reported = view.reported.rdma_mode.as_deref().map(str::to_owned);
-    // A stored mode may not apply yet.
+    // The node may not have applied the stored mode yet.
     let old = if stored == new && new.is_some() && reported.is_some() {
         reported
     } else {

@@ -12,7 +12,7 @@ pub struct RolloutView<'a> {
     pub reported: &'a ReportedNode,
     /// The stored spec of the node state.
     pub before: &'a SriovNetworkNodeStateSpec,
-    /// The spec to come.
+    /// The new spec.
     pub after: &'a SriovNetworkNodeStateSpec,
     /// True if a setting in the spec changes, so that the config daemon compares the node with it.
     pub is_spec_changed: bool,

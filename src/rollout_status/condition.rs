@@ -35,8 +35,8 @@ impl ConditionKind {
         }
     }
 
-    /// Returns true if the upstream operator writes this condition to node states. This operator replaces it, but not the config
-    /// daemon, which writes the others.
+    /// Returns true for the conditions that the upstream operator writes to node states. This operator overwrites them. It does not
+    /// overwrite the other conditions if the config daemon writes them.
     pub(super) fn is_about_drain(self) -> bool {
         matches!(
             self,

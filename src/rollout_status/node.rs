@@ -80,7 +80,7 @@ pub struct NodeProgress<'a> {
     pub name: &'a str,
     pub report: &'a DaemonReport,
     pub drain: DrainPhase,
-    /// When the node state has changed last, if that is too long ago.
+    /// The time of the last change of the node state, if the progress timeout has expired.
     pub stalled_since: Option<Timestamp>,
 }
 
