@@ -118,7 +118,7 @@ fn ca_bundle(text: &str) -> Result<String, &'static str> {
     Ok(pem)
 }
 
-/// Later dates do not fit into every certificate.
+/// The longest lifetime of a CA, because later dates do not fit into every certificate.
 const LONGEST_LIFETIME: Duration = Duration::from_secs(36_500 * 86_400);
 
 /// How long the certificates of the operator are valid.

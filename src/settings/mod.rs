@@ -88,7 +88,7 @@ impl Settings {
             "openshift-multus".clone_into(multus_namespace);
         }
         self.admission.check()?;
-        // Only changed templates can mount the file.
+        // Dedicated servers have the file of the client CA only if custom templates mount it.
         let is_dedicated = self.components.serving == AdmissionServing::Dedicated;
         if is_dedicated
             && self.components.templates_dir.is_none()

@@ -181,7 +181,7 @@ pub(super) fn absolute_path(text: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Parses an image reference. The API server accepts blanks, but the pod never starts.
+/// Parses an image reference. Denies white space, because the API server accepts it but the pod never starts.
 pub(super) fn image(text: &str) -> Result<String, &'static str> {
     if text.contains(char::is_whitespace) {
         Err("must be an image reference without blanks")
