@@ -16,7 +16,8 @@ use crate::{
 const MAX_TEXT: usize = 1024;
 /// The most bytes of all keys and texts in the spec of a policy or the config.
 const MAX_SMALL_SPEC: usize = 64 * 1024;
-/// The same for a pool, which can name thousands of nodes, and for a network, which contains configurations of CNI plugins.
+/// The most bytes in the spec of a pool or a network. A pool can name thousands of nodes, and a network contains configurations of CNI
+/// plugins.
 const MAX_LARGE_SPEC: usize = 256 * 1024;
 /// The most entries of all lists and objects in a spec.
 const MAX_ENTRIES: usize = 10_000;

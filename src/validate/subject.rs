@@ -85,7 +85,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Returns true if only the annotations of the stored object differ.
+    /// Returns true if the annotations differ from those of the stored object.
     pub(super) fn has_new_annotations(&self) -> bool {
         self.old_annotations
             .is_some_and(|old| old != self.annotations)

@@ -114,7 +114,7 @@ impl Validation {
         self.admitted.as_ref().filter(|_| self.is_allowed())
     }
 
-    /// Returns `status.message` of a denial: about 20 errors on one line, and the number of the rest.
+    /// Returns `status.message` of a denial: at most 20 errors on one line, and the number of the rest.
     pub fn status_message(&self) -> String {
         join_errors(&self.errors, self.more_errors)
     }

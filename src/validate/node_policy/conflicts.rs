@@ -40,7 +40,7 @@ impl<'a> OtherPolicies<'a> {
     /// Returns the policies that select a node.
     pub(crate) fn on(&self, node: &Node) -> Vec<&'a ParsedPolicy> {
         let selecting = self.0.iter().filter(|(nodes, _)| nodes.selects(node));
-        // A list that grows for each node takes a sixth of a validation.
+        // Allocates once, because growing the list for each node takes a sixth of the time of a validation.
         let mut policies = Vec::with_capacity(self.0.len());
         policies.extend(selecting.map(|(_, policy)| *policy));
         policies
@@ -119,7 +119,8 @@ impl<'a> Conflicts<'a> {
         }
         let selector = self.policy.nics();
         let own = selector.claimed_vfs(place.nic);
-        // `consistency` already compares the entries with the same name. Owned claims come from several names of one NIC.
+        // `consistency` already compares the entries with the same name. The claims are `Cow::Owned` only if several
+        // names of the NIC match.
         if let Some(Cow::Owned(claims)) = &own {
             for (earlier, later) in claims.overlaps() {
                 if !self.count_overlap() {

@@ -61,7 +61,7 @@ pub(crate) fn check<'a>(
                 reported.push((node, nics));
                 names.search(node.name(), nics);
                 rollout.add_selected(node, nics, &others);
-                // Most nodes are like the previous one. If that node has no conflict, they have none.
+                // Most nodes have the same NICs and policies as the previous one. If that node has no conflict, they have none either.
                 let is_compared = previous.is_some_and(|previous| previous.is_same(nics, &others))
                     && !conflicts.has_nic_conflict();
                 for nic in nics.iter().filter(|nic| selector.selects(nic)) {
@@ -198,7 +198,7 @@ struct NameCount<'a> {
 }
 
 impl<'a> NamePresence<'a> {
-    /// Searches no names if there are too many for this number of nodes.
+    /// Creates a counter for each name, or no counters if the searches would exceed [`MAX_SEARCHES`].
     fn new(selector: &'a NicQuery, nodes: usize) -> Self {
         let names = selector.names().map(|(name, entry)| NameCount {
             name,

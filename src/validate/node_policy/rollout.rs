@@ -28,7 +28,7 @@ pub(crate) struct PolicyRollout<'a> {
     old: Option<&'a ParsedPolicy>,
     cluster: &'a Cluster,
     groups: Vec<NodeGroup<'a>>,
-    /// There are more groups.
+    /// True if there are more than [`MAX_GROUPS`] groups.
     has_more: bool,
 }
 
