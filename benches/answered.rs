@@ -8,7 +8,8 @@ use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use sriov_operator::{
     admission::{
-        self, AdmissionRequest, AdmissionWebhook, Decision, DecisionResult, ReviewLimits, Undecided,
+        self, AdmissionRequest, AdmissionWebhook, Decision, DecisionError, DecisionResult,
+        ReviewLimits,
     },
     inject::{self, ControlSwitches, KnownNads, Nads},
     metrics::Metrics,
@@ -35,7 +36,7 @@ impl AdmissionWebhook for Injector {
 impl Injector {
     fn inject(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
         let Some(Ok(pod)) = admission::new_pod(request) else {
-            return Err(Undecided::Bug("no pod".to_owned()));
+            return Err(DecisionError::Bug("no pod".to_owned()));
         };
         Decision::from_injection(inject::decide(
             &pod,

@@ -11,9 +11,9 @@ use serde_json::Value;
 use sriov_operator::{
     api::SriovOperatorConfigSpec,
     inject::{self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition},
-    render::{self, Owners, Registration, RenderInput, Renderer},
+    render::{self, Owners, RenderInput, Renderer, WebhookRegistration},
     settings::Settings,
-    validate::{self, ResourceKind, Subject, ValidationSettings},
+    validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
 };
 
 use crate::{
@@ -171,10 +171,10 @@ fn rules() -> ValidationSettings {
     }
 }
 
-fn subject(object: &Value) -> Subject<'_> {
-    Subject {
+fn subject(object: &Value) -> ValidationSubject<'_> {
+    ValidationSubject {
         namespace: NAMESPACE,
-        ..Subject::new(ResourceKind::NodePolicy, object, None)
+        ..ValidationSubject::new(ResourceKind::NodePolicy, object, None)
     }
 }
 
@@ -218,7 +218,7 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
     }))?;
     let renderer = Renderer::embedded()?;
     Ok(Box::new(move || {
-        let registration = Registration::default();
+        let registration = WebhookRegistration::default();
         let facts = RenderInput {
             config: &spec,
             settings: &settings,

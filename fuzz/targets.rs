@@ -16,9 +16,9 @@ use sriov_operator::{
     field_error::join_errors,
     inject::{ControlSwitches, Injection, PodReview, match_condition, selection},
     metrics::Metrics,
-    render::{self, DesiredComponent, Owners, Registration, RenderInput, Renderer},
+    render::{self, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration},
     settings::Settings,
-    validate::{self, ResourceKind, Subject},
+    validate::{self, ResourceKind, ValidationSubject},
 };
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
@@ -175,7 +175,7 @@ pub(crate) fn validation(object: &Value, old: &Value, stored: &Value) {
             assert!(!error.to_string().contains(char::is_control));
         }
         for stored in [None, Some(old)] {
-            let subject = Subject::new(kind, object, stored);
+            let subject = ValidationSubject::new(kind, object, stored);
             if let Some(patch) = validate::default_node_policy(&subject) {
                 apply(&patch, object);
             }
@@ -217,7 +217,7 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
         ("RESOURCE_PREFIX", "openshift.io"),
     ]);
     let settings = Settings::from_variables(environment).unwrap();
-    let registration = Registration::default();
+    let registration = WebhookRegistration::default();
     let facts = RenderInput {
         config: &spec,
         settings: &settings,

@@ -20,11 +20,11 @@ const CHECK_TIMEOUT: Duration = Duration::from_millis(900);
 /// The result of a check. The error is a short sentence without secrets, because every client of the port can read it.
 pub type CheckResult = Result<(), String>;
 
-type Check = Box<dyn Fn() -> BoxFuture<'static, CheckResult> + Send + Sync>;
+type HealthCheck = Box<dyn Fn() -> BoxFuture<'static, CheckResult> + Send + Sync>;
 
 /// Named checks, which all have to succeed.
 #[derive(Default)]
-pub struct HealthChecks(Vec<(&'static str, Check)>);
+pub struct HealthChecks(Vec<(&'static str, HealthCheck)>);
 
 impl HealthChecks {
     /// Creates an empty set of checks, which always succeeds.

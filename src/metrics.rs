@@ -33,7 +33,7 @@ macro_rules! metrics {
         pub struct Metrics {
             $(#[doc = $help] pub $field: LabeledMetric<$type, { labels(&[$(stringify!($label)),*]) }>,)*
             registry: Registry,
-            refresh: Mutex<Vec<Refresh>>,
+            refresh: Mutex<Vec<ScrapeHook>>,
         }
 
         impl Metrics {
@@ -96,7 +96,7 @@ metrics! {
 }
 
 /// A function that updates metrics before a scrape, such as the size of a store.
-type Refresh = Box<dyn Fn(&Metrics) + Send + Sync>;
+type ScrapeHook = Box<dyn Fn(&Metrics) + Send + Sync>;
 
 type LabelSet<const N: usize> = [(&'static str, Cow<'static, str>); N];
 

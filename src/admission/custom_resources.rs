@@ -7,7 +7,7 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 
 use super::{
-    decision::{Decision, Denial, StatusDetails, Undecided},
+    decision::{Decision, DecisionError, Denial, StatusDetails},
     review::{AdmissionRequest, Operation, ReviewObject},
     webhook::{AdmissionWebhook, DecisionResult},
 };
@@ -19,7 +19,7 @@ use crate::{
     render::VALIDATING_PATH,
     stores::{ClusterStores, StoreUnavailable},
     text::{json_error, shorten},
-    validate::{self, ResourceKind, Subject, Validation, ValidationSettings},
+    validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
 };
 
 /// Sets the defaults of new and changed custom resources.
@@ -59,7 +59,7 @@ impl ValidatingWebhook {
     }
 
     async fn validate(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
-        let unavailable = |error: StoreUnavailable| Undecided::Unavailable(error.to_string());
+        let unavailable = |error: StoreUnavailable| DecisionError::Unavailable(error.to_string());
         let mut is_listed = false;
         loop {
             let decision = self.validate_now(request, is_listed);
@@ -150,8 +150,8 @@ impl<'a> CustomResource<'a> {
         }))
     }
 
-    pub fn subject(&self) -> Subject<'_> {
-        Subject {
+    pub fn subject(&self) -> ValidationSubject<'_> {
+        ValidationSubject {
             kind: self.kind,
             name: self.metadata.name.as_deref().unwrap_or(&self.request.name),
             namespace: &self.request.namespace,
@@ -180,7 +180,7 @@ fn decode<T: DeserializeOwned>(part: &str) -> Result<T, serde_json::Error> {
 
 impl Decision {
     /// Creates the decision from the result of a validation.
-    pub fn from_validation(subject: &Subject<'_>, validation: &Validation) -> Self {
+    pub fn from_validation(subject: &ValidationSubject<'_>, validation: &Validation) -> Self {
         let warnings = validation.warnings();
         if validation.is_allowed() {
             return Self::allow_with(None, warnings);

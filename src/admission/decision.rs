@@ -104,7 +104,7 @@ pub struct StatusDetails {
 
 /// Why there is no decision. The request can be valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Undecided {
+pub enum DecisionError {
     /// A decision is not possible yet, for example because a cache is not filled. The API server tries again until its deadline.
     Unavailable(String),
     /// A bug of the operator. The failure policy decides.

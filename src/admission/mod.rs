@@ -21,7 +21,7 @@ mod turns;
 mod webhook;
 
 pub use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
-pub use decision::{Decision, Denial, StatusDetails, Undecided};
+pub use decision::{Decision, DecisionError, Denial, StatusDetails};
 pub(crate) use line_limit::LineLimit;
 pub use pods::{PodWebhook, new_pod};
 pub use review::{AdmissionRequest, Operation, ReviewObject};

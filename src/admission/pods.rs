@@ -6,7 +6,7 @@ use futures::{FutureExt, future::BoxFuture};
 use tracing::{Instrument, debug_span};
 
 use super::{
-    decision::{Decision, Denial, Undecided},
+    decision::{Decision, DecisionError, Denial},
     review::{AdmissionRequest, Operation},
     webhook::{AdmissionWebhook, DecisionResult},
 };
@@ -45,7 +45,7 @@ impl PodWebhook {
         if injection == Injection::UnknownNetwork {
             let listed = self.stores.list_unwatched();
             let listed = listed.instrument(debug_span!("list networks")).await;
-            let listed = listed.map_err(|error| Undecided::Unavailable(error.to_string()))?;
+            let listed = listed.map_err(|error| DecisionError::Unavailable(error.to_string()))?;
             injection = self.inject_with(request, Some(&listed))?;
         }
         Decision::from_injection(injection)
@@ -56,7 +56,7 @@ impl PodWebhook {
         &self,
         request: &AdmissionRequest<'_>,
         listed: Option<&Nads>,
-    ) -> Result<Injection, Undecided> {
+    ) -> Result<Injection, DecisionError> {
         let warnings = Vec::new();
         let pod = match new_pod(request) {
             Some(Ok(pod)) => pod,
@@ -74,7 +74,7 @@ impl PodWebhook {
             };
             inject::decide(&pod, nads, &switches.switches, &self.multus_namespace)
         });
-        injection.map_err(Undecided::Unavailable)
+        injection.map_err(DecisionError::Unavailable)
     }
 }
 
@@ -117,8 +117,8 @@ impl Decision {
                 let message = join_errors(&errors, 0);
                 Ok(Self::deny_with(Denial::bad_request(message), warnings))
             }
-            Injection::Bug(message) => Err(Undecided::Bug(message)),
-            Injection::UnknownNetwork => Err(Undecided::Bug(
+            Injection::Bug(message) => Err(DecisionError::Bug(message)),
+            Injection::UnknownNetwork => Err(DecisionError::Bug(
                 "a network is unknown although the networks were listed".to_owned(),
             )),
         }
@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn a_bug_of_the_injection_is_no_decision() {
         let bug = Injection::Bug("key must be a string".into());
-        let undecided = Undecided::Bug("key must be a string".into());
+        let undecided = DecisionError::Bug("key must be a string".into());
         assert_eq!(Decision::from_injection(bug), Err(undecided));
     }
 }

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use serde::de::IgnoredAny;
 
 use crate::{
-    json_scan::{Scanner, once, string},
+    json_scan::{Scanner, set_once, string},
     text::{json_error, quote},
 };
 
@@ -77,13 +77,13 @@ pub(super) struct InvalidReview {
 
 /// Decodes a review.
 pub(super) fn decode(body: &[u8]) -> Result<AdmissionRequest<'_>, InvalidReview> {
-    let text = std::str::from_utf8(body).unwrap_or_else(|_| valid_beginning(body));
+    let text = std::str::from_utf8(body).unwrap_or_else(|_| valid_utf8_prefix(body));
     let mut scanner = Scanner::new(text);
     let (mut version, mut kind) = (None, None);
     let mut fields = RequestFields::default();
     let scanned = scanner.members(|key, scanner| match key {
-        "apiVersion" => once(&mut version, scanner.value()?),
-        "kind" => once(&mut kind, scanner.value()?),
+        "apiVersion" => set_once(&mut version, scanner.value()?),
+        "kind" => set_once(&mut kind, scanner.value()?),
         "request" => fields.scan(scanner),
         _ => scanner.value().map(drop),
     });
@@ -114,7 +114,7 @@ pub(super) fn decode(body: &[u8]) -> Result<AdmissionRequest<'_>, InvalidReview>
     Err(InvalidReview { uid: None, reason })
 }
 
-fn valid_beginning(body: &[u8]) -> &str {
+fn valid_utf8_prefix(body: &[u8]) -> &str {
     body.utf8_chunks().next().map_or("", |chunk| chunk.valid())
 }
 
@@ -148,15 +148,15 @@ impl<'a> RequestFields<'a> {
             return scanner.value().map(drop);
         }
         scanner.members(|key, scanner| match key {
-            "uid" => once(&mut self.uid, scanner.value()?),
-            "kind" => once(&mut self.kind, scanner.value()?),
-            "subResource" => once(&mut self.sub_resource, scanner.value()?),
-            "name" => once(&mut self.name, scanner.value()?),
-            "namespace" => once(&mut self.namespace, scanner.value()?),
-            "operation" => once(&mut self.operation, scanner.value()?),
-            "dryRun" => once(&mut self.dry_run, scanner.value()?),
-            "object" => once(&mut self.object, ReviewObject::scan(scanner)?),
-            "oldObject" => once(&mut self.old_object, ReviewObject::scan(scanner)?),
+            "uid" => set_once(&mut self.uid, scanner.value()?),
+            "kind" => set_once(&mut self.kind, scanner.value()?),
+            "subResource" => set_once(&mut self.sub_resource, scanner.value()?),
+            "name" => set_once(&mut self.name, scanner.value()?),
+            "namespace" => set_once(&mut self.namespace, scanner.value()?),
+            "operation" => set_once(&mut self.operation, scanner.value()?),
+            "dryRun" => set_once(&mut self.dry_run, scanner.value()?),
+            "object" => set_once(&mut self.object, ReviewObject::scan(scanner)?),
+            "oldObject" => set_once(&mut self.old_object, ReviewObject::scan(scanner)?),
             _ => scanner.value().map(drop),
         })
     }
@@ -171,8 +171,8 @@ impl<'a> RequestFields<'a> {
         let (mut group, mut kind) = (None, None);
         if let Some(text) = self.kind {
             let scanned = Scanner::new(text).members(|key, scanner| match key {
-                "group" => once(&mut group, scanner.value()?),
-                "kind" => once(&mut kind, scanner.value()?),
+                "group" => set_once(&mut group, scanner.value()?),
+                "kind" => set_once(&mut kind, scanner.value()?),
                 _ => scanner.value().map(drop),
             });
             scanned.ok_or("kind")?;
@@ -210,8 +210,8 @@ impl<'a> ReviewObject<'a> {
         }
         let (mut metadata, mut spec) = (None, None);
         scanner.members(|key, scanner| match key {
-            "metadata" => once(&mut metadata, scanner.value()?),
-            "spec" => once(&mut spec, scanner.value()?),
+            "metadata" => set_once(&mut metadata, scanner.value()?),
+            "spec" => set_once(&mut spec, scanner.value()?),
             _ => scanner.value().map(drop),
         })?;
         let given = |part: Option<&'a str>| part.filter(|text| *text != "null");

@@ -33,12 +33,12 @@ use tracing::{Instrument, Level, debug, debug_span, enabled, error, info, warn};
 use super::{
     answer,
     body::{self, BodyBudget, ReceivedBody},
-    decision::{Decision, Denial, Undecided},
+    decision::{Decision, DecisionError, Denial},
     http_error::HttpError,
     line_limit::LineLimit,
     metrics::WebhookMetrics,
     review::{self, AdmissionRequest, InvalidReview},
-    turns::{Turns, run_beside_other_tasks},
+    turns::{ReviewTurns, run_beside_other_tasks},
     webhook::AdmissionWebhook,
 };
 use crate::{
@@ -89,9 +89,9 @@ struct RouterState {
     budget: BodyBudget,
     responses: BodyBudget,
     reviews: Semaphore,
-    large_reviews: Turns,
+    large_reviews: ReviewTurns,
     /// The reviews of expensive webhooks.
-    expensive_reviews: Turns,
+    expensive_reviews: ReviewTurns,
     lines: LineLimit,
     stop: CancellationToken,
 }
@@ -114,8 +114,8 @@ pub fn router(
         budget: BodyBudget::new(limits.body_bytes),
         responses: BodyBudget::new(limits.response_bytes),
         reviews: Semaphore::new(limits.reviews.min(Semaphore::MAX_PERMITS)),
-        large_reviews: Turns::default(),
-        expensive_reviews: Turns::default(),
+        large_reviews: ReviewTurns::default(),
+        expensive_reviews: ReviewTurns::default(),
         lines: LineLimit::new(),
         limits,
         stop,
@@ -279,8 +279,8 @@ impl WebhookRoute {
         let decision = AssertUnwindSafe(decision.instrument(span)).catch_unwind();
         match decision.await {
             Ok(Ok(decision)) => Ok(decision),
-            Ok(Err(Undecided::Unavailable(reason))) => Err(HttpError::Unavailable(reason)),
-            Ok(Err(Undecided::Bug(reason))) => {
+            Ok(Err(DecisionError::Unavailable(reason))) => Err(HttpError::Unavailable(reason)),
+            Ok(Err(DecisionError::Bug(reason))) => {
                 error!(
                     uid = &*request.uid,
                     webhook, reason, "failed to decide because of a bug"

@@ -27,7 +27,7 @@ const MAX_CLIENTS: usize = 4096;
 
 /// The turns of reviews. Clones share the turns.
 #[derive(Clone, Default)]
-pub(super) struct Turns(Arc<Mutex<WaitingReviews>>);
+pub(super) struct ReviewTurns(Arc<Mutex<WaitingReviews>>);
 
 #[derive(Default)]
 struct WaitingReviews {
@@ -45,23 +45,23 @@ struct WaitingReviews {
 struct ClientReviews {
     used: Duration,
     /// The waiting reviews by number.
-    waiting: BTreeMap<u64, oneshot::Sender<Turn>>,
+    waiting: BTreeMap<u64, oneshot::Sender<ReviewTurn>>,
 }
 
 /// A waiting review, which leaves the queue when this is dropped. An untrusted client can cancel thousands of reviews in a second. If
 /// they stayed in the queue, they would use memory and delay the other reviews of their address.
 struct QueuedReview<'a> {
-    turns: &'a Turns,
+    turns: &'a ReviewTurns,
     client: IpAddr,
     number: u64,
 }
 
 /// The turn of a review, which ends when this is dropped.
-struct Turn(Option<Turns>);
+struct ReviewTurn(Option<ReviewTurns>);
 
-impl Turns {
+impl ReviewTurns {
     /// Waits for a turn.
-    async fn next(&self, client: IpAddr) -> Turn {
+    async fn next(&self, client: IpAddr) -> ReviewTurn {
         let (number, turn, was_taken) = {
             let mut waiting = self.0.lock();
             let (number, turn) = waiting.add(client);
@@ -73,10 +73,10 @@ impl Turns {
             number,
         };
         if !was_taken {
-            self.pass_on();
+            self.grant_next_turn();
         }
         // Cannot fail, because the queue keeps the sender while the review waits.
-        turn.await.unwrap_or(Turn(None))
+        turn.await.unwrap_or(ReviewTurn(None))
     }
 
     /// Runs `work`. It has a turn only while it computes, and not while it waits, for example for the API server.
@@ -108,11 +108,11 @@ impl Turns {
     }
 
     /// Gives the turn to the next review that still waits.
-    fn pass_on(&self) {
+    fn grant_next_turn(&self) {
         loop {
             let next = self.0.lock().take();
             let Some(next) = next else { return };
-            match next.send(Turn(Some(self.clone()))) {
+            match next.send(ReviewTurn(Some(self.clone()))) {
                 Ok(()) => return,
                 Err(mut unused) => unused.0 = None,
             }
@@ -142,7 +142,7 @@ impl WaitingReviews {
     }
 
     /// Adds a review, and returns its number.
-    fn add(&mut self, client: IpAddr) -> (u64, oneshot::Receiver<Turn>) {
+    fn add(&mut self, client: IpAddr) -> (u64, oneshot::Receiver<ReviewTurn>) {
         let (sender, receiver) = oneshot::channel();
         self.last += 1;
         let number = self.last;
@@ -151,12 +151,12 @@ impl WaitingReviews {
     }
 
     /// Removes a review. Returns `None` if the review has its turn already.
-    fn remove(&mut self, client: IpAddr, number: u64) -> Option<oneshot::Sender<Turn>> {
+    fn remove(&mut self, client: IpAddr, number: u64) -> Option<oneshot::Sender<ReviewTurn>> {
         self.clients.get_mut(&client)?.waiting.remove(&number)
     }
 
     /// Removes the first review of the address that has used the least time.
-    fn take(&mut self) -> Option<oneshot::Sender<Turn>> {
+    fn take(&mut self) -> Option<oneshot::Sender<ReviewTurn>> {
         let (least_used, is_full) = (self.least_used, self.clients.len() > MAX_CLIENTS);
         self.clients.retain(|_, client| {
             !client.waiting.is_empty() || (client.used > least_used && !is_full)
@@ -182,10 +182,10 @@ impl Drop for QueuedReview<'_> {
     }
 }
 
-impl Drop for Turn {
+impl Drop for ReviewTurn {
     fn drop(&mut self) {
         if let Some(turns) = self.0.take() {
-            turns.pass_on();
+            turns.grant_next_turn();
         }
     }
 }
@@ -202,13 +202,13 @@ mod tests {
         Ipv4Addr::new(10, 0, 0, last).into()
     }
 
-    fn use_time(turns: &Turns, last: u8, milliseconds: u64) {
+    fn use_time(turns: &ReviewTurns, last: u8, milliseconds: u64) {
         turns.0.lock().client(client(last)).used += Duration::from_millis(milliseconds);
     }
 
     #[tokio::test]
     async fn the_address_that_has_used_the_least_time_is_next() {
-        let turns = Turns::default();
+        let turns = ReviewTurns::default();
         let first = turns.next(client(1)).await;
         let mut flood: Vec<_> = (0..3).map(|_| Box::pin(turns.next(client(1)))).collect();
         assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
@@ -228,7 +228,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_short_review_does_not_wait_for_a_long_review_of_each_address() {
-        let turns = Turns::default();
+        let turns = ReviewTurns::default();
         for last in 1..=32 {
             let _turn = turns.next(client(last)).await;
             use_time(&turns, last, 100);
@@ -245,7 +245,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_idle_address_saves_no_time() {
-        let turns = Turns::default();
+        let turns = ReviewTurns::default();
         for _ in 0..3 {
             let work = async { std::thread::sleep(Duration::from_millis(10)) };
             turns.run(client(1), work).await;
@@ -255,7 +255,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_review_that_gives_up_leaves_the_queue() {
-        let turns = Turns::default();
+        let turns = ReviewTurns::default();
         let running = turns.next(client(1)).await;
         let mut waiting = Box::pin(turns.next(client(1)));
         assert!((&mut waiting).now_or_never().is_none());
@@ -288,9 +288,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn work_that_waits_has_no_turn() {
-        let turns = Turns::default();
+        let turns = ReviewTurns::default();
         let begun = Instant::now();
-        let wait = |turns: Turns| {
+        let wait = |turns: ReviewTurns| {
             tokio::spawn(async move { turns.run(client(1), sleep(Duration::from_secs(1))).await })
         };
         for task in [(); 3].map(|()| wait(turns.clone())) {

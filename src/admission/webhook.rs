@@ -3,13 +3,13 @@
 use futures::future::BoxFuture;
 
 use super::{
-    decision::{Decision, Undecided},
+    decision::{Decision, DecisionError},
     review::AdmissionRequest,
 };
 use crate::settings::FailurePolicy;
 
 /// A decision, or the reason why there is none.
-pub type DecisionResult = Result<Decision, Undecided>;
+pub type DecisionResult = Result<Decision, DecisionError>;
 
 /// A webhook, which decides about the requests to its path.
 pub trait AdmissionWebhook: Send + Sync {

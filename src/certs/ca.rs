@@ -67,7 +67,7 @@ impl CertificateWithKey {
         let own_key = KeyPair::from_pem(own_key).map_err(|_| CaError::Key)?;
         let issuer = Issuer::from_ca_cert_der(self.certificate().der(), own_key)?;
         let not_after = after(now, lifetime).min(self.certificate().validity().not_after);
-        let called_as = service.called_as();
+        let called_as = service.server_name();
         // Verifiers use the alternative names, so the subject can be any short text.
         let subject = if called_as.len() <= MAX_COMMON_NAME {
             called_as.as_str()

@@ -21,7 +21,7 @@ impl ServiceName {
     }
 
     /// The name that the API server verifies and sends as SNI: `<service>.<namespace>.svc`.
-    pub fn called_as(&self) -> String {
+    pub fn server_name(&self) -> String {
         format!("{}.{}.svc", self.name, self.namespace)
     }
 
@@ -31,7 +31,7 @@ impl ServiceName {
         [
             name.clone(),
             format!("{name}.{namespace}"),
-            self.called_as(),
+            self.server_name(),
             format!("{name}.{namespace}.svc.cluster.local"),
         ]
     }
@@ -45,13 +45,13 @@ impl fmt::Display for ServiceName {
 
 /// A Service, and the Secret with its serving certificate in the same namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Endpoint {
+pub struct TlsEndpoint {
     pub service: ServiceName,
     /// `metadata.name` of the Secret.
     pub secret: String,
 }
 
-impl Endpoint {
+impl TlsEndpoint {
     pub fn new(service: ServiceName, secret: impl Into<String>) -> Self {
         Self {
             service,
@@ -61,13 +61,17 @@ impl Endpoint {
 }
 
 /// The endpoints of the operator webhook and of the injector in a namespace.
-pub fn endpoints(namespace: &str, operator_secret: &str, injector_secret: &str) -> [Endpoint; 2] {
+pub fn endpoints(
+    namespace: &str,
+    operator_secret: &str,
+    injector_secret: &str,
+) -> [TlsEndpoint; 2] {
     [
-        Endpoint::new(
+        TlsEndpoint::new(
             ServiceName::new(OPERATOR_SERVICE, namespace),
             operator_secret,
         ),
-        Endpoint::new(
+        TlsEndpoint::new(
             ServiceName::new(INJECTOR_SERVICE, namespace),
             injector_secret,
         ),
@@ -90,6 +94,6 @@ mod tests {
                 "operator-webhook-service.sriov.svc.cluster.local",
             ]
         );
-        assert_eq!(service.called_as(), "operator-webhook-service.sriov.svc");
+        assert_eq!(service.server_name(), "operator-webhook-service.sriov.svc");
     }
 }

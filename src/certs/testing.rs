@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::key::CertificateWithKey;
-use super::names::{Endpoint, ServiceName};
+use super::names::{ServiceName, TlsEndpoint};
 use crate::time::after;
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
@@ -42,9 +42,9 @@ pub(crate) fn injector_service() -> ServiceName {
     ServiceName::new("network-resources-injector-service", "sriov")
 }
 
-pub(crate) fn endpoints() -> Vec<Endpoint> {
+pub(crate) fn endpoints() -> Vec<TlsEndpoint> {
     vec![
-        Endpoint::new(operator_service(), "operator-webhook-cert"),
-        Endpoint::new(injector_service(), "network-resources-injector-cert"),
+        TlsEndpoint::new(operator_service(), "operator-webhook-cert"),
+        TlsEndpoint::new(injector_service(), "network-resources-injector-cert"),
     ]
 }

@@ -96,13 +96,13 @@ async fn send(
             algorithms,
         }))
         .with_no_client_auth();
-    let name = ServerName::try_from(service.called_as())?;
+    let name = ServerName::try_from(service.server_name())?;
     let stream = TlsConnector::from(Arc::new(config))
         .connect(name, stream)
         .await?;
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await?;
     let request = Request::post(format!("{path}?timeout=2s"))
-        .header(HOST, service.called_as())
+        .header(HOST, service.server_name())
         .header(CONTENT_TYPE, "application/json")
         .body(review(service))?;
     let mut answer = pin!(sender.send_request(request));

@@ -41,7 +41,7 @@ pub(crate) struct HeldGroup {
 }
 
 impl HeldGroup {
-    pub(crate) fn has(&self, node: &str) -> bool {
+    pub(crate) fn contains(&self, node: &str) -> bool {
         self.nodes
             .binary_search_by(|held| (**held).cmp(node))
             .is_ok()

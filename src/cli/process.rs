@@ -14,7 +14,7 @@ use crate::{
     k8s::reflectors::Reflectors,
     settings::{InjectorSettings, ProcessSettings},
     stores::{Caches, ClusterStores, PodStores},
-    supervisor::{self, ShutdownStage, Stop, StopSignal, Supervisor},
+    supervisor::{self, ShutdownStage, ShutdownTimes, StopSignal, Supervisor},
     telemetry::{self, LevelHandle, Verbosity},
 };
 
@@ -66,8 +66,8 @@ impl Process {
             },
             signals,
         };
-        process.background("watches", watches);
-        process.background("log level", follow_log_level(caches, level));
+        process.spawn_background("watches", watches);
+        process.spawn_background("log level", follow_log_level(caches, level));
         Ok(process)
     }
 
@@ -80,20 +80,20 @@ impl Process {
 
     /// Starts the stores for the webhook of pods.
     pub(crate) fn start_pod_stores(&mut self, injector: &InjectorSettings) -> Arc<PodStores> {
-        let switches = start_up_switches(injector);
+        let switches = default_control_switches(injector);
         let stores = PodStores::new(&self.stores.caches, &self.clients.reviews, &switches);
         self.stores.pods = Some(Arc::clone(&stores));
         stores
     }
 
     /// Runs a task that other tasks need. If it exits before the process stops, the process fails.
-    pub(crate) fn background(
+    pub(crate) fn spawn_background(
         &mut self,
         name: &'static str,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
-        let stopping = self.supervisor.stopping(ShutdownStage::Supporting);
-        let leaving = self.supervisor.leaving();
+        let stopping = self.supervisor.stop_token(ShutdownStage::Supporting);
+        let leaving = self.supervisor.shutdown_token();
         self.supervisor
             .spawn(name, ShutdownStage::Supporting, async move {
                 tokio::select! {
@@ -108,7 +108,7 @@ impl Process {
 
     /// Runs the tasks until a signal or a failure.
     pub(crate) async fn run(self) -> Result<()> {
-        let stop = Stop {
+        let stop = ShutdownTimes {
             delay: self.settings.shutdown_delay,
             timeout: TASK_TIMEOUT,
         };
@@ -141,7 +141,7 @@ fn raise_descriptor_limit() {
 }
 
 /// Returns the settings of the injector that apply if the ConfigMap `nri-control-switches` does not set them.
-pub(crate) fn start_up_switches(injector: &InjectorSettings) -> ControlSwitches {
+pub(crate) fn default_control_switches(injector: &InjectorSettings) -> ControlSwitches {
     ControlSwitches {
         hugepages: injector.inject_hugepage_down_api,
         honor_existing: injector.honor_resources,

@@ -19,7 +19,7 @@ use super::process::AdmissionStores;
 use crate::{
     api::SriovOperatorConfigSpec,
     certs::{
-        names::Endpoint,
+        names::TlsEndpoint,
         published::{PublishedWebhooks, WebhookConfiguration},
         serving::ServingStore,
     },
@@ -32,7 +32,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 /// A Service that this process serves, and the webhook configurations that call it.
 #[derive(Clone, Debug)]
 pub(crate) struct ServedWebhook {
-    pub(crate) endpoint: Endpoint,
+    pub(crate) endpoint: TlsEndpoint,
     pub(crate) configurations: &'static [WebhookConfiguration],
 }
 
@@ -118,7 +118,7 @@ impl Readiness {
             let bundle = self.published.common_bundle(service.configurations);
             certificate
                 .verify(&endpoint.service, bundle.as_ref(), now)
-                .map_err(|error| format!("{}: {error}", endpoint.service.called_as()))?;
+                .map_err(|error| format!("{}: {error}", endpoint.service.server_name()))?;
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use tracing::warn;
 use super::{
     client,
     process::{self, Process},
-    serving::{self, Serving},
+    serving::{self, AdmissionServer},
 };
 use crate::{
     certs::serving::ServingStore,
@@ -51,7 +51,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     client::check_version(&client).await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
     let cluster = process.start_cluster_stores();
-    let serving = Serving::start(&mut process, &settings.admission)?;
+    let serving = AdmissionServer::start(&mut process, &settings.admission)?;
 
     let identity = identity(&settings);
     let elector = if settings.leader_elect {
@@ -64,8 +64,8 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     };
     let leadership = elect(&mut process, elector, &serving.metrics);
     let (events, publish) = Events::new(client.clone(), &identity);
-    process.background("Events", publish);
-    let Serving {
+    process.spawn_background("Events", publish);
+    let AdmissionServer {
         serving_certificates,
         published,
         metrics,
@@ -76,9 +76,9 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     if settings.components.cluster_type == ClusterType::OpenShift {
         let (settings, certificates) = (Arc::clone(&settings), Arc::clone(&serving_certificates));
         let follow = follow_profile(caches.clone(), settings, certificates, tls);
-        process.background("TLS profile", follow);
+        process.spawn_background("TLS profile", follow);
     }
-    let context = controllers::Context {
+    let context = controllers::ControllerContext {
         client,
         client_without_retry: client::connect_without_retry(&settings.process.kubeconfig).await?,
         settings,
@@ -93,7 +93,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
         readiness,
         switches: pods.watch_switches(),
     };
-    let stopping = process.supervisor.stopping(ShutdownStage::Writing);
+    let stopping = process.supervisor.stop_token(ShutdownStage::Writing);
     for (name, controller) in controllers::tasks(&context, &leadership, &stopping) {
         spawn_writer(&mut process, name, controller);
     }
@@ -108,13 +108,13 @@ fn elect(
 ) -> watch::Receiver<Leadership> {
     let leadership = elector.leadership();
     let supervisor = &mut process.supervisor;
-    let stopping = supervisor.stopping(ShutdownStage::Electing);
+    let stopping = supervisor.stop_token(ShutdownStage::Electing);
     supervisor.spawn("leader election", ShutdownStage::Electing, async move {
         elector.run(stopping).await;
         Ok::<_, std::convert::Infallible>(())
     });
     let (metrics, mut changes) = (Arc::clone(metrics), leadership.clone());
-    process.background("leadership metric", async move {
+    process.spawn_background("leadership metric", async move {
         loop {
             let leads = *changes.borrow_and_update() == Leadership::Leading;
             metrics.leader.with(["sriov-operator"]).set(leads.into());
@@ -133,7 +133,7 @@ fn spawn_writer(
     name: &'static str,
     task: impl Future<Output = ()> + Send + 'static,
 ) {
-    let stopping = process.supervisor.stopping(ShutdownStage::Writing);
+    let stopping = process.supervisor.stop_token(ShutdownStage::Writing);
     process
         .supervisor
         .spawn(name, ShutdownStage::Writing, async move {

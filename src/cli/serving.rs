@@ -43,7 +43,7 @@ use crate::{
 };
 
 /// The admission part of a process.
-pub(crate) struct Serving {
+pub(crate) struct AdmissionServer {
     pub(crate) serving_certificates: Arc<ServingStore>,
     pub(crate) published: PublishedWebhooks,
     pub(crate) metrics: Arc<Metrics>,
@@ -53,7 +53,7 @@ pub(crate) struct Serving {
     pub(crate) readiness: Arc<HealthChecks>,
 }
 
-impl Serving {
+impl AdmissionServer {
     /// Starts the listeners for the webhooks whose stores the process has, and the watches that they need.
     pub(crate) fn start(process: &mut Process, admission: &AdmissionSettings) -> Result<Self> {
         let services = services(admission, &process.settings.namespace, &process.stores);
@@ -74,7 +74,7 @@ impl Serving {
             services,
             listener: serve_webhooks(process, admission, webhooks, &metrics, Arc::clone(&tls))?,
         };
-        let checks = Arc::new(readiness.checks(process.supervisor.leaving()));
+        let checks = Arc::new(readiness.checks(process.supervisor.shutdown_token()));
         serve_probes(process, &readiness, Arc::clone(&checks), &metrics)?;
         Ok(Self {
             serving_certificates,
@@ -122,9 +122,9 @@ fn watch_certificates(
         services.to_vec(),
         published.clone(),
     );
-    process.background("bundles", bundles);
+    process.spawn_background("bundles", bundles);
     let serving_certificates = Arc::clone(serving_certificates);
-    process.background("watch of serving Secrets", async move {
+    process.spawn_background("watch of serving Secrets", async move {
         serving_certificates.follow_secrets(&caches).await;
     });
     published
@@ -171,8 +171,8 @@ fn serve_webhooks(
     let router = admission::router(webhooks, ReviewLimits::default(), give_up.clone(), metrics);
     let supervisor = &mut process.supervisor;
     let shutdown = ServerShutdown {
-        leaving: supervisor.leaving(),
-        stop: supervisor.stopping(ShutdownStage::Serving),
+        leaving: supervisor.shutdown_token(),
+        stop: supervisor.stop_token(ShutdownStage::Serving),
     };
     let options = ServerOptions {
         give_up,
@@ -195,14 +195,14 @@ fn serve_probes(
     let settings = process.settings.clone();
     let config = readiness.stores.caches.config();
     let liveness = liveness::follow(config, settings.kubeconfig, settings.namespace, sender);
-    process.background("liveness", liveness);
+    process.spawn_background("liveness", liveness);
     let supervisor = &mut process.supervisor;
     let mut serve = |name: &'static str, address: BindAddress, flag: &str, router: Router| {
         let server = server::serve(
             bind(address, flag)?,
             None,
             router,
-            ServerShutdown::for_probes(supervisor.stopping(ShutdownStage::Supporting)),
+            ServerShutdown::for_probes(supervisor.stop_token(ShutdownStage::Supporting)),
             ServerOptions::for_probes(),
             ListenerMetrics::new(metrics, name),
         );

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::{
     process::{self, Process},
-    serving::Serving,
+    serving::AdmissionServer,
 };
 use crate::settings::WebhookSettings;
 
@@ -44,7 +44,7 @@ impl WebhookCommand {
                     drop(process.start_pod_stores(&settings.admission.injector));
                 }
             }
-            Serving::start(&mut process, &settings.admission)?;
+            AdmissionServer::start(&mut process, &settings.admission)?;
             process.run().await
         })
     }

@@ -12,7 +12,7 @@ const MAX_REQUIREMENTS: usize = 100;
 
 /// A valid label selector. It selects the objects that meet all requirements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Selector(Vec<Requirement>);
+pub struct ParsedLabelSelector(Vec<Requirement>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Requirement {
@@ -30,7 +30,7 @@ enum SelectorOperator {
     DoesNotExist,
 }
 
-impl Selector {
+impl ParsedLabelSelector {
     /// Parses the selector at the field `path`. A missing selector selects everything. Returns an error for each invalid part.
     pub fn parse(path: &str, selector: Option<&LabelSelector>) -> Result<Self, Vec<FieldError>> {
         let labels = selector
@@ -143,8 +143,8 @@ mod tests {
         serde_json::from_value(selector).unwrap()
     }
 
-    fn parse(selector: Value) -> Result<Selector, Vec<FieldError>> {
-        Selector::parse("spec.nodeSelector", Some(&decode(selector)))
+    fn parse(selector: Value) -> Result<ParsedLabelSelector, Vec<FieldError>> {
+        ParsedLabelSelector::parse("spec.nodeSelector", Some(&decode(selector)))
     }
 
     #[test]
@@ -174,7 +174,11 @@ mod tests {
             let parsed = parse(selector.clone()).unwrap();
             assert_eq!(parsed.matches(labels), expected, "{selector}");
         }
-        assert!(Selector::parse("", None).unwrap().matches(|_| None));
+        assert!(
+            ParsedLabelSelector::parse("", None)
+                .unwrap()
+                .matches(|_| None)
+        );
     }
 
     #[test]

@@ -4,12 +4,12 @@ use std::fmt;
 
 /// A platform that gives virtual functions to its virtual machines as NICs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Provider {
+pub enum CloudProvider {
     OpenStack,
     Aws,
 }
 
-impl Provider {
+impl CloudProvider {
     /// Returns the name that `netFilter` and the `providerID` of a node use.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -27,7 +27,7 @@ impl Provider {
 /// The network of a NIC: `openstack/NetworkID:<id>` or `aws/NetworkID:<id>`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NetFilter {
-    pub provider: Provider,
+    pub provider: CloudProvider,
     /// The id of the network on the platform.
     pub id: Box<str>,
 }
@@ -36,7 +36,7 @@ impl NetFilter {
     /// Parses a filter. Ignores white space around the colon and at both ends. Returns `None` if the text has another format.
     pub fn parse(text: &str) -> Option<Self> {
         let (provider, rest) = text.trim_ascii().split_once('/')?;
-        let provider = [Provider::OpenStack, Provider::Aws]
+        let provider = [CloudProvider::OpenStack, CloudProvider::Aws]
             .into_iter()
             .find(|p| p.as_str() == provider)?;
         let id = rest

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    Node, Nodes, label_selector::Selector, max_unavailable::MaxUnavailable,
+    Node, Nodes, label_selector::ParsedLabelSelector, max_unavailable::MaxUnavailable,
     rollout_settings::RolloutSettings,
 };
 use crate::{api::SriovNetworkPoolConfigSpec, field_error::FieldError};
@@ -18,7 +18,7 @@ const MAX_COMPARISONS: usize = 20_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pool {
     name: Arc<str>,
-    selector: Result<Selector, Vec<FieldError>>,
+    selector: Result<ParsedLabelSelector, Vec<FieldError>>,
     max_unavailable: Result<Option<MaxUnavailable>, FieldError>,
     rdma_mode: Option<Box<str>>,
     rollout: Arc<RolloutSettings>,
@@ -34,7 +34,7 @@ impl Pool {
         let max_unavailable = spec.max_unavailable.as_ref().map(MaxUnavailable::parse);
         Some(Self {
             name: name.into(),
-            selector: Selector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
+            selector: ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
             max_unavailable: max_unavailable.transpose(),
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             rollout: RolloutSettings::of_pool(name, |_| None).into(),

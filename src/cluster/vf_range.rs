@@ -126,12 +126,12 @@ impl<'a> PfName<'a> {
 
 /// An entry of a NIC selector that names a NIC, by its index in the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Entry {
+pub enum NicEntry {
     PfName(usize),
     RootDevice(usize),
 }
 
-impl Entry {
+impl NicEntry {
     /// Returns the field path.
     pub fn path(self) -> String {
         match self {
@@ -143,23 +143,23 @@ impl Entry {
 
 /// The virtual functions that an entry of a policy claims on a NIC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Claim {
+pub struct VfClaim {
     pub range: VfRange,
-    pub entry: Entry,
+    pub entry: NicEntry,
 }
 
 /// All virtual functions that a policy claims on a NIC, sorted by the first one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Claims {
-    claims: Vec<Claim>,
+pub struct VfClaims {
+    claims: Vec<VfClaim>,
     /// For each claim, the index of the claim that ends last among this claim and those before it. With this index, a search
     /// stays fast if a hostile policy has thousands of entries.
     ends_last: Vec<usize>,
 }
 
-impl FromIterator<Claim> for Claims {
-    fn from_iter<I: IntoIterator<Item = Claim>>(claims: I) -> Self {
-        let mut claims: Vec<Claim> = claims.into_iter().collect();
+impl FromIterator<VfClaim> for VfClaims {
+    fn from_iter<I: IntoIterator<Item = VfClaim>>(claims: I) -> Self {
+        let mut claims: Vec<VfClaim> = claims.into_iter().collect();
         claims.sort_unstable();
         let mut last = (0, 0);
         let ends_last = claims
@@ -176,13 +176,13 @@ impl FromIterator<Claim> for Claims {
     }
 }
 
-impl Claims {
-    pub fn iter(&self) -> std::slice::Iter<'_, Claim> {
+impl VfClaims {
+    pub fn iter(&self) -> std::slice::Iter<'_, VfClaim> {
         self.claims.iter()
     }
 
     /// Returns the claims that overlap `range`.
-    pub fn overlapping(&self, range: VfRange) -> impl Iterator<Item = &Claim> {
+    pub fn overlapping(&self, range: VfRange) -> impl Iterator<Item = &VfClaim> {
         let candidates = self
             .claims
             .partition_point(|claim| claim.range.start <= range.end);
@@ -197,7 +197,7 @@ impl Claims {
     }
 
     /// Returns each claim that overlaps an earlier one, as (earlier, later). A claim occurs at most once as the later one.
-    pub fn overlaps(&self) -> impl Iterator<Item = (&Claim, &Claim)> {
+    pub fn overlaps(&self) -> impl Iterator<Item = (&VfClaim, &VfClaim)> {
         let later = self.claims.iter().skip(1).zip(0..);
         later.filter_map(|(later, before)| {
             let earlier = self.last_to_end(before)?;
@@ -207,14 +207,14 @@ impl Claims {
     }
 
     /// Returns the claim that ends last among the first claims, up to and including `index`.
-    fn last_to_end(&self, index: usize) -> Option<&Claim> {
+    fn last_to_end(&self, index: usize) -> Option<&VfClaim> {
         self.claims.get(*self.ends_last.get(index)?)
     }
 }
 
-impl<'a> IntoIterator for &'a Claims {
-    type Item = &'a Claim;
-    type IntoIter = std::slice::Iter<'a, Claim>;
+impl<'a> IntoIterator for &'a VfClaims {
+    type Item = &'a VfClaim;
+    type IntoIter = std::slice::Iter<'a, VfClaim>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.iter()
@@ -305,12 +305,12 @@ mod tests {
 
         #[test]
         fn searches_find_the_same_overlaps_as_a_comparison_of_all_pairs(ranges in prop::collection::vec(any_range(), 0..12), asked in any_range()) {
-            let claims: Claims = ranges.iter().enumerate()
-                .map(|(i, range)| Claim { range: *range, entry: Entry::PfName(i) })
+            let claims: VfClaims = ranges.iter().enumerate()
+                .map(|(i, range)| VfClaim { range: *range, entry: NicEntry::PfName(i) })
                 .collect();
-            let mut found: Vec<Claim> = claims.overlapping(asked).copied().collect();
+            let mut found: Vec<VfClaim> = claims.overlapping(asked).copied().collect();
             found.sort_unstable();
-            let expected: Vec<Claim> = claims.iter().filter(|c| c.range.overlaps(asked)).copied().collect();
+            let expected: Vec<VfClaim> = claims.iter().filter(|c| c.range.overlaps(asked)).copied().collect();
             prop_assert_eq!(found, expected);
 
             let overlap = ranges.iter().enumerate()

@@ -6,7 +6,7 @@ use futures::future;
 use kube::Client;
 use tokio::sync::watch;
 
-use super::{inputs::Inputs, node_delays::NodeDelays, queue::ReconcileOutcome};
+use super::{inputs::ControllerInputs, node_delays::NodeDelays, queue::ReconcileOutcome};
 pub use crate::k8s::call::CallError as Error;
 use crate::{
     certs::{published::PublishedWebhooks, serving::ServingStore},
@@ -21,7 +21,7 @@ use crate::{
 
 /// The parts of the process that the controllers share.
 #[derive(Clone)]
-pub struct Context {
+pub struct ControllerContext {
     pub client: Client,
     /// A client that does not repeat a request if the API server answers with a temporary error.
     pub client_without_retry: Client,
@@ -54,7 +54,7 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The subject of a reconcile, such as one object or one node.
     type Key: Clone + Debug + Eq + Hash + Ord + Send + Sync + 'static;
 
-    /// The parts of the process that the controller uses: [`Context`], except in tests.
+    /// The parts of the process that the controller uses: [`ControllerContext`], except in tests.
     type Context: Send + Sync + 'static;
 
     /// The name in logs and in the label `controller` of metrics.
@@ -69,11 +69,11 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The longest pause between two attempts for a key that fails.
     const LONGEST_RETRY: Duration = Duration::from_secs(30);
 
-    /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has to check [`Inputs::lists`].
+    /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has to check [`ControllerInputs::lists`].
     const WAITS_FOR_LISTS: bool = true;
 
     /// Creates the controller at the beginning of a leadership. `inputs` connects it to the caches.
-    fn start(context: &Self::Context, inputs: &mut Inputs<Self::Key>) -> Self;
+    fn start(context: &Self::Context, inputs: &mut ControllerInputs<Self::Key>) -> Self;
 
     /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as long as this replica is the
     /// leader.

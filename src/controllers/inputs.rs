@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::queue::Queue;
 use crate::k8s::{
-    cache::{Cache, Change, Subscription},
+    cache::{Cache, CacheChange, Subscription},
     watch::AnyCache,
 };
 
@@ -16,7 +16,7 @@ use crate::k8s::{
 const LIST_WARNING_AFTER: Duration = Duration::from_secs(10);
 
 /// The caches that a controller reads during one leadership, and its queue.
-pub struct Inputs<K> {
+pub struct ControllerInputs<K> {
     pub(super) queue: Queue<K>,
     duty: &'static str,
     pub(super) lists: FirstLists,
@@ -69,7 +69,7 @@ impl FirstLists {
     }
 }
 
-impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
+impl<K: Clone + Eq + Hash + Ord + Send + 'static> ControllerInputs<K> {
     pub(super) fn new(longest_retry: Duration, duty: &'static str) -> Self {
         Self {
             queue: Queue::new(longest_retry),
@@ -103,7 +103,7 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> Inputs<K> {
     pub fn watch<T: Send + Sync + 'static>(
         &mut self,
         cache: Cache<T>,
-        on_change: impl Fn(&Change<'_, T>, &Queue<K>) + Send + Sync + 'static,
+        on_change: impl Fn(&CacheChange<'_, T>, &Queue<K>) + Send + Sync + 'static,
     ) -> Cache<T> {
         let queue = self.queue.clone();
         let subscription = cache.subscribe(move |change| on_change(change, &queue));

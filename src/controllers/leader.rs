@@ -16,7 +16,7 @@ use tracing::{debug, info, warn};
 
 use super::{
     controller::Controller,
-    inputs::Inputs,
+    inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{k8s::lease::Leadership, metrics::Metrics};
@@ -37,7 +37,7 @@ pub async fn run<C: Controller>(
             Either::Right((Ok(_), _)) => {}
             Either::Left(_) | Either::Right((Err(_), _)) => return,
         }
-        let mut inputs = Inputs::new(C::LONGEST_RETRY, C::DUTY);
+        let mut inputs = ControllerInputs::new(C::LONGEST_RETRY, C::DUTY);
         let controller = C::start(&context, &mut inputs);
         let mut lost = leadership.clone();
         let lost = lost.wait_for(|leadership| *leadership != Leadership::Leading);
@@ -50,8 +50,8 @@ pub async fn run<C: Controller>(
 }
 
 /// Reconciles the keys in the queue until this future is dropped.
-async fn lead<C: Controller>(controller: &C, inputs: Inputs<C::Key>, metrics: &Metrics) {
-    let Inputs {
+async fn lead<C: Controller>(controller: &C, inputs: ControllerInputs<C::Key>, metrics: &Metrics) {
+    let ControllerInputs {
         queue,
         lists,
         subscriptions: _subscriptions,
@@ -137,7 +137,10 @@ mod tests {
         const DUTY: &'static str = "record";
         const WORKERS: usize = 1;
 
-        fn start((reflectors, reconciled): &Self::Context, inputs: &mut Inputs<Box<str>>) -> Self {
+        fn start(
+            (reflectors, reconciled): &Self::Context,
+            inputs: &mut ControllerInputs<Box<str>>,
+        ) -> Self {
             let things = reflectors.cache(Collection::new(THINGS));
             Self {
                 things: inputs.watch(things, |change, queue| queue.add(change.key.name.clone())),

@@ -37,8 +37,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use self::{
-    controller::{Context, Controller, Error},
-    inputs::{FirstLists, Inputs},
+    controller::{Controller, ControllerContext, Error},
+    inputs::{ControllerInputs, FirstLists},
     leader::run,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
@@ -47,12 +47,12 @@ use crate::k8s::lease::Leadership;
 
 /// The controllers, each with its name and the task that runs it until `shutdown`.
 pub fn tasks(
-    context: &Context,
+    context: &ControllerContext,
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
 ) -> Vec<(&'static str, BoxFuture<'static, ()>)> {
-    fn task<C: Controller<Context = Context>>(
-        context: &Context,
+    fn task<C: Controller<Context = ControllerContext>>(
+        context: &ControllerContext,
         leadership: &watch::Receiver<Leadership>,
         shutdown: &CancellationToken,
     ) -> (&'static str, BoxFuture<'static, ()>) {
@@ -67,10 +67,10 @@ pub fn tasks(
     }
     vec![
         task::<config::ConfigController>(context, leadership, shutdown),
-        task::<policies::NodePolicies>(context, leadership, shutdown),
-        task::<networks::Networks>(context, leadership, shutdown),
-        task::<pools::Pools>(context, leadership, shutdown),
-        task::<drain::Drains>(context, leadership, shutdown),
-        task::<rollout_status::RolloutStatus>(context, leadership, shutdown),
+        task::<policies::PolicyController>(context, leadership, shutdown),
+        task::<networks::NetworkController>(context, leadership, shutdown),
+        task::<pools::PoolController>(context, leadership, shutdown),
+        task::<drain::DrainController>(context, leadership, shutdown),
+        task::<rollout_status::RolloutStatusController>(context, leadership, shutdown),
     ]
 }

@@ -40,14 +40,14 @@ pub fn is_evicted(pod: PodView<'_>, request: DrainRequest, prefix: &str) -> bool
 
 /// Tracks the pods to evict, by uid.
 #[derive(Clone, Debug, Default)]
-pub struct Rounds {
+pub struct EvictionRounds {
     round: u32,
     waiting: BTreeSet<Box<str>>,
 }
 
-impl Rounds {
+impl EvictionRounds {
     /// Returns the pods that still have to stop. `present` contains all pods to evict. If the result is empty, the node is drained.
-    pub fn left(&mut self, present: &BTreeSet<Box<str>>) -> &BTreeSet<Box<str>> {
+    pub fn remaining(&mut self, present: &BTreeSet<Box<str>>) -> &BTreeSet<Box<str>> {
         self.waiting.retain(|pod| present.contains(pod));
         if self.waiting.is_empty() && self.round < ROUNDS {
             self.round += 1;
@@ -141,19 +141,22 @@ mod tests {
 
     #[test]
     fn the_node_is_drained_when_all_first_pods_have_stopped() {
-        let mut rounds = Rounds::default();
-        assert_eq!(rounds.left(&pods(&["a", "b"])), &pods(&["a", "b"]));
-        assert_eq!(rounds.left(&pods(&["b", "late"])), &pods(&["b"]));
-        assert_eq!(rounds.left(&pods(&["late"])), &pods(&["late"]));
-        assert_eq!(rounds.left(&pods(&[])), &pods(&[]));
-        assert_eq!(Rounds::default().left(&pods(&[])), &pods(&[]));
+        let mut rounds = EvictionRounds::default();
+        assert_eq!(rounds.remaining(&pods(&["a", "b"])), &pods(&["a", "b"]));
+        assert_eq!(rounds.remaining(&pods(&["b", "late"])), &pods(&["b"]));
+        assert_eq!(rounds.remaining(&pods(&["late"])), &pods(&["late"]));
+        assert_eq!(rounds.remaining(&pods(&[])), &pods(&[]));
+        assert_eq!(EvictionRounds::default().remaining(&pods(&[])), &pods(&[]));
     }
 
     #[test]
     fn pods_that_keep_coming_back_do_not_block_a_drain() {
-        let mut rounds = Rounds::default();
-        let drained =
-            (0..10).find(|time| rounds.left(&pods(&[&format!("again-{time}")])).is_empty());
+        let mut rounds = EvictionRounds::default();
+        let drained = (0..10).find(|time| {
+            rounds
+                .remaining(&pods(&[&format!("again-{time}")]))
+                .is_empty()
+        });
         assert_eq!(drained, Some(3));
     }
 }

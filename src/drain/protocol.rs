@@ -59,7 +59,7 @@ pub enum DrainStep<'a> {
     /// End the drain.
     End {
         /// The action for the cordon.
-        cordon: Cordon,
+        cordon: CordonAction,
         /// True if the node state has to become Idle.
         report: bool,
     },
@@ -71,7 +71,7 @@ pub enum DrainStep<'a> {
 
 /// The action for the cordon of a node at the end of the drain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cordon {
+pub enum CordonAction {
     /// Nothing: the operator did not cordon the node.
     Keep,
     /// Uncordon the node and remove the record.
@@ -150,29 +150,29 @@ pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainS
 }
 
 /// Returns what to do about the cordon of a node if the operator gives up the drain.
-pub fn undone_cordon(node: DrainNodeView<'_>) -> Cordon {
+pub fn cordon_after_giving_up(node: DrainNodeView<'_>) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else {
-        Cordon::Keep
+        CordonAction::Keep
     }
 }
 
-fn recorded(node: DrainNodeView<'_>) -> Cordon {
+fn recorded(node: DrainNodeView<'_>) -> CordonAction {
     if node.unschedulable {
-        Cordon::Lift
+        CordonAction::Lift
     } else {
-        Cordon::Forget
+        CordonAction::Forget
     }
 }
 
-fn cordon_of(node: DrainNodeView<'_>, state: StateView<'_>, busy: bool) -> Cordon {
+fn cordon_of(node: DrainNodeView<'_>, state: StateView<'_>, busy: bool) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else if busy && !state.started_by_operator && node.unschedulable {
-        Cordon::Lift
+        CordonAction::Lift
     } else {
-        Cordon::Keep
+        CordonAction::Keep
     }
 }
 
@@ -219,13 +219,13 @@ mod tests {
         }
     }
 
-    const fn end(cordon: Cordon, report: bool) -> DrainStep<'static> {
+    const fn end(cordon: CordonAction, report: bool) -> DrainStep<'static> {
         DrainStep::End { cordon, report }
     }
 
     #[test]
     fn every_pair_of_annotations_has_a_step() {
-        use Cordon::{Forget, Keep, Lift};
+        use CordonAction::{Forget, Keep, Lift};
         for (node, current, expected) in [
             (node(IDLE), IDLE, DrainStep::Idle),
             (node(IDLE), DRAINING, end(Keep, true)),
@@ -373,7 +373,7 @@ mod tests {
         };
         assert_eq!(
             next(cordoned_by_operator(IDLE), Some(external)),
-            end(Cordon::Lift, false),
+            end(CordonAction::Lift, false),
             "the operator removes its own cordon"
         );
     }
@@ -383,9 +383,9 @@ mod tests {
         for wanted in [IDLE, DRAIN_REQUIRED] {
             assert_eq!(
                 next(cordoned_by_operator(wanted), None),
-                end(Cordon::Lift, false)
+                end(CordonAction::Lift, false)
             );
-            assert_eq!(next(lifted(wanted), None), end(Cordon::Forget, false));
+            assert_eq!(next(lifted(wanted), None), end(CordonAction::Forget, false));
             assert_eq!(next(cordoned_by_others(wanted), None), DrainStep::Idle);
             assert_eq!(next(node(wanted), None), DrainStep::Idle);
         }
@@ -402,7 +402,7 @@ mod tests {
         assert_eq!(next(node(DRAIN_REQUIRED), stale(IDLE)), DrainStep::Idle);
         for current in [DRAINING, DRAIN_COMPLETE] {
             let step = next(cordoned_by_operator(DRAIN_REQUIRED), stale(current));
-            assert_eq!(step, end(Cordon::Lift, true));
+            assert_eq!(step, end(CordonAction::Lift, true));
         }
     }
 
@@ -415,9 +415,12 @@ mod tests {
             };
             assert_eq!(
                 next(cordoned_by_others(IDLE), Some(upstream)),
-                end(Cordon::Lift, true)
+                end(CordonAction::Lift, true)
             );
-            assert_eq!(next(node(IDLE), Some(upstream)), end(Cordon::Keep, true));
+            assert_eq!(
+                next(node(IDLE), Some(upstream)),
+                end(CordonAction::Keep, true)
+            );
         }
     }
 }

@@ -142,7 +142,7 @@ impl World {
             Some(true) => drop(self.asking.remove(&node)),
             // The API server has denied the write, or the node does not exist. So the operator knows that it wrote nothing.
             Some(false) | None => {
-                let enqueued = self.budget.give_back(&name(node));
+                let enqueued = self.budget.release_slot(&name(node));
                 self.enqueue(&enqueued);
                 self.queue.insert(node);
             }

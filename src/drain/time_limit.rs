@@ -21,13 +21,13 @@ pub struct TimeLimit {
 
 impl TimeLimit {
     /// Returns the time that is left. A start in the future counts as now, because the clock of another leader can be ahead.
-    pub fn left(&self, now: Timestamp) -> Duration {
+    pub fn remaining(&self, now: Timestamp) -> Duration {
         let elapsed = span(self.since, now);
         self.timeout.after.saturating_sub(elapsed)
     }
 
     /// Returns the message about an exceeded time limit. `reason` says why pods do not stop.
-    pub fn exceeded(&self, reason: Option<&str>) -> String {
+    pub fn exceeded_message(&self, reason: Option<&str>) -> String {
         let Self {
             pool,
             timeout,
@@ -79,9 +79,15 @@ mod tests {
 
     #[test]
     fn the_limit_counts_from_the_annotation() {
-        let left = |second| limit(TimeoutAction::Report).left(at(second)).as_secs();
+        let left = |second| limit(TimeoutAction::Report).remaining(at(second)).as_secs();
         assert_eq!(
-            [left(40), left(100), left(140), left(160), left(999)],
+            [
+                remaining(40),
+                remaining(100),
+                remaining(140),
+                remaining(160),
+                remaining(999)
+            ],
             [60, 60, 20, 0, 0]
         );
     }
@@ -89,7 +95,7 @@ mod tests {
     #[test]
     fn the_notes_name_the_times_the_pool_and_the_reason() {
         assert_eq!(
-            limit(TimeoutAction::DeletePods).exceeded(Some("pod a/b is not evicted")),
+            limit(TimeoutAction::DeletePods).exceeded_message(Some("pod a/b is not evicted")),
             "the drain began at 1970-01-01T00:01:40Z and has exceeded 1m, the time limit of pool workers: \
              the operator deletes the remaining pods; pod a/b is not evicted"
         );

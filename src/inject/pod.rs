@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use super::{json_object::JsonObject, spec::PodSpecParts};
 use crate::{
     field_error::{FieldError, annotation_path},
-    json_scan::{Scanner, once, string},
+    json_scan::{Scanner, set_once, string},
     names::MAX_LABEL,
 };
 
@@ -26,8 +26,8 @@ impl<'a> PodReview<'a> {
     pub fn new(namespace: &'a str, pod: &'a str) -> Result<Self, FieldError> {
         let (mut metadata, mut spec) = (None, None);
         let read = Scanner::new(pod).members(|key, scanner| match key {
-            "metadata" => once(&mut metadata, scanner.value()?),
-            "spec" => once(&mut spec, scanner.value()?),
+            "metadata" => set_once(&mut metadata, scanner.value()?),
+            "spec" => set_once(&mut spec, scanner.value()?),
             _ => scanner.value().map(drop),
         });
         read.ok_or_else(|| FieldError::malformed("object"))?;
@@ -45,9 +45,9 @@ impl<'a> PodReview<'a> {
         let (mut own_namespace, mut labels, mut annotations) = (None, None, None);
         if let Some(metadata) = metadata {
             let read = Scanner::new(metadata).members(|key, scanner| match key {
-                "namespace" => once(&mut own_namespace, string(scanner.value()?)?),
-                "labels" => once(&mut labels, JsonObject::read(scanner)?),
-                "annotations" => once(&mut annotations, JsonObject::read(scanner)?),
+                "namespace" => set_once(&mut own_namespace, string(scanner.value()?)?),
+                "labels" => set_once(&mut labels, JsonObject::read(scanner)?),
+                "annotations" => set_once(&mut annotations, JsonObject::read(scanner)?),
                 _ => scanner.value().map(drop),
             });
             read.ok_or_else(|| FieldError::malformed("metadata"))?;

@@ -19,15 +19,15 @@ use crate::{
 pub const INJECTED_RESOURCES: &str = "sriovnetwork.openshift.io/injected-resources";
 
 /// The number of devices to add, by resource. Never zero.
-pub(super) type Additions<'v> = BTreeMap<&'v str, u64>;
+pub(super) type MissingDevices<'v> = BTreeMap<&'v str, u64>;
 
 /// Returns the devices that are missing for the `attachments`. The devices of sidecars count, because a sidecar runs as long as
 /// the containers.
 pub(super) fn missing<'v>(
     spec: &PodSpecParts<'_>,
     attachments: &BTreeMap<&'v str, u64>,
-) -> Result<Additions<'v>, FieldError> {
-    let mut additions = Additions::new();
+) -> Result<MissingDevices<'v>, FieldError> {
+    let mut additions = MissingDevices::new();
     for (&resource, &needed) in attachments {
         let mut requested = 0_u64;
         for (index, container) in spec.running() {
@@ -46,7 +46,7 @@ pub(super) fn missing<'v>(
 pub(super) fn missing_in_record<'v>(
     record: Option<&str>,
     attachments: &BTreeMap<&'v str, u64>,
-) -> Result<(Additions<'v>, Option<String>), FieldError> {
+) -> Result<(MissingDevices<'v>, Option<String>), FieldError> {
     let mut recorded: BTreeMap<String, u64> = match record {
         None | Some("") => BTreeMap::new(),
         Some(record) if record.len() > MAX_ANNOTATIONS => {
@@ -58,7 +58,7 @@ pub(super) fn missing_in_record<'v>(
             FieldError::invalid(annotation_path(INJECTED_RESOURCES), record, detail)
         })?,
     };
-    let mut additions = Additions::new();
+    let mut additions = MissingDevices::new();
     for (&resource, &needed) in attachments {
         let before = recorded.get(resource).copied().unwrap_or_default();
         if needed > before {
@@ -78,7 +78,7 @@ pub(super) fn missing_in_record<'v>(
 /// Adds devices to the requests and limits of a container, which must be equal for devices. If only one of them contains the
 /// resource, the other one starts with the same number.
 pub(super) fn add(
-    additions: &Additions<'_>,
+    additions: &MissingDevices<'_>,
     index: ContainerIndex,
     container: &ContainerParts<'_>,
     patch: &mut Patch,

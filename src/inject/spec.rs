@@ -5,7 +5,7 @@ use std::{borrow::Cow, fmt};
 use super::json_object::JsonObject;
 use crate::{
     field_error::FieldError,
-    json_scan::{Scanner, once, string},
+    json_scan::{Scanner, set_once, string},
 };
 
 /// The most entries of `containers` and of `initContainers`. No node can run more, and each container makes the patch longer.
@@ -31,10 +31,10 @@ impl<'a> PodSpecParts<'a> {
         let read = Scanner::new(text).members(|key, scanner| {
             field = key;
             match key {
-                "nodeSelector" => once(&mut node_selector, JsonObject::read(scanner)?),
-                "volumes" => once(&mut volumes, list(scanner, name)?),
-                "containers" => once(&mut containers, container_list(scanner)?),
-                "initContainers" => once(&mut init_containers, container_list(scanner)?),
+                "nodeSelector" => set_once(&mut node_selector, JsonObject::read(scanner)?),
+                "volumes" => set_once(&mut volumes, list(scanner, name)?),
+                "containers" => set_once(&mut containers, container_list(scanner)?),
+                "initContainers" => set_once(&mut init_containers, container_list(scanner)?),
                 _ => scanner.value().map(drop),
             }
         });
@@ -114,12 +114,12 @@ impl<'a> ContainerParts<'a> {
         let (mut name, mut restart_policy, mut env) = (None, None, None);
         let (mut resources, mut volume_mounts, mut volume_devices) = (None, None, None);
         scanner.members(|key, scanner| match key {
-            "name" => once(&mut name, string(scanner.value()?)?),
-            "restartPolicy" => once(&mut restart_policy, scanner.value()?),
-            "env" => once(&mut env, scanner.value()?),
-            "resources" => once(&mut resources, ResourceFields::read(scanner)?),
-            "volumeMounts" => once(&mut volume_mounts, list(scanner, Mount::read)?),
-            "volumeDevices" => once(&mut volume_devices, list(scanner, Mount::read)?),
+            "name" => set_once(&mut name, string(scanner.value()?)?),
+            "restartPolicy" => set_once(&mut restart_policy, scanner.value()?),
+            "env" => set_once(&mut env, scanner.value()?),
+            "resources" => set_once(&mut resources, ResourceFields::read(scanner)?),
+            "volumeMounts" => set_once(&mut volume_mounts, list(scanner, Mount::read)?),
+            "volumeDevices" => set_once(&mut volume_devices, list(scanner, Mount::read)?),
             _ => scanner.value().map(drop),
         })?;
         Some(Self {
@@ -153,8 +153,8 @@ impl<'a> Mount<'a> {
     fn read(scanner: &mut Scanner<'a>) -> Option<Self> {
         let (mut name, mut path) = (None, None);
         scanner.members(|key, scanner| match key {
-            "name" => once(&mut name, string(scanner.value()?)?),
-            "mountPath" | "devicePath" => once(&mut path, string(scanner.value()?)?),
+            "name" => set_once(&mut name, string(scanner.value()?)?),
+            "mountPath" | "devicePath" => set_once(&mut path, string(scanner.value()?)?),
             _ => scanner.value().map(drop),
         })?;
         Some(Self {
@@ -178,8 +178,8 @@ impl<'a> ResourceFields<'a> {
         }
         let (mut requests, mut limits) = (None, None);
         scanner.members(|key, scanner| match key {
-            "requests" => once(&mut requests, JsonObject::read(scanner)?),
-            "limits" => once(&mut limits, JsonObject::read(scanner)?),
+            "requests" => set_once(&mut requests, JsonObject::read(scanner)?),
+            "limits" => set_once(&mut limits, JsonObject::read(scanner)?),
             _ => scanner.value().map(drop),
         })?;
         Some(Some(Self {
@@ -218,7 +218,7 @@ fn list<'a, T>(
 fn name<'a>(scanner: &mut Scanner<'a>) -> Option<Cow<'a, str>> {
     let mut name = None;
     scanner.members(|key, scanner| match key {
-        "name" => once(&mut name, string(scanner.value()?)?),
+        "name" => set_once(&mut name, string(scanner.value()?)?),
         _ => scanner.value().map(drop),
     })?;
     Some(name.unwrap_or_default())

@@ -159,7 +159,7 @@ impl<'a> Scanner<'a> {
 }
 
 /// Stores the value of a member. Returns `None` if there is already a value, because no client repeats a member.
-pub fn once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
+pub fn set_once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
     slot.replace(value).is_none().then_some(())
 }
 

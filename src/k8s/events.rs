@@ -136,11 +136,11 @@ pub struct Events {
     queue: mpsc::Sender<Event>,
     dropped: Arc<AtomicU64>,
     instance: Arc<str>,
-    recorded: Arc<Mutex<HashMap<Topic, PublishedNotes>>>,
+    recorded: Arc<Mutex<HashMap<EventTopic, PublishedNotes>>>,
 }
 
 /// The [`identity`] of an object, and the reason of its Events.
-type Topic = (String, Reason);
+type EventTopic = (String, Reason);
 /// The notes that still apply, each with the time when it was published.
 type PublishedNotes = HashMap<String, Instant>;
 

@@ -22,7 +22,7 @@ const CATCHES_UP_WITHIN: Duration = Duration::from_secs(1);
 
 /// The state of one watch.
 #[derive(Debug)]
-pub struct Health {
+pub struct WatchHealth {
     state: Mutex<WatchState>,
     filled: watch::Sender<bool>,
     ignored: AtomicU64,
@@ -56,13 +56,13 @@ enum Connection {
     },
 }
 
-impl Default for Health {
+impl Default for WatchHealth {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl Health {
+impl WatchHealth {
     pub(crate) fn new() -> Self {
         Self {
             state: Mutex::default(),
@@ -76,7 +76,7 @@ impl Health {
     }
 
     /// Records that the API server has sent something.
-    pub(crate) fn sign_of_life(&self, now: Instant) {
+    pub(crate) fn record_activity(&self, now: Instant) {
         let mut state = self.state.lock();
         let caught_up = match state.connection {
             Connection::Up { caught_up } => caught_up,
@@ -90,7 +90,7 @@ impl Health {
     }
 
     /// Records that the watch has ended. Changes are not seen until the next sign of life.
-    pub(crate) fn disconnected(&self, now: Instant) {
+    pub(crate) fn record_disconnect(&self, now: Instant) {
         let connection = &mut self.state.lock().connection;
         if let Connection::Up { .. } = connection {
             *connection = Connection::Lost { since: now };
@@ -99,14 +99,14 @@ impl Health {
 
     /// Records that a list or a watch has failed. Returns whether the error differs from the last one.
     pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> bool {
-        self.disconnected(now);
+        self.record_disconnect(now);
         let mut state = self.state.lock();
         let before = state.error.replace(error.clone());
         before.is_none_or(|before| before.to_string() != error.to_string())
     }
 
     /// Records that the first list has ended. A kind that the API server does not know is an empty list.
-    pub(crate) fn fill(&self) {
+    pub(crate) fn mark_filled(&self) {
         self.filled
             .send_if_modified(|filled| !std::mem::replace(filled, true));
     }
@@ -208,13 +208,13 @@ impl Health {
     /// Records the result of a list, and sends it to the callers of [`Self::refresh`].
     pub(crate) fn end_list(&self, requests: u64, result: Result<(), CallError>) {
         if result.is_ok() {
-            self.fill();
+            self.mark_filled();
         }
         drop(self.answers.send_replace((requests, result)));
     }
 
     /// Waits until a caller requests a list after the `answered` requests.
-    pub(crate) async fn list_requested(&self, answered: u64) {
+    pub(crate) async fn wait_for_list_request(&self, answered: u64) {
         let mut requests = self.requests.subscribe();
         let _ = requests.wait_for(|requests| *requests > answered).await;
     }
@@ -230,49 +230,49 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_cache_without_a_first_list_is_neither_fresh_nor_live() {
-        let health = Health::new();
-        health.sign_of_life(Instant::now());
+        let health = WatchHealth::new();
+        health.record_activity(Instant::now());
         assert!(!health.is_fresh(Instant::now()) && !health.is_live(Instant::now()));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_watch_is_stale_until_the_server_sends_something() {
-        let (health, start) = (Health::new(), Instant::now());
-        health.sign_of_life(start);
-        health.fill();
+        let (health, start) = (WatchHealth::new(), Instant::now());
+        health.record_activity(start);
+        health.mark_filled();
         assert!(health.is_live(after(start, 89_999)));
         assert!(!health.is_fresh(start + FRESH_FOR));
-        health.sign_of_life(start + FRESH_FOR);
+        health.record_activity(start + FRESH_FOR);
         assert!(health.is_live(start + FRESH_FOR));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_cache_is_not_live_until_the_missed_events_have_arrived() {
-        let (health, start) = (Health::new(), Instant::now());
-        health.sign_of_life(start);
-        health.fill();
+        let (health, start) = (WatchHealth::new(), Instant::now());
+        health.record_activity(start);
+        health.mark_filled();
         // The watch is renewed.
-        health.disconnected(after(start, 1000));
+        health.record_disconnect(after(start, 1000));
         assert!(!health.is_live(after(start, 1001)) && health.is_fresh(after(start, 1001)));
-        health.sign_of_life(after(start, 1005));
+        health.record_activity(after(start, 1005));
         assert!(!health.is_live(after(start, 1006)));
         assert!(health.is_live(after(start, 1010)));
         // The API server was unavailable.
-        health.disconnected(after(start, 2000));
-        health.sign_of_life(after(start, 60_000));
-        health.sign_of_life(after(start, 60_500));
+        health.record_disconnect(after(start, 2000));
+        health.record_activity(after(start, 60_000));
+        health.record_activity(after(start, 60_500));
         assert!(!health.is_live(after(start, 60_999)));
         assert!(health.is_live(after(start, 61_000)));
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_a_list_that_begins_later_answers_a_request() {
-        let health = Health::new();
+        let health = WatchHealth::new();
         let running = health.begin_list();
         let refresh = health.refresh();
         let list = async {
             health.end_list(running, Ok(()));
-            health.list_requested(running).await;
+            health.wait_for_list_request(running).await;
             let next = health.begin_list();
             health.end_list(next, Err(CallError::conflict("list", "nodes")));
         };

@@ -12,7 +12,7 @@ use tracing::debug;
 use super::{
     call::{CallError, call_within},
     collection::{Collection, SILENCE},
-    health::Health,
+    health::WatchHealth,
 };
 
 /// The number of lists after a change of the CRD, because the API server needs a moment to serve the kind.
@@ -46,7 +46,7 @@ impl MissingKind {
 
     /// Waits until it is worth listing the kind again: its CRD exists and is new or changed, or minutes have
     /// passed.
-    pub(super) async fn may_exist(&mut self, health: &Health) {
+    pub(super) async fn may_exist(&mut self, health: &WatchHealth) {
         if self.tries > 0 {
             self.tries -= 1;
             return sleep(TRY_PAUSE).await;
@@ -64,7 +64,7 @@ impl MissingKind {
         };
         let alive = async {
             loop {
-                health.sign_of_life(Instant::now());
+                health.record_activity(Instant::now());
                 sleep(SIGN_OF_LIFE).await;
             }
         };

@@ -11,13 +11,13 @@ use crate::json_scan::{elements, member};
 
 /// Identifies an object of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key {
+pub struct ObjectKey {
     /// Empty for a cluster-scoped object.
     pub namespace: Box<str>,
     pub name: Box<str>,
 }
 
-impl Key {
+impl ObjectKey {
     /// The key of an object. `namespace` is empty for a cluster-scoped object.
     pub fn new(namespace: &str, name: &str) -> Self {
         Self {
@@ -27,7 +27,7 @@ impl Key {
     }
 }
 
-impl fmt::Display for Key {
+impl fmt::Display for ObjectKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.namespace.is_empty() {
             f.write_str(&self.name)
@@ -40,7 +40,7 @@ impl fmt::Display for Key {
 /// An object as the API server shows it: what identifies it, and its text.
 #[derive(Clone, Debug)]
 pub(crate) struct RawObject {
-    pub(crate) key: Key,
+    pub(crate) key: ObjectKey,
     pub(crate) uid: Box<str>,
     pub(crate) version: u64,
     pub(crate) text: Box<str>,
@@ -65,7 +65,7 @@ impl RawObject {
         }
         let Envelope { metadata } = serde_json::from_str(text)?;
         Ok(Self {
-            key: Key {
+            key: ObjectKey {
                 namespace: metadata.namespace,
                 name: metadata.name,
             },

@@ -11,17 +11,17 @@
 
 use std::collections::HashMap;
 
-use super::object::Key;
+use super::object::ObjectKey;
 
 /// The known versions of one cache.
 #[derive(Debug, Default)]
-pub(crate) struct Versions {
+pub(crate) struct CacheVersions {
     /// The cache has every change up to this version.
     shown: u64,
     /// How many lists were requested.
     lists: u64,
     /// Own writes that the watch has not shown yet, each with the last list that was requested before its answer.
-    written: HashMap<Key, (u64, OwnWrite)>,
+    written: HashMap<ObjectKey, (u64, OwnWrite)>,
 }
 
 #[derive(Debug)]
@@ -39,31 +39,31 @@ impl OwnWrite {
     }
 }
 
-impl Versions {
+impl CacheVersions {
     /// Records that a list is requested. The list contains all writes that were answered before.
     pub(crate) fn begin_list(&mut self) {
         self.lists += 1;
     }
 
     /// The write of the object that was answered since the last list was requested.
-    fn last_write(&self, key: &Key) -> Option<&OwnWrite> {
+    fn last_write(&self, key: &ObjectKey) -> Option<&OwnWrite> {
         let (list, write) = self.written.get(key)?;
         (*list == self.lists).then_some(write)
     }
 
     /// Returns true if the cache has the object from an own write, so that its content can be incomplete.
-    pub(crate) fn has_write(&self, key: &Key) -> bool {
+    pub(crate) fn has_write(&self, key: &ObjectKey) -> bool {
         self.written.contains_key(key)
     }
 
     /// Returns whether the cache accepts this version of a listed object. A newer write of this process has priority.
-    pub(crate) fn is_listed(&self, key: &Key, uid: &str, version: u64) -> bool {
+    pub(crate) fn is_listed(&self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.last_write(key);
         !write.is_some_and(|write| write.is_newer_than(uid, version))
     }
 
     /// Returns whether an object that is missing from a list is deleted. A newer write may have created the object.
-    pub(crate) fn is_unlisted(&self, key: &Key, list: u64) -> bool {
+    pub(crate) fn is_unlisted(&self, key: &ObjectKey, list: u64) -> bool {
         self.last_write(key)
             .is_none_or(|write| write.version <= list)
     }
@@ -75,7 +75,7 @@ impl Versions {
     }
 
     /// Records that the watch shows this version of an object. Returns whether the cache accepts the version.
-    pub(crate) fn record_change(&mut self, key: &Key, uid: &str, version: u64) -> bool {
+    pub(crate) fn record_change(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         self.shown = version;
         let counts = self.is_listed(key, uid, version);
         if counts {
@@ -85,7 +85,7 @@ impl Versions {
     }
 
     /// Records that the watch shows a deletion at this version. Returns false if a newer write has created the object again.
-    pub(crate) fn record_deletion(&mut self, key: &Key, version: u64) -> bool {
+    pub(crate) fn record_deletion(&mut self, key: &ObjectKey, version: u64) -> bool {
         self.shown = version;
         let counts = self.is_unlisted(key, version);
         if counts {
@@ -100,7 +100,7 @@ impl Versions {
     }
 
     /// Records the answer to a write of this process. Returns whether the cache accepts this version of the object.
-    pub(crate) fn record_write(&mut self, key: &Key, uid: &str, version: u64) -> bool {
+    pub(crate) fn record_write(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.written.get(key);
         let is_old = write.is_some_and(|(_, write)| write.is_newer_than(uid, version));
         let counts = version > self.shown && !is_old;
@@ -115,7 +115,7 @@ impl Versions {
     }
 
     /// Records that this process has deleted the object with this uid, which the cache still has in this version.
-    pub(crate) fn delete(&mut self, key: &Key, uid: &str, version: u64) {
+    pub(crate) fn delete(&mut self, key: &ObjectKey, uid: &str, version: u64) {
         let write = OwnWrite {
             version,
             deleted: Some(uid.into()),
@@ -138,8 +138,8 @@ mod tests {
     /// Changes that the API server has sent, and that this process has not read yet.
     #[derive(Clone, Debug)]
     enum SentEvent {
-        Changed(Key, State),
-        Deleted(Key, u64),
+        Changed(ObjectKey, State),
+        Deleted(ObjectKey, u64),
         Bookmark(u64),
     }
 
@@ -180,26 +180,26 @@ mod tests {
 
     #[derive(Default)]
     struct World {
-        stored: BTreeMap<Key, State>,
+        stored: BTreeMap<ObjectKey, State>,
         version: u64,
         next_uid: u64,
-        backup: Option<(BTreeMap<Key, State>, u64)>,
+        backup: Option<(BTreeMap<ObjectKey, State>, u64)>,
         events: VecDeque<SentEvent>,
         /// Answers to own writes; without a state, the object with that uid was deleted.
-        answers: VecDeque<(Key, State, bool)>,
-        versions: Versions,
-        cache: BTreeMap<Key, State>,
+        answers: VecDeque<(ObjectKey, State, bool)>,
+        versions: CacheVersions,
+        cache: BTreeMap<ObjectKey, State>,
         /// The versions of each object that the cache has shown since the last restore of a backup.
-        newest: BTreeMap<Key, u64>,
+        newest: BTreeMap<ObjectKey, u64>,
         deleted: Vec<u64>,
     }
 
-    fn key(number: u8) -> Key {
-        Key::new("", &number.to_string())
+    fn key(number: u8) -> ObjectKey {
+        ObjectKey::new("", &number.to_string())
     }
 
     impl World {
-        fn change(&mut self, key: &Key) -> State {
+        fn change(&mut self, key: &ObjectKey) -> State {
             self.version += 1;
             self.next_uid += 1;
             let uid = self.stored.get(key).map_or(self.next_uid, |(uid, _)| *uid);
@@ -210,7 +210,7 @@ mod tests {
             state
         }
 
-        fn delete(&mut self, key: &Key) {
+        fn delete(&mut self, key: &ObjectKey) {
             if self.stored.remove(key).is_some() {
                 self.version += 1;
                 self.events
@@ -218,7 +218,7 @@ mod tests {
             }
         }
 
-        fn show(&mut self, key: &Key, state: Option<State>) {
+        fn show(&mut self, key: &ObjectKey, state: Option<State>) {
             let Some((uid, version)) = state else {
                 self.cache.remove(key);
                 return;
@@ -287,7 +287,7 @@ mod tests {
                     self.show(key, Some((*uid, *at)));
                 }
             }
-            let missing: Vec<Key> = self
+            let missing: Vec<ObjectKey> = self
                 .cache
                 .keys()
                 .filter(|key| !listed.contains_key(key))
@@ -359,7 +359,7 @@ mod tests {
 
     #[test]
     fn an_answer_does_not_bring_back_a_deleted_object() {
-        let mut versions = Versions::default();
+        let mut versions = CacheVersions::default();
         versions.begin_list();
         versions.end_list(10);
         assert!(versions.record_change(&key(1), "u", 11));
@@ -377,7 +377,7 @@ mod tests {
 
     #[test]
     fn a_new_list_counts_after_a_backup_of_etcd_was_restored() {
-        let mut versions = Versions::default();
+        let mut versions = CacheVersions::default();
         versions.begin_list();
         versions.end_list(1000);
         assert!(versions.record_write(&key(1), "u", 1001));

@@ -18,9 +18,9 @@ use tracing::{debug, info, warn};
 use super::{
     call::{CallError, call_within},
     collection::{Collection, SILENCE},
-    health::Health,
+    health::WatchHealth,
     missing_kind::MissingKind,
-    object::{Key, RawObject},
+    object::{ObjectKey, RawObject},
 };
 
 /// The pause between two lists, so that requests for lists cannot overload the API server.
@@ -43,7 +43,7 @@ impl WatchBackoff {
 }
 
 /// Limits a pause. The jitter stays, so that replicas do not all try at the same time.
-fn limited(pause: Duration) -> Duration {
+fn limit_pause(pause: Duration) -> Duration {
     match pause.checked_sub(LONGEST_PAUSE) {
         Some(above) => LONGEST_PAUSE + above / 16,
         None => pause,
@@ -57,7 +57,7 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     /// Stores an object of a list.
     fn put_listed(&self, object: RawObject);
     /// Ends a list, and removes the objects that are not `listed`.
-    fn end_list(&self, listed: &HashSet<Key>, version: u64);
+    fn end_list(&self, listed: &HashSet<ObjectKey>, version: u64);
     /// Stores an object that was created or changed.
     fn put(&self, object: RawObject);
     /// Removes an object that was deleted.
@@ -65,7 +65,7 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     /// Records that the watch has shown all changes up to this version.
     fn bookmark(&self, version: u64);
     /// Returns the health of the watch.
-    fn health(&self) -> &Health;
+    fn health(&self) -> &WatchHealth;
     /// How many objects the cache has.
     fn len(&self) -> usize;
 }
@@ -115,7 +115,7 @@ impl Reflector {
                     list_pauses.reset();
                     tokio::select! {
                         () = self.watch(version, &mut watch_pauses) => watch_pauses.pause(),
-                        () = health.list_requested(turn) => continue,
+                        () = health.wait_for_list_request(turn) => continue,
                     }
                 }
                 Err(error) if error.is_unknown_kind() && !self.collection.is_required => {
@@ -131,7 +131,7 @@ impl Reflector {
                     });
                     tokio::select! {
                         () = missing.may_exist(health) => {}
-                        () = health.list_requested(turn) => {}
+                        () = health.wait_for_list_request(turn) => {}
                     }
                     continue;
                 }
@@ -143,7 +143,7 @@ impl Reflector {
             };
             tokio::select! {
                 () = sleep(pause) => {}
-                () = health.list_requested(turn) => {}
+                () = health.wait_for_list_request(turn) => {}
             }
         }
     }
@@ -153,7 +153,7 @@ impl Reflector {
         self.cache.begin_list();
         let mut listed = HashSet::new();
         let page = |objects: Vec<RawObject>| {
-            self.cache.health().sign_of_life(Instant::now());
+            self.cache.health().record_activity(Instant::now());
             for object in objects {
                 listed.insert(object.key.clone());
                 self.cache.put_listed(object);
@@ -177,11 +177,11 @@ impl Reflector {
             match self.watch_once(&mut version).await {
                 // The API server ends each watch when its time is over. If a watch ends at once, something is wrong, so back off.
                 Ok(()) if began.elapsed() >= Duration::from_secs(1) => {
-                    self.cache.health().disconnected(Instant::now());
+                    self.cache.health().record_disconnect(Instant::now());
                     pauses.reset();
                 }
                 Ok(()) => {
-                    self.cache.health().disconnected(Instant::now());
+                    self.cache.health().record_disconnect(Instant::now());
                     sleep(pauses.pause()).await;
                 }
                 Err(error) => {
@@ -204,7 +204,7 @@ impl Reflector {
         let events = self.collection.watch(&self.client, *version).await?;
         let mut events = std::pin::pin!(events);
         loop {
-            self.cache.health().sign_of_life(Instant::now());
+            self.cache.health().record_activity(Instant::now());
             let event = call_within(SILENCE, "watch", what, events.try_next()).await?;
             *version = match event {
                 None => return Ok(()),
@@ -231,10 +231,10 @@ impl Reflector {
     }
 
     fn record_error(&self, error: &CallError) {
-        let is_news = self.cache.health().record_error(Instant::now(), error);
+        let is_new_error = self.cache.health().record_error(Instant::now(), error);
         if error.is_expired() {
             debug!(%error, "the version is too old, listing again");
-        } else if is_news {
+        } else if is_new_error {
             warn!(%error, "the watch is interrupted, trying again");
         } else {
             debug!(%error, "the watch is still interrupted");
@@ -260,7 +260,7 @@ mod tests {
 
     #[test]
     fn long_pauses_keep_their_jitter() {
-        assert_eq!(limited(Duration::from_secs(3)), Duration::from_secs(3));
-        assert!(limited(Duration::from_secs(30)) < limited(Duration::from_secs(60)));
+        assert_eq!(limit_pause(Duration::from_secs(3)), Duration::from_secs(3));
+        assert!(limit_pause(Duration::from_secs(30)) < limit_pause(Duration::from_secs(60)));
     }
 }

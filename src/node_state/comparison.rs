@@ -15,7 +15,7 @@ const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 pub fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
     let value = serde_json::to_value(spec).unwrap_or_default();
     let mut hasher = DefaultHasher::new();
-    normal("", value).to_string().hash(&mut hasher);
+    normalize("", value).to_string().hash(&mut hasher);
     hasher.finish()
 }
 
@@ -24,25 +24,25 @@ pub fn is_same_plugin_config(a: &str, b: &str) -> bool {
     let read = |text| serde_json::from_str::<Value>(text).ok();
     a == b
         || match (read(a), read(b)) {
-            (Some(a), Some(b)) => normal("", a) == normal("", b),
+            (Some(a), Some(b)) => normalize("", a) == normalize("", b),
             _ => false,
         }
 }
 
 /// Removes nulls, zeroes, false, and empty texts, lists and objects, and sorts the lists whose order does not matter.
-fn normal(key: &str, value: Value) -> Value {
+fn normalize(key: &str, value: Value) -> Value {
     match value {
         Value::Object(fields) => fields
             .into_iter()
             .map(|(key, value)| {
-                let value = normal(&key, value);
+                let value = normalize(&key, value);
                 (key, value)
             })
             .filter(|(_, value)| !is_empty(value))
             .collect::<Map<_, _>>()
             .into(),
         Value::Array(items) => {
-            let mut items: Vec<Value> = items.into_iter().map(|item| normal("", item)).collect();
+            let mut items: Vec<Value> = items.into_iter().map(|item| normalize("", item)).collect();
             if UNORDERED.contains(&key) {
                 items.sort_by_cached_key(ToString::to_string);
             }

@@ -4,7 +4,7 @@ use crate::{
     cluster::{
         ParsedPolicy,
         nic_selector::Nic,
-        vf_range::{Claim, VfRange},
+        vf_range::{VfClaim, VfRange},
     },
     field_error::FieldError,
     text::non_empty,
@@ -20,14 +20,14 @@ pub(crate) struct MergedNic<'a> {
     pub(crate) e_switch_mode: Option<&'a str>,
     pub(crate) externally_managed: bool,
     /// The groups of the strongest policy come first. The ranges do not overlap.
-    pub(crate) groups: Vec<Group<'a>>,
+    pub(crate) groups: Vec<MergedVfGroup<'a>>,
     /// The priority of the strongest policy.
     priority: i64,
 }
 
 /// Virtual functions that belong to one policy.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Group<'a> {
+pub(crate) struct MergedVfGroup<'a> {
     pub(crate) policy: &'a ParsedPolicy,
     pub(crate) range: VfRange,
 }
@@ -65,12 +65,12 @@ fn groups<'a>(
     policy: &'a ParsedPolicy,
     nic: &Nic,
     problems: &mut Vec<PolicyProblem>,
-) -> Vec<Group<'a>> {
+) -> Vec<MergedVfGroup<'a>> {
     let mut ranges: Vec<VfRange> = Vec::new();
     match policy.nics().claimed_vfs(nic) {
         None => ranges.extend(VfRange::whole(policy.vf_count())),
         Some(claims) => {
-            let mut claims: Vec<&Claim> = claims.iter().collect();
+            let mut claims: Vec<&VfClaim> = claims.iter().collect();
             claims.sort_unstable_by_key(|claim| claim.entry);
             for claim in claims {
                 if ranges.iter().any(|range| range.overlaps(claim.range)) {
@@ -91,12 +91,12 @@ fn groups<'a>(
     }
     ranges
         .into_iter()
-        .map(|range| Group { policy, range })
+        .map(|range| MergedVfGroup { policy, range })
         .collect()
 }
 
 impl<'a> MergedNic<'a> {
-    fn new(nic: &'a Nic, policy: &'a ParsedPolicy, groups: Vec<Group<'a>>) -> Self {
+    fn new(nic: &'a Nic, policy: &'a ParsedPolicy, groups: Vec<MergedVfGroup<'a>>) -> Self {
         let spec = policy.spec();
         Self {
             nic,
@@ -130,7 +130,7 @@ impl<'a> MergedNic<'a> {
     fn apply(
         &mut self,
         policy: &'a ParsedPolicy,
-        mut groups: Vec<Group<'a>>,
+        mut groups: Vec<MergedVfGroup<'a>>,
         problems: &mut Vec<PolicyProblem>,
     ) {
         let taken: Vec<VfRange> = groups.iter().map(|group| group.range).collect();

@@ -49,13 +49,13 @@ use crate::{
 pub use comparison::{hash_spec, is_same_plugin_config};
 pub use desired_state::{NodePlan, NodeView};
 pub use merge::PolicyProblem;
-use merge::{Group, MergedNic};
+use merge::{MergedNic, MergedVfGroup};
 pub use plugin::Resource;
 pub use waiting::{WaitingNic, waiting_nics};
 
 /// Computes the desired state of a node.
 pub fn plan(view: &NodeView<'_>) -> NodePlan {
-    let mut policies = ordered(view.policies);
+    let mut policies = order_weakest_first(view.policies);
     let system = System {
         rdma_mode: view.rdma_mode.map(str::to_owned),
     };
@@ -85,14 +85,14 @@ pub fn plan(view: &NodeView<'_>) -> NodePlan {
 
 /// Returns the interfaces of a [`plan`], for callers that need nothing else.
 pub fn interfaces(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<Interface> {
-    let mut policies = ordered(policies);
+    let mut policies = order_weakest_first(policies);
     policies.retain(|policy| policy.vf_count() > 0);
     let merged = merge::merge(nics, &policies, &mut Vec::new());
     merged.iter().map(interface).collect()
 }
 
 /// Returns the policies that have an effect, with the weakest one first.
-fn ordered<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
+fn order_weakest_first<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
     let policies = policies.iter().copied();
     let mut policies: Vec<&ParsedPolicy> = policies
         .filter(|policy| policy.name() != DEFAULT_POLICY_NAME)
@@ -147,7 +147,7 @@ fn interface(merged: &MergedNic<'_>) -> Interface {
     }
 }
 
-fn vf_group(group: &Group<'_>) -> VfGroup {
+fn vf_group(group: &MergedVfGroup<'_>) -> VfGroup {
     let spec = group.policy.spec();
     let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     VfGroup {

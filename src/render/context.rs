@@ -24,10 +24,10 @@ pub struct RenderInput<'a> {
     /// The TLS profile of the cluster, which replaces the TLS settings completely.
     pub cluster_tls: Option<&'a TlsOptions>,
     /// The registration of the webhook that sets defaults in custom resources.
-    pub operator_registration: &'a Registration,
+    pub operator_registration: &'a WebhookRegistration,
     /// The registration of the webhook that validates custom resources.
-    pub validating_registration: &'a Registration,
-    pub injector_registration: &'a Registration,
+    pub validating_registration: &'a WebhookRegistration,
+    pub injector_registration: &'a WebhookRegistration,
     /// The labels of the nodes that the config daemon runs on if the config names none.
     pub default_nodes: &'a BTreeMap<String, String>,
     /// The CEL expression for pods that need the injector, for the feature gate `resourceInjectorMatchCondition`.
@@ -36,14 +36,14 @@ pub struct RenderInput<'a> {
 
 /// The parts of a webhook configuration that depend on the state of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Registration {
+pub struct WebhookRegistration {
     /// PEM certificates for `caBundle`. If `None`, another component sets the field.
     pub ca_bundle: Option<String>,
     /// The failure policy while no server can answer the webhook. If `None`, the usual policy of the webhook applies.
     pub failure_policy: Option<FailurePolicy>,
 }
 
-impl Registration {
+impl WebhookRegistration {
     /// Returns the value of `caBundle`.
     pub(super) fn encoded_bundle(&self) -> Option<String> {
         self.ca_bundle.as_ref().map(|pem| STANDARD.encode(pem))

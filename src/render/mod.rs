@@ -28,7 +28,7 @@ pub use catalog::{
     OPERATOR_WEBHOOK_CONFIG, ObjectName, SWITCHES, VALIDATING_PATH,
 };
 pub use components::Component;
-pub use context::{Owner, Owners, Registration, RenderInput};
+pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
 pub use error::{ComponentError, RenderError};
 pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};
 pub use renderer::Renderer;
@@ -62,12 +62,12 @@ pub enum DesiredComponent {
     /// The component is disabled. The operator deletes all of [`Component::objects`].
     Off,
     /// The component is enabled.
-    On(Rendered),
+    On(RenderedComponent),
 }
 
 /// The objects of an enabled component.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Rendered {
+pub struct RenderedComponent {
     /// The objects to apply, in this order. The operator deletes the other [`Component::objects`].
     pub objects: Vec<Value>,
     /// The objects to create if they are missing. Afterwards, the operator changes only their metadata.
@@ -101,7 +101,7 @@ impl Component {
         let (created_once, objects) = objects
             .into_iter()
             .partition(|object| SWITCHES.is_name_of(object));
-        Ok(DesiredComponent::On(Rendered {
+        Ok(DesiredComponent::On(RenderedComponent {
             objects,
             created_once,
             warnings: own.warnings,

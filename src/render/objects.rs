@@ -86,7 +86,8 @@ fn clean(value: Value, path: &str) -> Result<Value, String> {
                 };
                 let field = clean(field, &path)?;
                 if let Value::Array(items) = &field {
-                    unique(&name, items).map_err(|problem| format!("{path}: {problem}"))?;
+                    check_unique_keys(&name, items)
+                        .map_err(|problem| format!("{path}: {problem}"))?;
                 }
                 if !field.is_null() {
                     kept.insert(name, field);
@@ -115,7 +116,7 @@ fn clean(value: Value, path: &str) -> Result<Value, String> {
 }
 
 /// Checks that a list with a merge key contains each key once.
-fn unique(name: &str, items: &[Value]) -> Result<(), String> {
+fn check_unique_keys(name: &str, items: &[Value]) -> Result<(), String> {
     // The merge key of ports depends on the kind. The ports of a NetworkPolicy have none.
     let ports: &[&str] = if items.iter().any(|item| item.get("containerPort").is_some()) {
         &["containerPort", "protocol"]

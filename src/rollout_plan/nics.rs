@@ -33,8 +33,8 @@ pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     let changes = view.reported.pfs.iter().flat_map(|pf| {
         let before = settings_of(view.before, pf);
         match settings_of(view.after, pf) {
-            Some(after) => configured(pf, before, after),
-            None => released(pf, before, view.reported.is_synced)
+            Some(after) => selected_nic_changes(pf, before, after),
+            None => unselected_nic_change(pf, before, view.reported.is_synced)
                 .into_iter()
                 .collect(),
         }
@@ -43,7 +43,11 @@ pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
 }
 
 /// Returns the changes of a NIC that a policy selects.
-fn configured(pf: &ReportedPf, before: Option<&Interface>, after: &Interface) -> Vec<NodeChange> {
+fn selected_nic_changes(
+    pf: &ReportedPf,
+    before: Option<&Interface>,
+    after: &Interface,
+) -> Vec<NodeChange> {
     let has_vfs = pf.num_vfs > 0 && !pf.is_virtual;
     let effect = if has_vfs { Drain } else { Configure };
     let differences = differences(pf, after).into_iter();
@@ -63,7 +67,11 @@ fn configured(pf: &ReportedPf, before: Option<&Interface>, after: &Interface) ->
 }
 
 /// Returns the change of a NIC that no policy selects.
-fn released(pf: &ReportedPf, before: Option<&Interface>, is_synced: bool) -> Option<NodeChange> {
+fn unselected_nic_change(
+    pf: &ReportedPf,
+    before: Option<&Interface>,
+    is_synced: bool,
+) -> Option<NodeChange> {
     if pf.num_vfs == 0 {
         return None;
     }

@@ -142,13 +142,13 @@ impl ListenerMetrics {
 
     /// Returns how many connections are open.
     #[cfg(test)]
-    pub(super) fn open_now(&self) -> i64 {
+    pub(super) fn open_count(&self) -> i64 {
         self.open.get()
     }
 
     /// Returns how many connections ended for this reason.
     #[cfg(test)]
-    pub(super) fn ended_for(&self, reason: &'static str) -> u64 {
+    pub(super) fn closed_count(&self, reason: &'static str) -> u64 {
         self.ended.with([self.listener, reason]).get()
     }
 }

@@ -150,7 +150,7 @@ where
     let mut evicted_at = None;
     // The time limit for the client to close its side of the connection.
     let mut closing_until = None;
-    let mut timer = pin!(sleep_until(tracker.due(timeouts, is_listener_closed)));
+    let mut timer = pin!(sleep_until(tracker.deadline(timeouts, is_listener_closed)));
 
     std::future::poll_fn(|cx| {
         // This comes first, so that a request that has arrived is not lost.
@@ -176,7 +176,7 @@ where
                 }
                 (Some(at), _, _) => at + EVICTED_ANSWER_WITHIN,
                 (None, Some(until), ConnectionPhase::Idle) => until,
-                _ => tracker.due(timeouts, is_listener_closed),
+                _ => tracker.deadline(timeouts, is_listener_closed),
             };
             // Reset the timer only for an earlier time. If it fires too early, it is set again below. So most requests need no reset.
             if due < timer.deadline() {
@@ -253,7 +253,7 @@ impl PhaseTracker {
     }
 
     /// Returns the deadline of the current phase.
-    fn due(&self, timeouts: PhaseTimeouts, is_listener_closed: bool) -> Instant {
+    fn deadline(&self, timeouts: PhaseTimeouts, is_listener_closed: bool) -> Instant {
         let since = self.started + Duration::from_millis(self.state.load(Ordering::Relaxed) >> 2);
         since
             + match self.phase() {

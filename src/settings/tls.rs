@@ -87,7 +87,7 @@ impl CipherSuite {
             .ok_or("must be the IANA or OpenSSL name of a cipher suite")
     }
 
-    fn in_rustls(self) -> Option<SupportedCipherSuite> {
+    fn to_rustls(self) -> Option<SupportedCipherSuite> {
         let suites = aws_lc_rs::ALL_CIPHER_SUITES.iter().copied();
         suites.into_iter().find(|suite| {
             let name = suite.suite().as_str().unwrap_or_default();
@@ -98,7 +98,7 @@ impl CipherSuite {
     /// Returns whether Go programs support the suite and count it as secure. Unlike rustls, Go still offers CBC with SHA-1.
     fn is_secure_in_go(self) -> bool {
         let has_cbc = self.0.contains("_WITH_AES_") && self.0.ends_with("_CBC_SHA");
-        self.in_rustls().is_some() || self.0.starts_with("TLS_ECDHE_") && has_cbc
+        self.to_rustls().is_some() || self.0.starts_with("TLS_ECDHE_") && has_cbc
     }
 }
 
@@ -127,7 +127,7 @@ impl Curve {
             .ok_or_else(|| format!("must be one of {}", CURVES.join(", ")))
     }
 
-    fn in_rustls(self) -> Option<&'static dyn SupportedKxGroup> {
+    fn to_rustls(self) -> Option<&'static dyn SupportedKxGroup> {
         let groups = aws_lc_rs::ALL_KX_GROUPS.iter().copied();
         groups.into_iter().find(|group| {
             let name = group.name().as_str().unwrap_or_default();
@@ -206,14 +206,14 @@ impl TlsOptions {
         let mut unsupported = Vec::new();
         let mut suites = Vec::new();
         for suite in &self.cipher_suites {
-            match suite.in_rustls() {
+            match suite.to_rustls() {
                 Some(supported) => suites.push(supported),
                 None => unsupported.push(suite.0),
             }
         }
         let mut groups = Vec::new();
         for curve in &self.curves {
-            match curve.in_rustls() {
+            match curve.to_rustls() {
                 Some(supported) => groups.push(supported),
                 None => unsupported.push(curve.0),
             }
@@ -323,10 +323,10 @@ mod tests {
     fn every_suite_and_group_of_rustls_is_known() {
         let suites = CIPHER_SUITES.lines().filter(|names| {
             let name = names.split(' ').next().unwrap();
-            CipherSuite::from_name(name).unwrap().in_rustls().is_some()
+            CipherSuite::from_name(name).unwrap().to_rustls().is_some()
         });
         assert_eq!(suites.count(), aws_lc_rs::ALL_CIPHER_SUITES.len());
-        let groups = CURVES.map(|name| Curve(name).in_rustls().is_some());
+        let groups = CURVES.map(|name| Curve(name).to_rustls().is_some());
         assert_eq!(groups, [true, true, true, false, true, true, false]);
     }
 

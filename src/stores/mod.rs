@@ -27,8 +27,8 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::apps::v1::DaemonSet;
 
 pub use crate::k8s::{
-    cache::{Cache, CacheStatus, Cached, Change},
-    object::Key,
+    cache::{Cache, CacheChange, CacheStatus, Cached},
+    object::ObjectKey,
 };
 pub use caches::Caches;
 pub use cluster::{ClusterStores, StoreUnavailable};

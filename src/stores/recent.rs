@@ -30,7 +30,7 @@ impl RecentPolicies {
     }
 
     /// Forgets a policy that the watch shows. An earlier version of the policy changes nothing.
-    pub(crate) fn shown(&self, policy: &ParsedPolicy) {
+    pub(crate) fn forget_if_cached(&self, policy: &ParsedPolicy) {
         self.lock()
             .retain(|admitted, _| admitted.name() != policy.name() || *admitted != *policy);
     }

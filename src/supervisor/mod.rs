@@ -43,7 +43,7 @@ impl ShutdownStage {
 
 /// How long the shutdown may take.
 #[derive(Debug, Clone, Copy)]
-pub struct Stop {
+pub struct ShutdownTimes {
     /// Time for which an unready process still serves, so that the endpoints of the Services can change first.
     pub delay: Duration,
     /// Time limit of each stage.
@@ -51,7 +51,7 @@ pub struct Stop {
 }
 
 /// The limits after a task has failed. There is no delay, and enough time to release the Lease.
-const STOP_AFTER_FAILURE: Stop = Stop {
+const STOP_AFTER_FAILURE: ShutdownTimes = ShutdownTimes {
     delay: Duration::ZERO,
     timeout: Duration::from_secs(2),
 };
@@ -100,13 +100,13 @@ impl Supervisor {
 
     /// Returns a token that is canceled when the shutdown begins. From then on, the process is not ready, but still serves.
     #[must_use]
-    pub fn leaving(&self) -> CancellationToken {
+    pub fn shutdown_token(&self) -> CancellationToken {
         self.leaving.clone()
     }
 
     /// Returns a token that is canceled when the tasks of the stage must exit.
     #[must_use]
-    pub fn stopping(&self, stage: ShutdownStage) -> CancellationToken {
+    pub fn stop_token(&self, stage: ShutdownStage) -> CancellationToken {
         let [writing, electing, serving, supporting] = &self.stages;
         match stage {
             ShutdownStage::Writing => writing,
@@ -117,7 +117,7 @@ impl Supervisor {
         .clone()
     }
 
-    /// Starts a task that runs until [`Self::stopping`] of its stage is canceled. If the task exits before, the process fails.
+    /// Starts a task that runs until [`Self::stop_token`] of its stage is canceled. If the task exits before, the process fails.
     pub fn spawn<F, E>(&mut self, name: impl Into<String>, stage: ShutdownStage, task: F)
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
@@ -135,14 +135,14 @@ impl Supervisor {
     pub async fn run(
         mut self,
         mut signals: mpsc::Receiver<StopSignal>,
-        stop: Stop,
+        stop: ShutdownTimes,
     ) -> Result<(), TaskFailure> {
         let outcome = tokio::select! {
             signal = next_signal(&mut signals) => {
                 info!(%signal, delay = ?stop.delay, "stopping");
                 Ok(())
             }
-            failure = self.first_end() => Err(failure),
+            failure = self.wait_for_first_exit() => Err(failure),
         };
         self.leaving.cancel();
         let patience = match &outcome {
@@ -164,7 +164,7 @@ impl Supervisor {
     }
 
     /// Waits for the first task to exit. Without tasks, this never returns.
-    async fn first_end(&mut self) -> TaskFailure {
+    async fn wait_for_first_exit(&mut self) -> TaskFailure {
         match self.tasks.join_next_with_id().await {
             Some(ended) => self.failure(ended),
             None => std::future::pending().await,
@@ -194,7 +194,7 @@ impl Supervisor {
     }
 
     /// Stops the stages in their order. Returns the first failure after all stages have stopped.
-    async fn stop(&mut self, stop: Stop) -> Result<(), TaskFailure> {
+    async fn stop(&mut self, stop: ShutdownTimes) -> Result<(), TaskFailure> {
         let serves_until = Instant::now() + stop.delay;
         let mut outcome = Ok(());
         for stage in ShutdownStage::ORDER {
@@ -202,7 +202,7 @@ impl Supervisor {
                 let lingered = self.linger(serves_until).await;
                 outcome = outcome.and(lingered);
             }
-            self.stopping(stage).cancel();
+            self.stop_token(stage).cancel();
             let ended = self.wait_for_stage(stage, stop.timeout).await;
             outcome = outcome.and(ended);
         }
@@ -213,7 +213,7 @@ impl Supervisor {
     async fn linger(&mut self, until: Instant) -> Result<(), TaskFailure> {
         tokio::select! {
             () = sleep_until(until) => Ok(()),
-            failure = self.first_end() => {
+            failure = self.wait_for_first_exit() => {
                 error!(%failure, "a task has exited before its stage stopped");
                 Err(failure)
             }
@@ -230,7 +230,7 @@ impl Supervisor {
         let mut outcome = Ok(());
         while self.names.values().any(|(_, of)| *of <= stage) {
             let Ok(Some(ended)) = timeout_at(deadline, self.tasks.join_next_with_id()).await else {
-                return outcome.and(Err(self.stuck(stage, within)));
+                return outcome.and(Err(self.abandon_stage(stage, within)));
             };
             let id = match &ended {
                 Ok((id, _)) => *id,
@@ -250,7 +250,7 @@ impl Supervisor {
     }
 
     /// Forgets the tasks of the stage, so that the later stages still stop in order.
-    fn stuck(&mut self, stage: ShutdownStage, within: Duration) -> TaskFailure {
+    fn abandon_stage(&mut self, stage: ShutdownStage, within: Duration) -> TaskFailure {
         let mut tasks: Vec<_> = Vec::new();
         self.names.retain(|_, (name, of)| {
             let keep = *of > stage;

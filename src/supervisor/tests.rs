@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::*;
 
-const STOP: Stop = Stop {
+const STOP: ShutdownTimes = ShutdownTimes {
     delay: Duration::from_secs(5),
     timeout: Duration::from_secs(20),
 };
@@ -39,7 +39,7 @@ fn four_stages(record: &Record) -> Supervisor {
         ("lease", ShutdownStage::Electing),
         ("operator", ShutdownStage::Writing),
     ] {
-        let (record, stopping) = (record.clone(), supervisor.stopping(stage));
+        let (record, stopping) = (record.clone(), supervisor.stop_token(stage));
         supervisor.spawn(name, stage, async move {
             stopping.cancelled().await;
             sleep(Duration::from_secs(1)).await;
@@ -54,7 +54,7 @@ fn four_stages(record: &Record) -> Supervisor {
 async fn a_signal_stops_writing_at_once_then_serving_then_the_rest() {
     let record = Record::new();
     let supervisor = four_stages(&record);
-    let leaving = supervisor.leaving();
+    let leaving = supervisor.shutdown_token();
     let (signals, receiver) = mpsc::channel(2);
     let seen = record.clone();
     tokio::spawn(async move {
@@ -154,7 +154,7 @@ async fn a_task_of_a_later_stage_that_fails_during_the_stop_is_reported() {
 #[tokio::test(start_paused = true)]
 async fn an_error_during_the_stop_is_reported() {
     let mut supervisor = Supervisor::new();
-    let stopping = supervisor.stopping(ShutdownStage::Serving);
+    let stopping = supervisor.stop_token(ShutdownStage::Serving);
     supervisor.spawn("server", ShutdownStage::Serving, async move {
         stopping.cancelled().await;
         Err::<(), TaskError>("2 requests cut off".into())

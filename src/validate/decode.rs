@@ -4,10 +4,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_path_to_error::{Path, Segment};
 
-use super::{subject::Subject, validation::Validation};
+use super::{subject::ValidationSubject, validation::Validation};
 use crate::{field_error::FieldError, text::json_error};
 
-impl Subject<'_> {
+impl ValidationSubject<'_> {
     /// Decodes the spec. Adds an error for each missing field of `required`, which contains names and descriptions, or an error
     /// for the field that does not decode.
     pub(crate) fn decode<T: DeserializeOwned>(

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::subject::{ResourceKind, Subject};
+use super::subject::{ResourceKind, ValidationSubject};
 use crate::api::node_policy::DEFAULT_POLICY_NAME;
 
 /// The lowest priority.
@@ -13,7 +13,7 @@ const DEFAULT_PRIORITY: i64 = 99;
 ///
 /// Returns `None` if the policy has all defaults, is being deleted, has an unchanged spec or the name `default`, or has a spec
 /// that the schema of the CRD denies.
-pub fn default_node_policy(subject: &Subject<'_>) -> Option<Vec<u8>> {
+pub fn default_node_policy(subject: &ValidationSubject<'_>) -> Option<Vec<u8>> {
     let is_policy = subject.kind == ResourceKind::NodePolicy && subject.name != DEFAULT_POLICY_NAME;
     // Compares the specs without defaults, so that a spec gets a default again after a user has removed the value.
     if !is_policy || subject.is_being_deleted || subject.old_spec == Some(subject.spec) {
@@ -29,7 +29,7 @@ pub fn default_node_policy(subject: &Subject<'_>) -> Option<Vec<u8>> {
     serde_json::to_vec(&patch).ok()
 }
 
-impl Subject<'_> {
+impl ValidationSubject<'_> {
     /// Returns true if the stored object has the same spec, after both have their defaults.
     pub(super) fn is_unchanged(&self) -> bool {
         let complete = |spec: &Value| complete(self.kind, spec.clone());
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     fn patch_of(object: &Value, stored: Option<&Value>) -> Option<Value> {
-        let subject = Subject::new(ResourceKind::NodePolicy, object, stored);
+        let subject = ValidationSubject::new(ResourceKind::NodePolicy, object, stored);
         default_node_policy(&subject).map(|patch| serde_json::from_slice(&patch).unwrap())
     }
 

@@ -21,7 +21,7 @@ pub mod validation;
 pub use self::{
     defaults::default_node_policy,
     node_policy::{NicClaim, claims},
-    subject::{ResourceKind, Subject, ValidationSettings},
+    subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::{StatusCause, Validation},
 };
 use crate::{
@@ -32,7 +32,7 @@ use crate::{
 
 /// Validates an object.
 pub fn validate(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
     settings: &ValidationSettings,
 ) -> Validation {

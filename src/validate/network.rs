@@ -4,7 +4,7 @@
 use serde::de::DeserializeOwned;
 
 use super::{
-    subject::{Subject, ValidationSettings},
+    subject::{ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
@@ -21,7 +21,7 @@ const RESOURCE_NAME: (&str, &str) = (
 
 pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     kind: NetworkKind,
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {

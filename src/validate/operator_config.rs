@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    subject::{Subject, ValidationSettings},
+    subject::{ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
 };
 
 pub(crate) fn validate(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
     settings: &ValidationSettings,
     validation: &mut Validation,
@@ -46,7 +46,7 @@ pub(crate) fn validate(
 
 /// Warns if all nodes restart, because services of the host configure them from now on.
 fn warn_about_restarts(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     spec: &SriovOperatorConfigSpec,
     view: ClusterView<'_>,
     validation: &mut Validation,
@@ -72,7 +72,7 @@ fn warn_about_restarts(
 
 /// Denies every config except the one that the operator reads.
 fn check_identity(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
@@ -93,7 +93,7 @@ fn check_identity(
 /// Denies `disableDrain` while a node drains, because the operator would never uncordon the node. A new config, or one that
 /// already disables drains, changes nothing for the node.
 fn check_no_drain_in_progress(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
     validation: &mut Validation,
 ) {

@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde::Deserialize;
 
 use super::{
-    subject::{ResourceKind, Subject, ValidationSettings},
+    subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
     cluster::{
         ClusterView, Node,
         drain_timeout::DrainTimeoutSettings,
-        label_selector::Selector,
+        label_selector::ParsedLabelSelector,
         max_unavailable::{self, MaxUnavailable},
         pool::{Pool, common_drain_limit},
     },
@@ -25,7 +25,7 @@ use crate::{
 const MAX_COMPARED: usize = 2_000;
 
 pub(crate) fn validate(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
     settings: &ValidationSettings,
     validation: &mut Validation,
@@ -48,7 +48,7 @@ pub(crate) fn validate(
     if let Some(max_unavailable) = &spec.max_unavailable {
         check_max_unavailable(max_unavailable, validation);
     }
-    let selector = Selector::parse("spec.nodeSelector", spec.node_selector.as_ref());
+    let selector = ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref());
     validation.add_errors(selector.err().into_iter().flatten());
     if validation.is_allowed() && subject.namespace == settings.namespace {
         warn_about_restarts(subject, &spec, view, validation);
@@ -56,7 +56,7 @@ pub(crate) fn validate(
 }
 
 /// Checks the annotations that limit the time of drains.
-pub(crate) fn validate_annotations(subject: &Subject<'_>, validation: &mut Validation) {
+pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: &mut Validation) {
     if subject.kind == ResourceKind::PoolConfig {
         let annotation = |key: &str| subject.annotations.get(key)?.as_str();
         validation.add_errors(DrainTimeoutSettings::parse(annotation).errors);
@@ -65,7 +65,7 @@ pub(crate) fn validate_annotations(subject: &Subject<'_>, validation: &mut Valid
 
 /// Warns about the nodes whose RDMA mode changes, because they restart.
 fn warn_about_restarts(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     spec: &SriovNetworkPoolConfigSpec,
     view: ClusterView<'_>,
     validation: &mut Validation,

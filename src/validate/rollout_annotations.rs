@@ -1,14 +1,14 @@
 //! Rules of the annotations that hold a rollout.
 
 use super::{
-    subject::{ResourceKind, Subject},
+    subject::{ResourceKind, ValidationSubject},
     validation::Validation,
 };
 use crate::cluster::rollout_settings::RolloutSettings;
 
 /// Validates the annotations of a pool or the config. The API server does not call the webhook if only annotations change, so the
 /// controllers also check them.
-pub(crate) fn validate(subject: &Subject<'_>, validation: &mut Validation) {
+pub(crate) fn validate(subject: &ValidationSubject<'_>, validation: &mut Validation) {
     let annotation = |key: &str| subject.annotations[key].as_str();
     let settings = match subject.kind {
         ResourceKind::PoolConfig => RolloutSettings::of_pool(subject.name, annotation),
@@ -40,7 +40,7 @@ mod tests {
             namespace: "sriov".to_owned(),
             dev_mode: false,
         };
-        let subject = Subject::new(kind, &object, stored.as_ref());
+        let subject = ValidationSubject::new(kind, &object, stored.as_ref());
         let cluster = Cluster::default();
         validate(&subject, (&cluster).into(), &settings).status_message()
     }

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::subject::{ResourceKind, Subject};
+use super::subject::{ResourceKind, ValidationSubject};
 use crate::{
     field_error::FieldError,
     names::{MAX_ANNOTATIONS, MAX_LABEL, MAX_SUBDOMAIN},
@@ -26,7 +26,9 @@ const MAX_SELECTED_LABELS: usize = 100;
 
 /// Returns the subject if its sizes are within the limits. A stored spec that exceeds them counts as missing, so that a user can
 /// correct it.
-pub(super) fn limit<'a>(subject: &Subject<'a>) -> Result<Subject<'a>, FieldError> {
+pub(super) fn limit<'a>(
+    subject: &ValidationSubject<'a>,
+) -> Result<ValidationSubject<'a>, FieldError> {
     if subject.name.len() > MAX_SUBDOMAIN {
         return Err(FieldError::too_long("metadata.name", MAX_SUBDOMAIN));
     }
@@ -36,7 +38,7 @@ pub(super) fn limit<'a>(subject: &Subject<'a>) -> Result<Subject<'a>, FieldError
     check_spec(subject.kind, subject.spec)?;
     let is_limited = |spec: &&Value| check_spec(subject.kind, spec).is_ok();
     let old_spec = subject.old_spec.filter(is_limited);
-    Ok(Subject {
+    Ok(ValidationSubject {
         old_spec,
         ..*subject
     })
@@ -150,7 +152,7 @@ mod tests {
                 "spec.nodeSelector",
             ),
         ] {
-            let subject = Subject::new(ResourceKind::NodePolicy, &object, None);
+            let subject = ValidationSubject::new(ResourceKind::NodePolicy, &object, None);
             let causes = validate(&subject, (&Cluster::default()).into(), &settings).causes();
             let fields: Vec<&str> = causes.iter().map(|cause| &*cause.field).collect();
             assert_eq!(fields, [field]);
@@ -162,7 +164,7 @@ mod tests {
         let object = json!({"spec": {}});
         for (bytes, is_kept) in [(MAX_TEXT, true), (MAX_TEXT + 1, false)] {
             let stored = json!({"spec": {"resourceName": "x".repeat(bytes)}});
-            let subject = Subject::new(ResourceKind::NodePolicy, &object, Some(&stored));
+            let subject = ValidationSubject::new(ResourceKind::NodePolicy, &object, Some(&stored));
             assert_eq!(limit(&subject).unwrap().old_spec.is_some(), is_kept);
         }
     }
@@ -188,7 +190,7 @@ mod tests {
             ),
         ] {
             for kind in ResourceKind::ALL {
-                let subject = Subject::new(kind, &object, None);
+                let subject = ValidationSubject::new(kind, &object, None);
                 let causes = validate(&subject, (&Cluster::default()).into(), &settings).causes();
                 let fields: Vec<&str> = causes.iter().map(|cause| &*cause.field).collect();
                 assert_eq!(fields, [field], "{kind:?}");

@@ -53,7 +53,7 @@ pub struct ValidationSettings {
 
 /// An object that a user creates or updates.
 #[derive(Clone, Copy, Debug)]
-pub struct Subject<'a> {
+pub struct ValidationSubject<'a> {
     pub kind: ResourceKind,
     /// Empty if the API server generates the name.
     pub name: &'a str,
@@ -69,7 +69,7 @@ pub struct Subject<'a> {
     pub old_annotations: Option<&'a Value>,
 }
 
-impl<'a> Subject<'a> {
+impl<'a> ValidationSubject<'a> {
     /// Creates a subject from a whole object and its stored version.
     pub fn new(kind: ResourceKind, object: &'a Value, stored: Option<&'a Value>) -> Self {
         let metadata = &object["metadata"];

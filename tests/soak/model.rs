@@ -13,7 +13,7 @@ use sriov_operator::inject::{
 };
 use sriov_operator::{
     cluster::Cluster,
-    validate::{self, ResourceKind, Subject, ValidationSettings},
+    validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
 };
 
 use crate::history::{Fact, State};
@@ -331,10 +331,10 @@ impl Model {
 }
 
 /// Returns the subject for a new policy.
-fn subject(object: &Value) -> Subject<'_> {
-    Subject {
+fn subject(object: &Value) -> ValidationSubject<'_> {
+    ValidationSubject {
         namespace: NAMESPACE,
-        ..Subject::new(ResourceKind::NodePolicy, object, None)
+        ..ValidationSubject::new(ResourceKind::NodePolicy, object, None)
     }
 }
 

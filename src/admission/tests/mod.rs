@@ -45,8 +45,10 @@ impl TestWebhook {
             "long" => Ok(Decision::allow_with(Some(vec![b' '; 100_000]), Vec::new())),
             "deny" => Ok(Decision::deny(Denial::forbidden("not now"))),
             "hang" => std::future::pending().await,
-            "unavailable" => Err(Undecided::Unavailable("nodes are not listed yet".into())),
-            "bug" => Err(Undecided::Bug("the patch cannot be written".into())),
+            "unavailable" => Err(DecisionError::Unavailable(
+                "nodes are not listed yet".into(),
+            )),
+            "bug" => Err(DecisionError::Bug("the patch cannot be written".into())),
             _ => Ok(Decision::allow()),
         }
     }

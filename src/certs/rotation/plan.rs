@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use jiff::Timestamp;
 
 use super::serving_secret::{IssuingState, SecretAction, ServingSecret};
-use super::state::{CaState, Successor};
+use super::state::{CaState, SuccessorCa};
 use crate::certs::bundle::Bundle;
 use crate::certs::ca::{CA_NAME, CaError};
 use crate::certs::certificate::Certificate;
@@ -150,7 +150,7 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
         let ca = CertificateWithKey::new_ca(now, lifetimes.ca)?;
         let expires = ca.certificate().validity().not_after;
         changes.push(CaChange::Created { expires });
-        state.next = Some(Successor {
+        state.next = Some(SuccessorCa {
             ca,
             published: None,
         });

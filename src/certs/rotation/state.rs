@@ -39,14 +39,14 @@ pub struct CaState {
     /// Issues the serving certificates. Missing before the first CA is created, and after damage until a new CA is trusted.
     pub current: Option<CertificateWithKey>,
     /// Replaces the current CA when every live bundle contains it.
-    pub next: Option<Successor>,
+    pub next: Option<SuccessorCa>,
     /// The CAs that no longer issue. Their keys are deleted.
     pub retired: Bundle,
 }
 
 /// A CA that does not issue yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Successor {
+pub struct SuccessorCa {
     pub ca: CertificateWithKey,
     /// The time since which every live bundle has contained it.
     pub published: Option<Timestamp>,
@@ -94,7 +94,7 @@ impl CaState {
         let published = str::from_utf8(value(data, NEXT_PUBLISHED)).ok();
         state.next = state
             .decode_ca(data, NEXT_CRT, NEXT_KEY, &mut damage)
-            .map(|ca| Successor {
+            .map(|ca| SuccessorCa {
                 ca,
                 published: published.and_then(|published| published.parse().ok()),
             });
@@ -139,7 +139,7 @@ mod tests {
     fn full() -> CaState {
         CaState {
             current: Some(ca()),
-            next: Some(Successor {
+            next: Some(SuccessorCa {
                 ca: ca(),
                 published: Some(at(1.5)),
             }),

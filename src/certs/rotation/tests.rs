@@ -9,7 +9,7 @@ use super::*;
 use crate::certs::SecretData;
 use crate::certs::bundle::Bundle;
 use crate::certs::key::CertificateWithKey;
-use crate::certs::names::Endpoint;
+use crate::certs::names::TlsEndpoint;
 use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
 use crate::certs::testing::{at, endpoints, now, operator_service};
 use crate::time::before;
@@ -45,7 +45,7 @@ impl Secrets {
         let secrets: Vec<ServingSecret> = endpoints()
             .iter()
             .zip(&self.serving)
-            .map(|(Endpoint { service, .. }, data)| {
+            .map(|(TlsEndpoint { service, .. }, data)| {
                 ServingSecret::new(service.clone(), data.as_ref())
             })
             .collect();

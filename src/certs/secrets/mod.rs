@@ -32,7 +32,7 @@ use super::{
     bundle::Bundle,
     certificate::Certificate,
     key::CertificateWithKey,
-    names::Endpoint,
+    names::TlsEndpoint,
     rotation::{
         CaChange, RotationInput, RotationPlan, plan,
         serving_secret::{SecretAction, ServingSecret},
@@ -213,7 +213,7 @@ impl SecretReconciler {
         serving: &ServingView<'_>,
         action: &SecretAction,
     ) -> Result<Option<CertificateChange>, SecretError> {
-        let Endpoint { service, secret } = serving.endpoint;
+        let TlsEndpoint { service, secret } = serving.endpoint;
         let live = serving.secret.as_deref();
         let (data, change) = match (action, &planned.state.current, live) {
             (SecretAction::Issue(reason), Some(current), _) => {
@@ -273,7 +273,7 @@ impl SecretReconciler {
     }
 
     /// Returns the CAs that verify the certificate of cert-manager in the Secret of this Service.
-    pub fn cas_of_cert_manager(&self, endpoint: &Endpoint, now: Timestamp) -> Bundle {
+    pub fn cas_of_cert_manager(&self, endpoint: &TlsEndpoint, now: Timestamp) -> Bundle {
         let secret = self.secret(&endpoint.secret);
         let view = ServingView { endpoint, secret };
         view.cas_of_cert_manager(now).into_iter().collect()
@@ -344,7 +344,7 @@ impl SecretReconciler {
 
 /// A Service with its live Secret.
 struct ServingView<'a> {
-    endpoint: &'a Endpoint,
+    endpoint: &'a TlsEndpoint,
     secret: Option<StoredSecret>,
 }
 

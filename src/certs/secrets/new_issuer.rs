@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     api::CA_SECRET,
-    certs::{bundle::Bundle, ca::CA_NAME, names::Endpoint},
+    certs::{bundle::Bundle, ca::CA_NAME, names::TlsEndpoint},
 };
 
 /// How the issuer of another mode writes its certificates.
@@ -60,7 +60,7 @@ impl SecretReconciler {
     /// If another client has created the Secret, or if a request fails.
     pub async fn check_service_ca(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &TlsEndpoint,
         input: SecretInput<'_>,
     ) -> Result<(), SecretError> {
         self.refresh().await?;

@@ -11,7 +11,7 @@ use crate::{
         bundle::Bundle,
         ca::CaError,
         lifetimes::Validity,
-        names::Endpoint,
+        names::TlsEndpoint,
         rotation::{CaChange, RotationPhase, serving_secret::IssueReason},
     },
     k8s::call::CallError,
@@ -33,7 +33,7 @@ pub struct SecretInput<'a> {
     /// The `SriovOperatorConfig`, which owns the Secrets.
     pub owner: &'a OwnerReference,
     /// The Services with their Secrets.
-    pub endpoints: &'a [Endpoint],
+    pub endpoints: &'a [TlsEndpoint],
     /// The `caBundle` of every webhook configuration that exists. It is empty if there is none.
     pub live: &'a [Bundle],
 }

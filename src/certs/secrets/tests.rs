@@ -401,7 +401,7 @@ async fn a_new_issuer_can_write_to_the_secrets() {
 /// A certificate of another issuer.
 fn certificate_of_others() -> SecretData {
     let key = rcgen::KeyPair::generate().unwrap();
-    let params = rcgen::CertificateParams::new(vec![operator_service().called_as()]).unwrap();
+    let params = rcgen::CertificateParams::new(vec![operator_service().server_name()]).unwrap();
     let pem = params.self_signed(&key).unwrap().pem().into_bytes();
     [
         (CA_CRT, pem.clone()),

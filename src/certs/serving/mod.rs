@@ -20,12 +20,12 @@ use rustls::{
 use tokio::{sync::watch, time::sleep};
 
 use self::slot::CertificateSlot;
-pub use self::slot::{Reloads, ServingStatus};
+pub use self::slot::{ReloadCounts, ServingStatus};
 use super::{
     SecretData,
     bundle::Bundle,
     key::CertificateWithKey,
-    names::{Endpoint, ServiceName},
+    names::{ServiceName, TlsEndpoint},
 };
 use crate::stores::Caches;
 
@@ -48,7 +48,7 @@ struct CertificateTable {
 
 impl ServingStore {
     /// Creates a store for these Services.
-    pub fn new(endpoints: impl IntoIterator<Item = Endpoint>) -> Self {
+    pub fn new(endpoints: impl IntoIterator<Item = TlsEndpoint>) -> Self {
         let slots = endpoints.into_iter().map(CertificateSlot::new);
         Self {
             slots: Mutex::new(slots.collect()),
@@ -127,7 +127,7 @@ impl ServingStore {
     }
 
     /// The Services and their Secrets.
-    pub fn endpoints(&self) -> Vec<Endpoint> {
+    pub fn endpoints(&self) -> Vec<TlsEndpoint> {
         let slots = self.slots.lock();
         slots.iter().map(|slot| slot.endpoint().clone()).collect()
     }

@@ -10,7 +10,7 @@ use crate::certs::SecretData;
 use crate::certs::bundle::Bundle;
 use crate::certs::key::CertificateWithKey;
 use crate::certs::lifetimes::Validity;
-use crate::certs::names::Endpoint;
+use crate::certs::names::TlsEndpoint;
 use crate::certs::serving_certificate::UnusableCertificate;
 use crate::time::span;
 
@@ -22,18 +22,18 @@ pub const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServingStatus {
     /// The Service and its Secret.
-    pub endpoint: Endpoint,
+    pub endpoint: TlsEndpoint,
     /// The validity period of the certificate in use.
     pub validity: Option<Validity>,
     /// Why the Secret's certificate is not used. An error that ends within some seconds does not count.
     pub unusable: Option<UnusableCertificate>,
     /// The number of new certificates since the start.
-    pub reloads: Reloads,
+    pub reloads: ReloadCounts,
 }
 
 /// Counts the certificates that a Secret has contained.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Reloads {
+pub struct ReloadCounts {
     /// Certificates that are or were in use.
     pub taken: u64,
     /// Certificates that could not be used.
@@ -43,14 +43,14 @@ pub struct Reloads {
 /// A Service with the certificate in use and the content of its Secret.
 #[derive(Debug)]
 pub struct CertificateSlot {
-    endpoint: Endpoint,
+    endpoint: TlsEndpoint,
     /// The CAs that every live configuration of the Service contains.
     live: Option<Bundle>,
     /// The content of the Secret. `None` before the Secret was read.
     offered: Option<Result<CertificateWithKey, UnusableCertificate>>,
     current: Option<CertificateWithKey>,
     unusable: Option<UnusableSecret>,
-    reloads: Reloads,
+    reloads: ReloadCounts,
 }
 
 /// Why and since when the certificate in the Secret is not used.
@@ -64,19 +64,19 @@ struct UnusableSecret {
 
 impl CertificateSlot {
     /// Creates a slot without a certificate.
-    pub fn new(endpoint: Endpoint) -> Self {
+    pub fn new(endpoint: TlsEndpoint) -> Self {
         Self {
             endpoint,
             live: None,
             offered: None,
             current: None,
             unusable: None,
-            reloads: Reloads::default(),
+            reloads: ReloadCounts::default(),
         }
     }
 
     /// The Service and its Secret.
-    pub fn endpoint(&self) -> &Endpoint {
+    pub fn endpoint(&self) -> &TlsEndpoint {
         &self.endpoint
     }
 

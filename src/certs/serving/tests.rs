@@ -47,7 +47,7 @@ fn a_certificate_is_selected_by_any_form_of_the_service_name() {
         end_entity(None).as_ref(),
         Some(injector.certificate().der())
     );
-    assert_eq!(end_entity(Some(&operator_service().called_as())), None);
+    assert_eq!(end_entity(Some(&operator_service().server_name())), None);
     store.update_secret(OPERATOR, Some(&data(&operator)), now());
     for name in injector_service().dns_names() {
         for name in [name.clone(), name.to_uppercase()] {
@@ -100,7 +100,7 @@ fn an_unusable_certificate_leaves_the_old_one_in_use() {
     }
     assert_eq!(
         store.status()[0].reloads,
-        Reloads {
+        ReloadCounts {
             taken: 1,
             failed: 5
         }
@@ -233,7 +233,7 @@ fn a_tls_client_gets_the_certificate_of_the_service_that_it_calls() {
     let ca = CertificateWithKey::new_ca(now, HOUR).unwrap();
     let bundle = bundle_of([&ca]);
     let store = Arc::new(store());
-    let call = |service: &ServiceName, bundle| handshake(&store, bundle, service.called_as());
+    let call = |service: &ServiceName, bundle| handshake(&store, bundle, service.server_name());
     assert!(
         call(&operator_service(), &bundle).is_err(),
         "nothing to serve yet"

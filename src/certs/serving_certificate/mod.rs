@@ -117,7 +117,7 @@ impl CertificateChain {
         bundle: Option<&Bundle>,
         now: Timestamp,
     ) -> Result<(), UnusableCertificate> {
-        self.check_name(&service.called_as())?;
+        self.check_name(&service.server_name())?;
         let validity = self.certificate.validity();
         if now < validity.not_before {
             return Err(UnusableCertificate::NotYetValid(validity.not_before));

@@ -18,7 +18,7 @@ use crate::time::{after, before};
 /// A certificate as another tool creates it.
 fn params(name: &str) -> CertificateParams {
     let moment = |at: Timestamp| OffsetDateTime::from_unix_timestamp(at.as_second()).unwrap();
-    let mut params = CertificateParams::new(vec![operator_service().called_as()]).unwrap();
+    let mut params = CertificateParams::new(vec![operator_service().server_name()]).unwrap();
     params.distinguished_name.push(DnType::CommonName, name);
     params.not_before = moment(before(now(), HOUR));
     params.not_after = moment(after(now(), HOUR));

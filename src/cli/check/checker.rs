@@ -16,7 +16,7 @@ use crate::{
     inject::{self, Injection, KnownNads, PodReview},
     names::check_dns_subdomain,
     network_definition::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
-    validate::{self, NicClaim, ResourceKind, StatusCause, Subject, ValidationSettings},
+    validate::{self, NicClaim, ResourceKind, StatusCause, ValidationSettings, ValidationSubject},
 };
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.
@@ -156,14 +156,14 @@ impl Checker {
             schema.complete(&mut stored);
             stored
         });
-        let subject = Subject::new(kind, object, stored.as_ref());
+        let subject = ValidationSubject::new(kind, object, stored.as_ref());
         let defaults = validate::default_node_policy(&subject)
             .and_then(|patch| serde_json::from_slice::<json_patch::Patch>(&patch).ok());
         if let Some(defaults) = defaults {
             // The patch was created for this object, and a patch that fails changes nothing.
             let _ = json_patch::patch(object, &defaults);
         }
-        let subject = Subject::new(kind, object, stored.as_ref());
+        let subject = ValidationSubject::new(kind, object, stored.as_ref());
         let view = (&self.state.cluster).into();
         let validation = validate::validate(&subject, view, &self.rules);
         // The validation repeats the errors of the schema, because it cannot decode these fields.

@@ -13,7 +13,7 @@ use crate::{
     },
     cli::{
         config_daemon::progress::{is_degraded, reported_error},
-        process::start_up_switches,
+        process::default_control_switches,
     },
     cluster::{Cluster, ReportedState, pool::Pool},
     controllers::policies::plugin_map::PluginMap,
@@ -82,7 +82,7 @@ impl ClusterState {
             // The content of the ConfigMap that the operator creates.
             switches: ControlSwitches {
                 hugepages: true,
-                ..start_up_switches(&settings.admission.injector)
+                ..default_control_switches(&settings.admission.injector)
             },
             settings,
             stored: HashMap::new(),
@@ -138,7 +138,8 @@ impl ClusterState {
             }
             "ConfigMap" if namespace == self.namespace && name == SWITCHES.name => {
                 let text = object["data"][CONFIG_KEY].as_str();
-                let loaded = LoadedControlSwitches::parse(text, &start_up_switches(injector));
+                let loaded =
+                    LoadedControlSwitches::parse(text, &default_control_switches(injector));
                 self.switches = loaded.switches;
                 self.ignored
                     .extend(loaded.ignored.iter().map(ToString::to_string));

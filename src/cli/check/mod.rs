@@ -101,7 +101,7 @@ impl CheckCommand {
     }
 
     fn cluster_state(&self, documents: &[Document]) -> Result<ClusterState> {
-        if let Some(state) = self.source.dumped()? {
+        if let Some(state) = self.source.read_dump()? {
             return Ok(state);
         }
         let cluster = &self.source.cluster;

@@ -54,7 +54,7 @@ impl SourceArgs {
     }
 
     /// Returns the state of the cluster in the dump. `None` if no dump is given.
-    pub(crate) fn dumped(&self) -> Result<Option<ClusterState>> {
+    pub(crate) fn read_dump(&self) -> Result<Option<ClusterState>> {
         if self.cluster_state.is_empty() {
             return Ok(None);
         }

@@ -19,7 +19,7 @@ impl Cleaner {
         match self.read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME).await {
             Ok(Some(config)) if !self.dry_run => remaining.push(RemainingObject {
                 object: format!("{CONFIG} {DEFAULT_CONFIG_NAME}"),
-                reason: kept_by(config.finalizers()),
+                reason: describe_finalizers(config.finalizers()),
             }),
             Ok(_) => {}
             Err(error) => problems.push(error.into()),
@@ -33,7 +33,7 @@ impl Cleaner {
             match live {
                 Ok(Some(live)) => remaining.push(RemainingObject {
                     object: object.to_string(),
-                    reason: kept_by(
+                    reason: describe_finalizers(
                         &serde_json::from_value::<Vec<String>>(
                             live["metadata"]["finalizers"].clone(),
                         )
@@ -50,7 +50,7 @@ impl Cleaner {
             match secret {
                 Ok(metadata) => remaining.push(RemainingObject {
                     object: format!("Secret {}", metadata.name.unwrap_or_default()),
-                    reason: kept_by(&metadata.finalizers.unwrap_or_default()),
+                    reason: describe_finalizers(&metadata.finalizers.unwrap_or_default()),
                 }),
                 Err(error) => problems.push(error.into()),
             }
@@ -60,7 +60,7 @@ impl Cleaner {
 }
 
 /// Returns the reason why an object exists although the operator deletes it.
-fn kept_by(finalizers: &[String]) -> String {
+fn describe_finalizers(finalizers: &[String]) -> String {
     if finalizers.is_empty() {
         "it is being deleted".to_owned()
     } else {

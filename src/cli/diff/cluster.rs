@@ -28,7 +28,7 @@ use crate::{
 const NEW_UID: &str = "(set by the API server)";
 
 /// Kind, namespace and name of a live object.
-type ObjectKey = (String, String, String);
+type LiveKey = (String, String, String);
 
 /// Everything that the controllers would read.
 pub(super) struct DiffCluster {
@@ -39,7 +39,7 @@ pub(super) struct DiffCluster {
     /// The facts about OpenShift.
     pub(super) platform: Platform,
     /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces, without their status.
-    live: BTreeMap<ObjectKey, Value>,
+    live: BTreeMap<LiveKey, Value>,
 }
 
 impl DiffCluster {

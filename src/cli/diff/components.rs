@@ -9,7 +9,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    cli::process::start_up_switches,
+    cli::process::default_control_switches,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::config::teardown,
     inject::{self, CONFIG_KEY, LoadedControlSwitches},
@@ -20,7 +20,8 @@ use crate::{
     render::CONFIG_DAEMON,
     render::SWITCHES,
     render::{
-        self, Component, DesiredComponent, Owner, Owners, Registration, RenderInput, Renderer,
+        self, Component, DesiredComponent, Owner, Owners, RenderInput, Renderer,
+        WebhookRegistration,
     },
     settings::{CertificateMode, Settings},
     stores::node_selector,
@@ -102,7 +103,7 @@ async fn deployment_steps(
     let [mutating, validating, injector] = registrations(cluster, settings).await?;
     let switches = cluster.live("ConfigMap", &cluster.namespace, SWITCHES.name);
     let switches = switches.and_then(|switches| switches["data"][CONFIG_KEY].as_str());
-    let start_up = start_up_switches(&settings.admission.injector);
+    let start_up = default_control_switches(&settings.admission.injector);
     let platform = &cluster.platform;
     let input = RenderInput {
         config: &config.spec,
@@ -123,7 +124,7 @@ async fn deployment_steps(
     for (component, desired) in render::all(&renderer, &input, &owners(cluster, config)) {
         let rendered = match desired {
             Ok(DesiredComponent::On(rendered)) => rendered,
-            Ok(DesiredComponent::Off) => render::Rendered::default(),
+            Ok(DesiredComponent::Off) => render::RenderedComponent::default(),
             Err(error) => {
                 report.warnings.push(format!("{component}: {error}"));
                 continue;
@@ -163,9 +164,12 @@ fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
 }
 
 /// Returns how the operator registers each webhook after all steps of a migration or a rotation.
-async fn registrations(cluster: &DiffCluster, settings: &Settings) -> Result<[Registration; 3]> {
+async fn registrations(
+    cluster: &DiffCluster,
+    settings: &Settings,
+) -> Result<[WebhookRegistration; 3]> {
     let mode = settings.certificate_mode();
-    let mut registrations = <[Registration; 3]>::default();
+    let mut registrations = <[WebhookRegistration; 3]>::default();
     for (registration, configuration) in registrations.iter_mut().zip(WebhookConfiguration::ALL) {
         let api = configuration.kind().api(&cluster.client, "");
         let live = call("read", configuration, api.get_opt(configuration.name())).await?;

@@ -35,7 +35,7 @@ impl<'a> FactReader<'a> {
     }
 
     /// Returns the API for objects in the namespace of the operator.
-    pub(crate) fn own<K>(&self) -> Api<K>
+    pub(crate) fn namespaced_api<K>(&self) -> Api<K>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
     {

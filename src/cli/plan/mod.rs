@@ -58,7 +58,7 @@ pub(crate) struct PlanCommand {
 impl PlanCommand {
     pub(crate) fn run(&self) -> Result<()> {
         let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
-        let report = match self.source.dumped()? {
+        let report = match self.source.read_dump()? {
             Some(state) => plan_rollout(state, &documents)?,
             None => process::runtime()?.block_on(self.live_report(&documents))?,
         };

@@ -28,7 +28,7 @@ fn plan(objects: &[Value]) -> Result<Value> {
             object: object.clone(),
         })
         .collect();
-    let report = plan_rollout(command.source.dumped()?.context("no dump")?, &documents)?;
+    let report = plan_rollout(command.source.read_dump()?.context("no dump")?, &documents)?;
     assert!(report.text(false)?.contains("nodes: "));
     Ok(serde_json::to_value(&report)?)
 }

@@ -17,14 +17,16 @@ use super::{
     client::DEFAULT_NAMESPACE,
     images::default_images,
     output::{self, ObjectFormat},
-    process::start_up_switches,
+    process::default_control_switches,
 };
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::bundle::Bundle,
     cluster::daemon_nodes::linux_workers,
     inject,
-    render::{self, Component, DesiredComponent, Owners, Registration, RenderInput, Renderer},
+    render::{
+        self, Component, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration,
+    },
     settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
     text::quote,
 };
@@ -135,7 +137,8 @@ impl RenderCommand {
         let settings = settings.checked()?;
         let renderer = Renderer::new(settings.components.templates_dir.as_deref())?;
         let [operator, injector] = registrations(&settings.certificate_mode());
-        let condition = inject::match_condition(&start_up_switches(&settings.admission.injector));
+        let condition =
+            inject::match_condition(&default_control_switches(&settings.admission.injector));
         let input = RenderInput {
             config: &config.spec,
             settings: &settings,
@@ -190,8 +193,8 @@ struct RenderNotes {
 }
 
 /// Returns the registrations with the CA bundles that the settings contain.
-fn registrations(mode: &CertificateMode) -> [Registration; 2] {
-    let given = |pem: Option<&str>| Registration {
+fn registrations(mode: &CertificateMode) -> [WebhookRegistration; 2] {
+    let given = |pem: Option<&str>| WebhookRegistration {
         ca_bundle: pem
             .and_then(|pem| Bundle::from_pem(pem.as_bytes()).ok())
             .map(|bundle| bundle.to_pem()),

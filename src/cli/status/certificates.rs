@@ -14,7 +14,7 @@ use crate::{
     certs::{
         bundle::Bundle,
         key::CertificateWithKey,
-        names::{Endpoint, endpoints},
+        names::{TlsEndpoint, endpoints},
         published::WebhookConfiguration,
         serving_certificate::CA_CRT,
     },
@@ -109,7 +109,7 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
 
 fn serving(
     gathered: &StatusObjects,
-    endpoint: &Endpoint,
+    endpoint: &TlsEndpoint,
     component: Component,
     configuration: WebhookConfiguration,
 ) -> CertificateStatus {
@@ -142,7 +142,7 @@ fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
 /// Returns the serving certificate of a Secret, and why the API server does not accept it.
 fn details(
     secret: &Secret,
-    endpoint: &Endpoint,
+    endpoint: &TlsEndpoint,
     bundle: Option<&Bundle>,
     now: Timestamp,
 ) -> CertificateDetails {

@@ -86,18 +86,18 @@ pub(crate) async fn gather(
     let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
     let secrets = secrets.map(async |name| (name.to_owned(), get_own(cluster, name).await));
     let configurations = WebhookConfiguration::ALL.map(async |configuration| {
-        let api = configuration.kind().everywhere(client);
+        let api = configuration.kind().api_in_all_namespaces(client);
         let live = read_named_part(api.get_opt(configuration.name())).await;
         let live = live.map(|live| live.and_then(|live| serde_json::to_value(live).ok()));
         (configuration, live)
     });
     let networks = NetworkKind::ALL.map(async |kind| {
         let networks = Kind::in_namespace(GROUP, kind.as_str(), kind.plural());
-        (kind, list(&networks.everywhere(client)).await)
+        (kind, list(&networks.api_in_all_namespaces(client)).await)
     });
-    let definitions = Kind::NETWORK_ATTACHMENT_DEFINITION.everywhere(client);
-    let pools = Kind::MACHINE_CONFIG_POOL.everywhere(client);
-    let machine_configs = Kind::MACHINE_CONFIG.everywhere(client);
+    let definitions = Kind::NETWORK_ATTACHMENT_DEFINITION.api_in_all_namespaces(client);
+    let pools = Kind::MACHINE_CONFIG_POOL.api_in_all_namespaces(client);
+    let machine_configs = Kind::MACHINE_CONFIG.api_in_all_namespaces(client);
     let (
         config,
         lease,

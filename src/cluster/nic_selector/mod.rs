@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer};
 use super::{
     net_filter::NetFilter,
     supported_nics::NicIds,
-    vf_range::{Claim, Claims, Entry, PfName, VfRange},
+    vf_range::{NicEntry, PfName, VfClaim, VfClaims, VfRange},
 };
 use crate::{api::node_policy::NicSelector, field_error::FieldError, text::non_empty};
 
@@ -93,8 +93,8 @@ pub struct NicQuery {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct NamedClaims {
     name: Box<str>,
-    first: Entry,
-    claims: Claims,
+    first: NicEntry,
+    claims: VfClaims,
 }
 
 impl NicQuery {
@@ -119,9 +119,9 @@ impl NicQuery {
         let mut pfs = Vec::new();
         for (index, text) in selector.pf_names.iter().flatten().enumerate() {
             match PfName::parse(text) {
-                Ok(pf) => pfs.push((pf.name, Entry::PfName(index), pf.range.or(all_vfs))),
+                Ok(pf) => pfs.push((pf.name, NicEntry::PfName(index), pf.range.or(all_vfs))),
                 Err(error) => errors.push(FieldError::invalid(
-                    Entry::PfName(index).path(),
+                    NicEntry::PfName(index).path(),
                     text,
                     error.to_string(),
                 )),
@@ -134,7 +134,7 @@ impl NicQuery {
         let root_devices = selector.root_devices.iter().flatten().enumerate();
         let root_devices = group(
             root_devices
-                .map(|(index, address)| (address.as_str(), Entry::RootDevice(index), by_address))
+                .map(|(index, address)| (address.as_str(), NicEntry::RootDevice(index), by_address))
                 .collect(),
         );
 
@@ -214,7 +214,7 @@ impl NicQuery {
 
     /// Returns the virtual functions that the selector claims on a selected NIC. Returns `None` if no entry names the NIC,
     /// because the selector matches it only by vendor, device or network.
-    pub fn claimed_vfs(&self, nic: &Nic) -> Option<Cow<'_, Claims>> {
+    pub fn claimed_vfs(&self, nic: &Nic) -> Option<Cow<'_, VfClaims>> {
         if self.pf_names.is_empty() {
             return find(&self.root_devices, &nic.pci_address).map(|n| Cow::Borrowed(&n.claims));
         }
@@ -234,7 +234,7 @@ impl NicQuery {
     }
 
     /// Returns the distinct PF names with their first entries, or the PCI addresses if there are no PF names.
-    pub fn names(&self) -> impl Iterator<Item = (&str, Entry)> {
+    pub fn names(&self) -> impl Iterator<Item = (&str, NicEntry)> {
         let named = if self.pf_names.is_empty() {
             &self.root_devices
         } else {
@@ -244,15 +244,15 @@ impl NicQuery {
     }
 
     /// Returns true if a name from [`Self::names`] is a name or the address of the NIC.
-    pub fn is_name_of(name: &str, entry: Entry, nic: &Nic) -> bool {
+    pub fn is_name_of(name: &str, entry: NicEntry, nic: &Nic) -> bool {
         match entry {
-            Entry::PfName(_) => nic.names().any(|n| n == name),
-            Entry::RootDevice(_) => &*nic.pci_address == name,
+            NicEntry::PfName(_) => nic.names().any(|n| n == name),
+            NicEntry::RootDevice(_) => &*nic.pci_address == name,
         }
     }
 
     /// Returns true if two entries name a NIC by the same text.
-    pub fn has_same_name(&self, one: Entry, other: Entry) -> bool {
+    pub fn has_same_name(&self, one: NicEntry, other: NicEntry) -> bool {
         self.claims().any(|claims| {
             let has = |entry| claims.iter().any(|claim| claim.entry == entry);
             has(one) && has(other)
@@ -260,7 +260,7 @@ impl NicQuery {
     }
 
     /// Returns the claims of each distinct name and address.
-    pub fn claims(&self) -> impl Iterator<Item = &Claims> {
+    pub fn claims(&self) -> impl Iterator<Item = &VfClaims> {
         self.pf_names
             .iter()
             .chain(&self.root_devices)
@@ -269,7 +269,10 @@ impl NicQuery {
 
     /// Returns the overlaps with another selector if both use the same names: the own claim and the range of the other one. Use
     /// this for a node whose NICs are unknown. There, selectors with different vendors, devices or addresses do not overlap.
-    pub fn common_claims<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (Claim, VfRange)> {
+    pub fn common_claims<'a>(
+        &'a self,
+        other: &'a Self,
+    ) -> impl Iterator<Item = (VfClaim, VfRange)> {
         let differ =
             |a: &Option<Box<str>>, b: &Option<Box<str>>| a.is_some() && b.is_some() && a != b;
         let can_overlap = self.can_match
@@ -331,7 +334,7 @@ fn find<'a>(sorted: &'a [NamedClaims], name: &str) -> Option<&'a NamedClaims> {
 }
 
 /// Groups entries by name, and sorts the groups by name.
-fn group(mut entries: Vec<(&str, Entry, Option<VfRange>)>) -> Vec<NamedClaims> {
+fn group(mut entries: Vec<(&str, NicEntry, Option<VfRange>)>) -> Vec<NamedClaims> {
     entries.sort_unstable_by_key(|(name, entry, _)| (*name, *entry));
     entries
         .chunk_by(|a, b| a.0 == b.0)
@@ -339,7 +342,7 @@ fn group(mut entries: Vec<(&str, Entry, Option<VfRange>)>) -> Vec<NamedClaims> {
             let (name, first, _) = same.first()?;
             let claims = same.iter().filter_map(|(_, entry, range)| {
                 let (entry, range) = (*entry, (*range)?);
-                Some(Claim { range, entry })
+                Some(VfClaim { range, entry })
             });
             Some(NamedClaims {
                 name: (*name).into(),

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cluster::Nodes,
-    controllers::{Context, Inputs},
+    controllers::{ControllerContext, ControllerInputs},
     settings::ClusterType,
     stores::{Cache, Cached, NamespaceSummary},
 };
@@ -41,7 +41,10 @@ pub(crate) struct ConfigCaches {
 }
 
 impl ConfigCaches {
-    pub(crate) fn new(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let caches = &context.caches;
         let namespace = caches.namespace();
         // Dedicated webhook servers run on the control plane.

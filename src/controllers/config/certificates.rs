@@ -13,14 +13,14 @@ use crate::{
     certs::{
         bundle::Bundle,
         lifetimes::Validity,
-        names::{self, Endpoint, ServiceName},
+        names::{self, ServiceName, TlsEndpoint},
         published::{PublishedWebhooks, WebhookConfiguration},
         secrets::{
             CertificateChange, NewIssuer, SecretError, SecretInput, SecretOutcome, SecretReconciler,
         },
         serving::{ServingStatus, ServingStore},
     },
-    controllers::Context,
+    controllers::ControllerContext,
     metrics::Metrics,
     render::Component,
     render::EXPORTER_SERVICE,
@@ -31,13 +31,13 @@ use crate::{
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reconciles the certificate Secrets.
-pub(crate) struct Certificates {
+pub(crate) struct CertificateReconciler {
     secrets: SecretReconciler,
     mode: CertificateMode,
     /// The Services of the operator webhook and of the injector.
-    endpoints: [Endpoint; 2],
+    endpoints: [TlsEndpoint; 2],
     /// The metrics exporter. It serves no webhook, but in self-signed mode the operator issues its certificate.
-    exporter: Endpoint,
+    exporter: TlsEndpoint,
     serving: Arc<ServingStore>,
     metrics: Arc<Metrics>,
 }
@@ -70,9 +70,9 @@ pub(crate) struct IssuedCertificates {
     pub(crate) changes: Vec<CertificateChange>,
 }
 
-impl Certificates {
-    pub(crate) fn new(context: &Context) -> Self {
-        let Context {
+impl CertificateReconciler {
+    pub(crate) fn new(context: &ControllerContext) -> Self {
+        let ControllerContext {
             settings, caches, ..
         } = context;
         let names = &settings.admission.secret_names;
@@ -88,7 +88,7 @@ impl Certificates {
             ),
             mode: settings.certificate_mode(),
             endpoints: names::endpoints(namespace, &names.operator, &names.injector),
-            exporter: Endpoint::new(ServiceName::new(EXPORTER_SERVICE, namespace), exporter),
+            exporter: TlsEndpoint::new(ServiceName::new(EXPORTER_SERVICE, namespace), exporter),
             serving: Arc::clone(&context.serving),
             metrics: Arc::clone(&context.metrics),
         }
@@ -121,7 +121,7 @@ impl Certificates {
     }
 
     /// Returns the Services whose Secrets the operator may write.
-    fn endpoints(&self, with_exporter: bool) -> Vec<Endpoint> {
+    fn endpoints(&self, with_exporter: bool) -> Vec<TlsEndpoint> {
         let mut endpoints = self.endpoints.to_vec();
         if with_exporter && self.mode == CertificateMode::SelfSigned {
             endpoints.push(self.exporter.clone());
@@ -164,7 +164,7 @@ impl Certificates {
                 let mut bundle = Bundle::default();
                 match self.secrets.reconcile(input).await {
                     Ok(outcome) => {
-                        self.measure(&outcome);
+                        self.record_metrics(&outcome);
                         report.requeue_within(outcome.check_again_in);
                         // The administrator can provide the certificate of the metrics exporter.
                         let is_provided = |error: &SecretError| {
@@ -289,13 +289,13 @@ impl Certificates {
     /// Tells the administrator if the provided bundle does not verify the certificate in use.
     fn check_provided(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &TlsEndpoint,
         bundle: &Bundle,
         variable: &str,
         now: Timestamp,
         report: &mut KeyReport,
     ) {
-        let Endpoint { service, secret } = endpoint;
+        let TlsEndpoint { service, secret } = endpoint;
         let Some(certificate) = self.serving.certificate(service) else {
             return;
         };
@@ -306,7 +306,7 @@ impl Certificates {
         }
     }
 
-    fn measure(&self, outcome: &SecretOutcome) {
+    fn record_metrics(&self, outcome: &SecretOutcome) {
         self.metrics.set_rotation_phase(outcome.phase.name());
         if let Some(validity) = outcome.ca_validity {
             self.metrics

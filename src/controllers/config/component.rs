@@ -8,33 +8,35 @@ use super::{
     events::ConfigEvents,
     report::KeyReport,
     teardown,
-    webhooks::{WebhookPlan, Webhooks},
+    webhooks::{WebhookPlan, WebhookPlanner},
 };
 use crate::{
     api::SriovOperatorConfig,
     certs::published::WebhookConfiguration,
     cluster::daemon_nodes::default_daemon_nodes,
-    controllers::Context,
+    controllers::ControllerContext,
     inject,
     k8s::{
-        apply::{Applied, Applier, Error, ObjectRef},
+        apply::{Applier, ApplyOutcome, Error, ObjectRef},
         events::Reason,
     },
     render::CONFIG_DAEMON,
-    render::{Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput, Rendered},
+    render::{
+        Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput, RenderedComponent,
+    },
     stores::node_selector,
 };
 
 /// Deploys components. A component does not wait for another one.
-pub(crate) struct Deployer {
-    pub(crate) context: Context,
+pub(crate) struct ComponentDeployer {
+    pub(crate) context: ControllerContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) applier: Arc<Applier>,
-    pub(crate) webhooks: Webhooks,
+    pub(crate) webhooks: WebhookPlanner,
     pub(crate) events: Arc<ConfigEvents>,
 }
 
-impl Deployer {
+impl ComponentDeployer {
     /// Brings a component to the desired state. Returns `None` if a webhook has to wait for its certificates, which trigger another
     /// reconcile.
     pub(crate) async fn deploy(
@@ -95,7 +97,7 @@ impl Deployer {
         component: Component,
         webhook: &WebhookPlan,
     ) -> Result<DesiredComponent, ComponentError> {
-        let Context {
+        let ControllerContext {
             settings,
             renderer,
             caches,
@@ -143,7 +145,7 @@ impl Deployer {
         config: &SriovOperatorConfig,
         component: Component,
         webhook: &WebhookPlan,
-        rendered: Rendered,
+        rendered: RenderedComponent,
         report: &mut KeyReport,
     ) -> bool {
         for warning in &rendered.warnings {
@@ -176,7 +178,7 @@ impl Deployer {
                     let version = webhook.required_version(&reference);
                     self.applier.apply_to(&object, version).await
                 };
-                has_created |= matches!(applied, Ok(Applied::Created));
+                has_created |= matches!(applied, Ok(ApplyOutcome::Created));
                 self.record_apply(config, component, &reference, applied, report);
             }
             kept.push(reference);
@@ -193,19 +195,19 @@ impl Deployer {
         config: &SriovOperatorConfig,
         component: Component,
         reference: &ObjectRef,
-        applied: Result<Applied, Error>,
+        applied: Result<ApplyOutcome, Error>,
         report: &mut KeyReport,
     ) {
         let metrics = &self.context.metrics;
         let result = match &applied {
-            Ok(Applied::Unchanged) => "skipped",
+            Ok(ApplyOutcome::Unchanged) => "skipped",
             Ok(_) => "applied",
             Err(_) => "failed",
         };
         metrics.applies.with([component.name(), result]).inc();
         match applied {
-            Ok(Applied::Created | Applied::Applied | Applied::Unchanged) => {}
-            Ok(Applied::Repaired(repair)) => {
+            Ok(ApplyOutcome::Created | ApplyOutcome::Applied | ApplyOutcome::Unchanged) => {}
+            Ok(ApplyOutcome::Repaired(repair)) => {
                 metrics.drift_repairs.with([component.name()]).inc();
                 self.events.record_repair(config, reference, &repair);
             }

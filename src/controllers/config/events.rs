@@ -9,7 +9,7 @@ use tracing::info;
 use crate::{
     api::{Condition, SriovOperatorConfig, condition::READY},
     k8s::{
-        apply::{ObjectRef, Repair},
+        apply::{ObjectRef, RepairReason},
         events::{Events, Reason},
     },
     render::Component,
@@ -95,7 +95,7 @@ impl ConfigEvents {
         &self,
         config: &SriovOperatorConfig,
         object: &ObjectRef,
-        repair: &Repair,
+        repair: &RepairReason,
     ) {
         let note = repair.describe(object);
         info!(note, "repaired an object");

@@ -39,18 +39,18 @@ use tokio::{sync::watch, time::sleep};
 pub use self::key::ConfigKey;
 use self::{
     caches::{ConfigCaches, ConfigGoal},
-    certificates::Certificates,
-    component::Deployer,
+    certificates::CertificateReconciler,
+    component::ComponentDeployer,
     events::ConfigEvents,
     key::add_all,
-    pods::Pods,
+    pods::ComponentPods,
     progress::ConfigProgress,
     status::ConfigStatusWriter,
-    webhooks::Webhooks,
+    webhooks::WebhookPlanner,
 };
 use super::{
-    controller::{Context, Controller, Error},
-    inputs::{FirstLists, Inputs},
+    controller::{Controller, ControllerContext, Error},
+    inputs::{ControllerInputs, FirstLists},
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
@@ -67,13 +67,13 @@ const RIGHTS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The controller for one leadership.
 pub struct ConfigController {
-    context: Context,
+    context: ControllerContext,
     caches: Arc<ConfigCaches>,
     /// The lists that the operator needs before it deploys a component.
     lists: FirstLists,
     applier: Arc<Applier>,
-    certificates: Certificates,
-    deployer: Deployer,
+    certificates: CertificateReconciler,
+    deployer: ComponentDeployer,
     status: ConfigStatusWriter,
     events: Arc<ConfigEvents>,
     progress: Mutex<ConfigProgress>,
@@ -120,7 +120,7 @@ impl ConfigController {
 
 impl Controller for ConfigController {
     type Key = ConfigKey;
-    type Context = Context;
+    type Context = ControllerContext;
     const NAME: &'static str = "sriovoperatorconfig";
     const DUTY: &'static str = "deploy the components";
     // One for each key, so that no key waits for another one.
@@ -129,8 +129,8 @@ impl Controller for ConfigController {
     // The condition `Ready` names the missing lists.
     const WAITS_FOR_LISTS: bool = false;
 
-    fn start(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
-        let Context {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
+        let ControllerContext {
             client,
             settings,
             caches,
@@ -151,19 +151,19 @@ impl Controller for ConfigController {
         let config_caches = Arc::new(ConfigCaches::new(context, inputs));
         let events = Arc::new(ConfigEvents::new(context.events.clone()));
         Self {
-            certificates: Certificates::new(context),
-            deployer: Deployer {
+            certificates: CertificateReconciler::new(context),
+            deployer: ComponentDeployer {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 applier: Arc::clone(&applier),
-                webhooks: Webhooks::new(context, inputs),
+                webhooks: WebhookPlanner::new(context, inputs),
                 events: Arc::clone(&events),
             },
             status: ConfigStatusWriter {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 events: Arc::clone(&events),
-                pods: Pods::new(client, caches, queue.clone()),
+                pods: ComponentPods::new(client, caches, queue.clone()),
                 missing_rights: Mutex::default(),
             },
             context: context.clone(),

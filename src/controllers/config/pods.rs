@@ -230,7 +230,7 @@ pub(crate) struct PodFindings {
 }
 
 /// The pods of the components.
-pub(crate) struct Pods {
+pub(crate) struct ComponentPods {
     cache: Cache<ComponentPod>,
     events: Api<Event>,
     /// The causes that the condition shows.
@@ -238,7 +238,7 @@ pub(crate) struct Pods {
     _subscription: Subscription,
 }
 
-impl Pods {
+impl ComponentPods {
     /// Watches the pods, and triggers [`ConfigKey::Status`] after a change.
     pub(crate) fn new(client: &Client, caches: &Caches, queue: Queue<ConfigKey>) -> Self {
         let namespace = caches.namespace();

@@ -10,9 +10,9 @@ use super::{ConfigKey, certificates::IssuedCertificates, report::KeyReport};
 use crate::api::SriovOperatorConfig;
 
 /// The uid and the generation of a config.
-type Generation = (Option<String>, Option<i64>);
+type ConfigGeneration = (Option<String>, Option<i64>);
 
-fn generation(config: &SriovOperatorConfig) -> Generation {
+fn generation(config: &SriovOperatorConfig) -> ConfigGeneration {
     (config.metadata.uid.clone(), config.metadata.generation)
 }
 
@@ -26,11 +26,11 @@ pub(crate) struct ConfigProgress {
     /// How the webhook configurations can be registered. None before the first reconcile of [`ConfigKey::Certificates`].
     pub(crate) issued: Option<Arc<IssuedCertificates>>,
     /// The last report of each key, and the generation that it is about.
-    reports: BTreeMap<ConfigKey, (Generation, KeyReport)>,
+    reports: BTreeMap<ConfigKey, (ConfigGeneration, KeyReport)>,
     /// The keys that have deleted everything since they last deployed something.
     deleted: BTreeSet<ConfigKey>,
     /// The generation that the status was last computed for, and since when.
-    observed: (Generation, Instant),
+    observed: (ConfigGeneration, Instant),
 }
 
 impl ConfigProgress {
@@ -43,7 +43,7 @@ impl ConfigProgress {
             issued: None,
             reports: BTreeMap::new(),
             deleted: BTreeSet::new(),
-            observed: (Generation::default(), now),
+            observed: (ConfigGeneration::default(), now),
         }
     }
 

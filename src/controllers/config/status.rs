@@ -12,12 +12,12 @@ use tracing::{info, warn};
 use super::{
     caches::ConfigCaches,
     events::ConfigEvents,
-    pods::Pods,
+    pods::ComponentPods,
     report::{ConfigReadiness, KeyReport},
 };
 use crate::{
     api::{Condition, SriovOperatorConfig, condition::READY},
-    controllers::{Context, ReconcileOutcome, calls::ResourceRef},
+    controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
     k8s::{apply::FIELD_MANAGER, call::CallError, events::Reason},
 };
 
@@ -26,10 +26,10 @@ const DEGRADED: &str = "Degraded";
 
 /// Computes and writes the conditions.
 pub(crate) struct ConfigStatusWriter {
-    pub(crate) context: Context,
+    pub(crate) context: ControllerContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) events: Arc<ConfigEvents>,
-    pub(crate) pods: Pods,
+    pub(crate) pods: ComponentPods,
     /// The missing rights that the conditions name.
     pub(crate) missing_rights: Mutex<Vec<String>>,
 }
@@ -57,7 +57,7 @@ impl ConfigStatusWriter {
 
     /// Adds the warnings about the rights of the operator, the config, the injector and the TLS settings.
     fn add_warnings(&self, config: &SriovOperatorConfig, report: &mut KeyReport) {
-        let Context {
+        let ControllerContext {
             settings,
             caches,
             switches,

@@ -18,7 +18,7 @@ const BACKEND_OUTLIVES: Duration = Duration::from_secs(1);
 
 /// The result of a deletion.
 #[derive(Debug, Default)]
-pub(crate) struct Removal {
+pub(crate) struct TeardownOutcome {
     /// Objects that existed. They are deleted, or being deleted.
     pub(crate) removed: Vec<ObjectRef>,
     /// Objects that could not be deleted.
@@ -30,10 +30,10 @@ pub(crate) struct Removal {
 /// Deletes those of the objects that exist and belong to the operator: webhook configurations first, then the others in
 /// reverse order. Continues with the next object after an error. But if a webhook configuration stays, the others stay too,
 /// because the API server could deny requests without an answer.
-pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> Removal {
+pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> TeardownOutcome {
     objects.reverse();
     objects.sort_by_key(|object| !object.kind.is_webhook_configuration());
-    let mut removal = Removal::default();
+    let mut removal = TeardownOutcome::default();
     let mut calls_may_come = false;
     for object in objects {
         let is_configuration = object.kind.is_webhook_configuration();

@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::SriovOperatorConfig,
-    controllers::{Context, Inputs, Queue},
+    controllers::{ControllerContext, ControllerInputs, Queue},
     drain::{DrainBudget, protocol},
     rollout_hold::{CurrentHolds, Hold, rollout_settings},
     settings::ClusterType,
     stores::{
-        Cache, Caches, Change, Infrastructure, MachinePool, NodeStateSummary, NodeSummary,
+        Cache, CacheChange, Caches, Infrastructure, MachinePool, NodeStateSummary, NodeSummary,
         StoredPool,
     },
 };
@@ -41,7 +41,10 @@ pub(crate) struct OpenShiftCaches {
 }
 
 impl DrainCaches {
-    pub(crate) fn new(context: &Context, inputs: &mut Inputs<DrainKey>) -> Arc<Self> {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<DrainKey>,
+    ) -> Arc<Self> {
         let caches = &context.caches;
         let budget: Arc<Mutex<DrainBudget>> = Arc::default();
         let pools = caches.pools();
@@ -102,7 +105,7 @@ impl DrainCaches {
 
     /// Records that the drain of a node cannot begin. The node needs neither a share of the drain budget nor a paused MachineConfigPool.
     pub(crate) fn record_held(&self, node: &str) {
-        self.give_back(node);
+        self.release_slot(node);
         if self.held.lock().insert(node.into()) {
             self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
             // The hold may have ended before the node was in the list.
@@ -119,14 +122,14 @@ impl DrainCaches {
     }
 
     /// Records that the node does not need to drain now, and reconciles the nodes that may drain instead.
-    pub(crate) fn give_back(&self, node: &str) {
-        let next = self.budget(|budget| budget.give_back(node));
+    pub(crate) fn release_slot(&self, node: &str) {
+        let next = self.budget(|budget| budget.release_slot(node));
         add_nodes(&self.queue, &next);
     }
 }
 
 impl OpenShiftCaches {
-    fn new(caches: &Caches, inputs: &mut Inputs<DrainKey>) -> Self {
+    fn new(caches: &Caches, inputs: &mut ControllerInputs<DrainKey>) -> Self {
         let waiting: Arc<Mutex<BTreeSet<Box<str>>>> = Arc::default();
         let add_waiting = {
             let waiting = Arc::clone(&waiting);
@@ -164,7 +167,11 @@ fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {
     }
 }
 
-fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<DrainBudget>, queue: &Queue<DrainKey>) {
+fn on_node(
+    change: &CacheChange<'_, NodeSummary>,
+    budget: &Mutex<DrainBudget>,
+    queue: &Queue<DrainKey>,
+) {
     if !change.has_changed(|node| node) {
         return;
     }
@@ -181,7 +188,7 @@ fn on_node(change: &Change<'_, NodeSummary>, budget: &Mutex<DrainBudget>, queue:
 }
 
 fn on_state(
-    change: &Change<'_, NodeStateSummary>,
+    change: &CacheChange<'_, NodeStateSummary>,
     budget: &Mutex<DrainBudget>,
     queue: &Queue<DrainKey>,
 ) {

@@ -6,7 +6,7 @@ use tracing::info;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     controllers::{
-        Context, NodeDelays, Queue,
+        ControllerContext, NodeDelays, Queue,
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::{Events, Reason},
@@ -22,7 +22,7 @@ pub(crate) struct DrainEvents {
 }
 
 impl DrainEvents {
-    pub(crate) fn new(context: &Context, queue: &Queue<DrainKey>) -> Self {
+    pub(crate) fn new(context: &ControllerContext, queue: &Queue<DrainKey>) -> Self {
         // Forget the blocked drains of an earlier leadership.
         context
             .delays

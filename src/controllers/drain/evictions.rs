@@ -22,10 +22,10 @@ use super::{
 };
 use crate::{
     cluster::drain_timeout::TimeoutAction,
-    controllers::{Context, Error, Queue},
+    controllers::{ControllerContext, Error, Queue},
     drain::{
         DrainRequest,
-        pods::{Rounds, is_evicted},
+        pods::{EvictionRounds, is_evicted},
     },
     k8s::{
         apply::Kind,
@@ -65,7 +65,7 @@ pub(crate) enum EvictionProgress {
 pub(crate) struct Evictions {
     pods: Cache<DrainedPod>,
     _subscription: Subscription,
-    rounds: Rounds,
+    rounds: EvictionRounds,
     /// The last attempt to evict each pod, by uid.
     attempts: HashMap<Box<str>, Instant>,
     /// Why the API server denied the eviction of a pod, by uid.
@@ -106,7 +106,7 @@ impl Evictions {
         Self {
             pods,
             _subscription: subscription,
-            rounds: Rounds::default(),
+            rounds: EvictionRounds::default(),
             attempts: HashMap::new(),
             denials: BTreeMap::new(),
             daemon_sets: HashMap::new(),
@@ -152,7 +152,7 @@ impl Evictions {
             pods.push(pod);
         }
         let present: BTreeSet<Box<str>> = pods.iter().map(|pod| pod.uid.clone()).collect();
-        let left = self.rounds.left(&present);
+        let left = self.rounds.remaining(&present);
         pods.retain(|pod| left.contains(&pod.uid));
         self.attempts.retain(|uid, _| left.contains(uid));
         self.denials.retain(|uid, _| left.contains(uid));
@@ -250,7 +250,7 @@ pub(crate) struct PodCalls {
 }
 
 impl PodCalls {
-    pub(crate) fn new(context: &Context, slots: &CallSlots) -> Self {
+    pub(crate) fn new(context: &ControllerContext, slots: &CallSlots) -> Self {
         Self {
             client: context.client.clone(),
             client_without_retry: context.client_without_retry.clone(),

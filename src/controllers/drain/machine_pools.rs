@@ -11,7 +11,7 @@ use super::{
     writer::DrainWriter,
 };
 use crate::{
-    cluster::label_selector::Selector,
+    cluster::label_selector::ParsedLabelSelector,
     controllers::{Error, NodeDelays},
     drain::{
         pause::{self, PauseStep},
@@ -204,10 +204,10 @@ impl MachinePools {
     }
 }
 
-fn selector_of(pool: &MachinePool) -> Option<Selector> {
-    Selector::parse("spec.nodeSelector", pool.node_selector()).ok()
+fn selector_of(pool: &MachinePool) -> Option<ParsedLabelSelector> {
+    ParsedLabelSelector::parse("spec.nodeSelector", pool.node_selector()).ok()
 }
 
-fn is_selected(selector: &Selector, node: &NodeSummary) -> bool {
+fn is_selected(selector: &ParsedLabelSelector, node: &NodeSummary) -> bool {
     selector.matches(|label| node.labels.get(label))
 }

@@ -44,8 +44,8 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    controller::{Context, Controller, Error},
-    inputs::Inputs,
+    controller::{Controller, ControllerContext, Error},
+    inputs::ControllerInputs,
     leader::LEADER_SETTLE,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
@@ -53,7 +53,7 @@ use super::{
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     cluster::drain_timeout::TimeoutAction,
-    drain::{Cordon, DrainRequest, DrainStep, STATE, next, protocol},
+    drain::{CordonAction, DrainRequest, DrainStep, STATE, next, protocol},
     k8s::{call::CallSlots, events::Reason},
     stores::{Cached, NodeStateSummary, NodeSummary},
     text::quote,
@@ -64,7 +64,7 @@ use crate::{
 const OUTDATED_CHECK: Duration = Duration::from_secs(2);
 
 /// The controller of drains.
-pub struct Drains {
+pub struct DrainController {
     client: Client,
     namespace: String,
     resource_prefix: String,
@@ -80,14 +80,14 @@ pub struct Drains {
     started: Instant,
 }
 
-impl Controller for Drains {
+impl Controller for DrainController {
     type Key = DrainKey;
-    type Context = Context;
+    type Context = ControllerContext;
     const NAME: &'static str = "drain";
     const DUTY: &'static str = "drain nodes";
     const WORKERS: usize = 32;
 
-    fn start(context: &Context, inputs: &mut Inputs<DrainKey>) -> Self {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
         let namespace = context.caches.namespace();
         let caches = DrainCaches::new(context, inputs);
         let slots = CallSlots::default();
@@ -133,7 +133,7 @@ impl Controller for Drains {
     }
 }
 
-impl Drains {
+impl DrainController {
     async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         let Some(node) = self.caches.nodes.get("", name) else {
             self.stop(name);
@@ -189,7 +189,7 @@ impl Drains {
             }
             DrainStep::Forget => {
                 self.stop(name);
-                self.end_cordon(name, &node, Cordon::Forget).await?;
+                self.end_cordon(name, &node, CordonAction::Forget).await?;
             }
             DrainStep::Unknown(request) => {
                 self.stop(name);
@@ -216,7 +216,7 @@ impl Drains {
         self.evictions.lock().remove(name);
         self.events.unblock(name);
         self.caches.held.lock().remove(name);
-        self.caches.give_back(name);
+        self.caches.release_slot(name);
     }
 
     /// Begins to drain the node if the budget allows it.
@@ -232,7 +232,7 @@ impl Drains {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         if let Some(left) = self.retry_in(name, state) {
-            self.caches.give_back(name);
+            self.caches.release_slot(name);
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let now = Timestamp::now();
@@ -283,7 +283,7 @@ impl Drains {
             // An earlier attempt may have written the node state. The node counts as draining until the cache shows the result.
             Err(error) if error.is_conflict() || error.is_result_unknown() => Err(error),
             Err(error) => {
-                self.caches.give_back(name);
+                self.caches.release_slot(name);
                 Err(error)
             }
         }
@@ -332,7 +332,9 @@ impl Drains {
         if !node.view().unschedulable {
             self.writer.cordon(name, node).await?;
         }
-        let left = limit.as_ref().map(|limit| limit.left(Timestamp::now()));
+        let left = limit
+            .as_ref()
+            .map(|limit| limit.remaining(Timestamp::now()));
         let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
         let known = self.evictions.lock().remove(name);
         let mut evictions =
@@ -352,7 +354,7 @@ impl Drains {
             EvictionProgress::Waiting { reason, again } => {
                 let reason = match exceeded {
                     Some(limit) => {
-                        let note = limit.exceeded(reason.as_deref());
+                        let note = limit.exceeded_message(reason.as_deref());
                         if limit.timeout.action == TimeoutAction::GiveUp {
                             return self.give_up(name, node, state, &note).await;
                         }
@@ -391,12 +393,12 @@ impl Drains {
         &self,
         name: &str,
         node: &Cached<NodeSummary>,
-        cordon: Cordon,
+        cordon: CordonAction,
     ) -> Result<(), Error> {
         match cordon {
-            Cordon::Keep => Ok(()),
-            Cordon::Lift => self.writer.forget_cordon(name, node, true).await,
-            Cordon::Forget => self.writer.forget_cordon(name, node, false).await,
+            CordonAction::Keep => Ok(()),
+            CordonAction::Lift => self.writer.forget_cordon(name, node, true).await,
+            CordonAction::Forget => self.writer.forget_cordon(name, node, false).await,
         }
     }
 

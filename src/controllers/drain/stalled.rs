@@ -15,7 +15,7 @@ use tracing::debug;
 
 use super::caches::DrainCaches;
 use crate::{
-    controllers::{Context, Error},
+    controllers::{ControllerContext, Error},
     drain::protocol::is_draining_or_drained,
     k8s::{
         call::CallSlots,
@@ -83,7 +83,11 @@ impl Drop for StalledNodeFinder {
 }
 
 impl StalledNodeFinder {
-    pub(crate) fn new(context: &Context, slots: &CallSlots, caches: &Arc<DrainCaches>) -> Self {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        slots: &CallSlots,
+        caches: &Arc<DrainCaches>,
+    ) -> Self {
         Self {
             caches: Arc::clone(caches),
             pods: Api::namespaced(context.client.clone(), context.caches.namespace()),
@@ -98,7 +102,7 @@ impl StalledNodeFinder {
     pub(crate) async fn find(&self, now: Timestamp) -> StalledNodes {
         let mut found = StalledNodes::default();
         let mut stalled = Vec::new();
-        for (name, state, since) in self.working() {
+        for (name, state, since) in self.busy_nodes() {
             match self.timeout.time_left(since, now) {
                 None => stalled.push((name, state, since)),
                 Some(left) => found.check_in = found.check_in.into_iter().chain([left]).min(),
@@ -139,7 +143,7 @@ impl StalledNodeFinder {
     }
 
     /// Returns the nodes whose config daemon has work to do, with the time of the last change.
-    fn working(&self) -> Vec<(Box<str>, Arc<Cached<NodeStateSummary>>, Timestamp)> {
+    fn busy_nodes(&self) -> Vec<(Box<str>, Arc<Cached<NodeStateSummary>>, Timestamp)> {
         let unfinished = self.caches.states.read(|states| {
             let unfinished = states
                 .iter()

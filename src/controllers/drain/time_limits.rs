@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{Drains, key::DrainKey};
+use super::{DrainController, key::DrainKey};
 use crate::{
     cluster::drain_timeout::TimeoutAction,
     controllers::{
@@ -16,7 +16,7 @@ use crate::{
     stores::{Cached, NodeStateSummary, NodeSummary},
 };
 
-impl Drains {
+impl DrainController {
     /// Returns the time limit of the pool of a node, counted from `since`.
     pub(super) fn time_limit(&self, node: &str, since: Option<Timestamp>) -> Option<TimeLimit> {
         let pool = self.caches.budget(|budget| budget.pool_of(node))?;
@@ -39,7 +39,7 @@ impl Drains {
         note: &str,
     ) -> Result<ReconcileOutcome, Error> {
         self.evictions.lock().remove(name);
-        self.end_cordon(name, node, protocol::undone_cordon(node.view()))
+        self.end_cordon(name, node, protocol::cordon_after_giving_up(node.view()))
             .await?;
         // This is the last write, so that another replica repeats the first one if it is missing.
         self.writer.give_up_drain(name, state).await?;
@@ -56,7 +56,7 @@ impl Drains {
         state: &Cached<NodeStateSummary>,
     ) -> Option<Duration> {
         let limit = self.time_limit(name, state.drain_given_up())?;
-        let left = limit.left(Timestamp::now());
+        let left = limit.remaining(Timestamp::now());
         // A node does not wait after an administrator has chosen another action.
         if left.is_zero() || limit.timeout.action != TimeoutAction::GiveUp {
             return None;

@@ -17,7 +17,7 @@ use super::caches::DrainCaches;
 use crate::{
     api::{Condition, SriovNetworkNodeState, SriovOperatorConfig},
     controllers::{
-        Context, Error,
+        ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
         leader::LEADER_SETTLE,
     },
@@ -47,7 +47,11 @@ pub(crate) struct DrainWriter {
 }
 
 impl DrainWriter {
-    pub(crate) fn new(context: &Context, slots: &CallSlots, caches: &Arc<DrainCaches>) -> Self {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        slots: &CallSlots,
+        caches: &Arc<DrainCaches>,
+    ) -> Self {
         Self {
             client: context.client.clone(),
             slots: slots.clone(),
@@ -96,7 +100,7 @@ impl DrainWriter {
             DRAIN_STARTED: time_now(),
             DRAIN_GIVEN_UP: null,
         });
-        let patch = Patch::Merge(guarded(state, &annotations));
+        let patch = Patch::Merge(versioned_annotation_patch(state, &annotations));
         let collection = SriovNetworkNodeState::url_path(&(), Some(&self.namespace));
         let written = async {
             let request = Request::new(collection).patch(name, &patch_params(), &patch);
@@ -226,7 +230,7 @@ impl DrainWriter {
         pause: bool,
     ) -> Result<(), Error> {
         let (record, paused) = pause::fields_to_write(pause);
-        let mut body = guarded(pool, &json!({ STATE: record }));
+        let mut body = versioned_annotation_patch(pool, &json!({ STATE: record }));
         body["spec"] = json!({ "paused": paused });
         let api = Kind::MACHINE_CONFIG_POOL.api(&self.client, "");
         let verb = if pause { "pause" } else { "resume" };
@@ -245,7 +249,7 @@ impl DrainWriter {
         annotations: Value,
         unschedulable: Option<Value>,
     ) -> Result<(), Error> {
-        let mut body = guarded(node, &annotations);
+        let mut body = versioned_annotation_patch(node, &annotations);
         if let Some(unschedulable) = unschedulable {
             body["spec"] = json!({ "unschedulable": unschedulable });
         }
@@ -262,7 +266,7 @@ impl DrainWriter {
         annotations: Value,
     ) -> Result<(), Error> {
         let api = NODE_STATE.api(&self.client, &self.namespace);
-        let body = guarded(state, &annotations);
+        let body = versioned_annotation_patch(state, &annotations);
         let written = self.patch("write", &api, self.state(name), name, body);
         self.caches.states.record_write(&written.await?);
         Ok(())
@@ -292,7 +296,7 @@ fn time_now() -> String {
 }
 
 /// Returns a merge patch of annotations that fails if the object is not the version that the operator read.
-fn guarded<T>(object: &Cached<T>, annotations: &Value) -> Value {
+fn versioned_annotation_patch<T>(object: &Cached<T>, annotations: &Value) -> Value {
     let version = object.version.to_string();
     json!({ "metadata": { "uid": object.uid, "resourceVersion": version, "annotations": annotations } })
 }

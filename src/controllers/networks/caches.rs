@@ -10,18 +10,18 @@ use parking_lot::Mutex;
 use super::objects::StoredNetwork;
 use crate::{
     api::{API_VERSION, SriovOperatorConfig},
-    controllers::Inputs,
+    controllers::ControllerInputs,
     k8s::{
-        cache::{Cache, Change},
+        cache::{Cache, CacheChange},
         collection::Collection,
-        object::Key,
+        object::ObjectKey,
     },
     network_definition::{NetworkKind, NetworkRef},
     stores::{Caches, NamespaceSummary, StoredNad},
 };
 
 /// For each network, the namespaces that have a `NetworkAttachmentDefinition` with its name and its owner annotation.
-type Marked = Arc<Mutex<BTreeMap<NetworkRef, BTreeSet<String>>>>;
+type MarkedNamespaces = Arc<Mutex<BTreeMap<NetworkRef, BTreeSet<String>>>>;
 
 /// The caches of the controller.
 pub(crate) struct NetworkCaches {
@@ -29,12 +29,12 @@ pub(crate) struct NetworkCaches {
     pub(crate) nads: Cache<StoredNad>,
     pub(crate) namespaces: Cache<NamespaceSummary>,
     pub(crate) config: Cache<SriovOperatorConfig>,
-    marked: Marked,
+    marked: MarkedNamespaces,
 }
 
 impl NetworkCaches {
     /// Watches the objects, and adds the affected networks to the queue.
-    pub(crate) fn new(caches: &Caches, inputs: &mut Inputs<NetworkRef>) -> Self {
+    pub(crate) fn new(caches: &Caches, inputs: &mut ControllerInputs<NetworkRef>) -> Self {
         let networks = NetworkKind::ALL.map(|kind| {
             let all =
                 Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural())).in_small_pages();
@@ -42,7 +42,7 @@ impl NetworkCaches {
                 queue.add(network(kind, &change.key.namespace, &change.key.name));
             })
         });
-        let marked = Marked::default();
+        let marked = MarkedNamespaces::default();
         let nads = inputs.watch(caches.nads(), {
             let (networks, marked) = (networks.clone(), Arc::clone(&marked));
             let operator_namespace = caches.namespace().to_owned();
@@ -58,7 +58,7 @@ impl NetworkCaches {
         });
         let namespaces = inputs.watch(caches.namespaces(), {
             let networks = networks.clone();
-            move |change: &Change<'_, NamespaceSummary>, queue| {
+            move |change: &CacheChange<'_, NamespaceSummary>, queue| {
                 if change.has_changed(NamespaceSummary::is_terminating) {
                     for network in related_to(&networks, &change.key.name) {
                         queue.add(network);
@@ -91,7 +91,7 @@ impl NetworkCaches {
     }
 
     /// Returns the namespaces that have a `NetworkAttachmentDefinition` with the name and the owner annotation of the network.
-    pub(crate) fn marked(&self, network: &NetworkRef) -> Vec<String> {
+    pub(crate) fn marked_namespaces(&self, network: &NetworkRef) -> Vec<String> {
         let marked = self.marked.lock();
         marked.get(network).into_iter().flatten().cloned().collect()
     }
@@ -134,9 +134,9 @@ fn related_to(networks: &[Cache<StoredNetwork>; 3], namespace: &str) -> Vec<Netw
 /// Updates the index of marked `NetworkAttachmentDefinition`s. Returns the networks that the old and the new annotation name.
 fn update_marked(
     marked: &mut BTreeMap<NetworkRef, BTreeSet<String>>,
-    change: &Change<'_, StoredNad>,
+    change: &CacheChange<'_, StoredNad>,
 ) -> BTreeSet<NetworkRef> {
-    let Key { namespace, name } = change.key;
+    let ObjectKey { namespace, name } = change.key;
     let owner = |nad: &StoredNad| {
         let owner = nad.marked_network();
         owner.filter(|network| *network.name == **name).cloned()

@@ -29,15 +29,15 @@ use self::{
 };
 use super::{
     calls::ResourceRef,
-    controller::{Context, Controller, Error},
+    controller::{Controller, ControllerContext, Error},
     drift::{Drift, WriteCause},
-    inputs::Inputs,
+    inputs::ControllerInputs,
     queue::ReconcileOutcome,
 };
 use crate::{
     api::{Condition, condition::READY},
     k8s::{
-        apply::{FinalizerChange, Repair},
+        apply::{FinalizerChange, RepairReason},
         cache::Cached,
         events::{Events, Reason},
     },
@@ -48,7 +48,7 @@ use crate::{
 const COMPONENT: &str = "networks";
 
 /// The controller of networks.
-pub struct Networks {
+pub struct NetworkController {
     settings: NetworkSettings,
     caches: NetworkCaches,
     writer: NetworkWriter,
@@ -58,15 +58,15 @@ pub struct Networks {
     drift: Drift<NetworkRef, u64>,
 }
 
-impl Controller for Networks {
+impl Controller for NetworkController {
     type Key = NetworkRef;
-    type Context = Context;
+    type Context = ControllerContext;
     const NAME: &'static str = "networks";
     const DUTY: &'static str = "create NetworkAttachmentDefinitions";
     // `NamespaceTurns` limits the number of concurrent reconciles.
     const WORKERS: usize = usize::MAX;
 
-    fn start(context: &Context, inputs: &mut Inputs<NetworkRef>) -> Self {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<NetworkRef>) -> Self {
         let namespace = context.caches.namespace();
         Self {
             settings: NetworkSettings::new(&context.settings, namespace),
@@ -85,13 +85,13 @@ impl Controller for Networks {
     }
 }
 
-impl Networks {
+impl NetworkController {
     async fn reconcile_network(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
         let object = self
             .caches
             .networks(network.kind)
             .get(&network.namespace, &network.name);
-        let marked = self.caches.marked(network);
+        let marked = self.caches.marked_namespaces(network);
         let plan = plan(&NetworkView {
             network,
             object: object.as_deref(),
@@ -243,11 +243,15 @@ impl Networks {
             }
         };
         let (answer, manager, repair) = match write {
-            NadWrite::Create => (self.writer.create(wanted).await?, None, Repair::Deleted),
+            NadWrite::Create => (
+                self.writer.create(wanted).await?,
+                None,
+                RepairReason::Deleted,
+            ),
             NadWrite::Change(stored) => {
                 let manager = stored.last_other_manager().map(str::to_owned);
                 let answer = self.writer.change(wanted, stored).await?;
-                (answer, manager.clone(), Repair::Changed(manager))
+                (answer, manager.clone(), RepairReason::Changed(manager))
             }
         };
         self.caches.nads.record_write(&answer);

@@ -7,7 +7,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
-use crate::stores::{Cached, Change, NodeStateSummary, WrittenState};
+use crate::stores::{CacheChange, Cached, NodeStateSummary, WrittenState};
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 
@@ -17,7 +17,7 @@ pub(super) struct DeletedStates(Arc<Mutex<StatesByNode>>);
 
 impl DeletedStates {
     /// Records the change of a node state.
-    pub(super) fn record(&self, change: &Change<'_, NodeStateSummary>) {
+    pub(super) fn record(&self, change: &CacheChange<'_, NodeStateSummary>) {
         let name = &change.key.name;
         match (change.before, change.after) {
             (Some(before), None) => {
@@ -54,21 +54,21 @@ pub(super) fn unknown_state() -> Arc<Cached<NodeStateSummary>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stores::Key;
+    use crate::stores::ObjectKey;
 
     #[test]
     fn a_deleted_node_state_is_known_until_there_is_a_new_one() {
         let (states, state, key) = (
             DeletedStates::default(),
             unknown_state(),
-            Key::new("sriov", "a"),
+            ObjectKey::new("sriov", "a"),
         );
         let mut restored = state.with(1, state.body.clone());
         restored.body.written.configures = true;
         let restored = Arc::new(restored);
         let record = |before, after| {
             let key = &key;
-            states.record(&Change { key, before, after });
+            states.record(&CacheChange { key, before, after });
             states.get("a").is_some()
         };
         assert!(!record(None, Some(&state)));

@@ -53,12 +53,12 @@ pub(crate) struct WaitingChange {
     /// The hash of the new spec.
     pub(crate) spec_hash: u64,
     pub(crate) change: PendingChange,
-    pub(crate) release: Option<Release>,
+    pub(crate) release: Option<ChangeRelease>,
 }
 
 /// The permission to apply a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Release {
+pub(crate) enum ChangeRelease {
     Normal,
     /// The node is one of the first nodes of its pool.
     Canary,
@@ -106,7 +106,7 @@ impl RolloutGate {
         node: &str,
         spec_hash: u64,
         change: PendingChange,
-    ) -> Option<Release> {
+    ) -> Option<ChangeRelease> {
         let mut nodes = self.nodes.lock();
         nodes.mark_reconciled(node);
         let known = nodes.waiting.get(node);
@@ -187,7 +187,7 @@ impl RolloutGate {
     }
 
     /// Allows the change of a node, or withdraws the permission. Returns whether the node has to be reconciled.
-    pub(crate) fn set_release(&self, node: &str, release: Option<Release>) -> bool {
+    pub(crate) fn set_release(&self, node: &str, release: Option<ChangeRelease>) -> bool {
         let mut nodes = self.nodes.lock();
         let Some(waiting) = nodes.waiting.get_mut(node) else {
             return false;
@@ -244,8 +244,11 @@ mod tests {
     fn a_permission_is_for_one_change() {
         let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
         assert_eq!(gate.request_release("a", 1, CHANGE), None);
-        assert!(gate.set_release("a", Some(Release::Canary)));
-        assert_eq!(gate.request_release("a", 1, CHANGE), Some(Release::Canary));
+        assert!(gate.set_release("a", Some(ChangeRelease::Canary)));
+        assert_eq!(
+            gate.request_release("a", 1, CHANGE),
+            Some(ChangeRelease::Canary)
+        );
         assert_eq!(
             gate.request_release("a", 2, CHANGE),
             None,
@@ -254,7 +257,7 @@ mod tests {
         gate.set_needs_drain("a", 1, false);
         assert_eq!(gate.get("a").unwrap().change.needs_drain, None);
         assert!(gate.forget_change("a") && !gate.forget_change("a"));
-        assert!(!gate.set_release("a", Some(Release::Normal)));
+        assert!(!gate.set_release("a", Some(ChangeRelease::Normal)));
     }
 
     #[test]

@@ -45,9 +45,9 @@ use self::{
 };
 use super::{
     calls::{NODE_STATE, POLICY, POOL, ResourceRef},
-    controller::{Context, Controller, Error},
+    controller::{Controller, ControllerContext, Error},
     drift::Drift,
-    inputs::Inputs,
+    inputs::ControllerInputs,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -74,7 +74,7 @@ use crate::{
 /// How long the controller collects changes before it decides.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The object whose annotations hold nodes: the name of a pool, or `None` for the config.
-type Holder = Option<Arc<str>>;
+type HoldSource = Option<Arc<str>>;
 
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -90,7 +90,7 @@ pub enum PolicyKey {
 }
 
 /// The controller of node policies.
-pub struct NodePolicies {
+pub struct PolicyController {
     cluster: Arc<ClusterStores>,
     config: Cache<SriovOperatorConfig>,
     nodes: Cache<NodeSummary>,
@@ -104,7 +104,7 @@ pub struct NodePolicies {
     gate: RolloutGate,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
-    holders: Mutex<BTreeMap<Holder, HoldReason>>,
+    holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
     events: Events,
     /// The hash of the spec of each node state, by node.
     drift: Drift<Box<str>, u64>,
@@ -114,16 +114,16 @@ pub struct NodePolicies {
     progress_timeout: ProgressTimeout,
 }
 
-impl Controller for NodePolicies {
+impl Controller for PolicyController {
     type Key = PolicyKey;
-    type Context = Context;
+    type Context = ControllerContext;
 
     const NAME: &'static str = "sriovnetworknodepolicy";
     const DUTY: &'static str = "configure nodes for policies";
     // Nodes that wait for a write of the ConfigMap share the write.
     const WORKERS: usize = 256;
 
-    fn start(context: &Context, inputs: &mut Inputs<PolicyKey>) -> Self {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
         let (client, caches) = (&context.client, &context.caches);
         let namespace = caches.namespace();
         let config = inputs.watch(caches.config(), |change, queue| {
@@ -278,7 +278,7 @@ fn relevant_parts(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
     )
 }
 
-impl NodePolicies {
+impl PolicyController {
     /// Returns the config, unless it is being deleted.
     fn config(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.config.installed()

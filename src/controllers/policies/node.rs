@@ -5,8 +5,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::{
-    BATCH_DELAY, NodePolicies, PolicyKey, ReconcileOutcome, gate::Release, plugin_map::PluginEdit,
-    writer::NodeWriteError,
+    BATCH_DELAY, PolicyController, PolicyKey, ReconcileOutcome, gate::ChangeRelease,
+    plugin_map::PluginEdit, writer::NodeWriteError,
 };
 use crate::{
     api::SriovNetworkNodeStateSpec,
@@ -17,12 +17,12 @@ use crate::{
     },
     drain::protocol::has_drain_request,
     k8s::{
-        apply::{FieldManagerConflict, Repair},
+        apply::{FieldManagerConflict, RepairReason},
         events::Reason,
     },
     node_state::{NodePlan, hash_spec, placement::SelectedNode},
     rollout_hold::{CanaryMark, PendingChange},
-    stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
+    stores::{Cached, NodeStateSummary, ObjectKey, WrittenState},
 };
 
 /// Returns the value of the Node's label that starts or stops the device plugin.
@@ -44,7 +44,7 @@ fn is_new_spec(known: Option<&Cached<NodeStateSummary>>, has_plugin: bool, spec_
     }
 }
 
-impl NodePolicies {
+impl PolicyController {
     /// Writes the objects of a node that differ from its desired state. `known` is the node state, or the deleted one.
     pub(super) async fn configure(
         &self,
@@ -99,7 +99,7 @@ impl NodePolicies {
             }
         } else {
             self.forget_change(name);
-            Release::Normal
+            ChangeRelease::Normal
         };
         let wanted_label = plugin_label(&plan);
         let write_config = async || match edit {
@@ -118,8 +118,8 @@ impl NodePolicies {
             }
             let written = WrittenState {
                 canary: match release {
-                    Release::Normal => known.and_then(|known| known.written.canary),
-                    Release::Canary => Some(CanaryMark::new(Timestamp::now())),
+                    ChangeRelease::Normal => known.and_then(|known| known.written.canary),
+                    ChangeRelease::Canary => Some(CanaryMark::new(Timestamp::now())),
                 },
                 ..WrittenState::new(&plan.spec, spec_hash, Some(owner.clone()))
             };
@@ -132,7 +132,7 @@ impl NodePolicies {
                 None => self.drift.record_unchanged(&node, spec_hash),
                 Some(cause) => self.drift.record_write(&node, spec_hash, cause, None),
             }
-            let repair = state.map_or(Repair::Deleted, |_| Repair::Changed(None));
+            let repair = state.map_or(RepairReason::Deleted, |_| RepairReason::Changed(None));
             if let Some(state) = written {
                 if cause == Some(WriteCause::Drifted) {
                     let note = repair.describe(format!("SriovNetworkNodeState {name}"));
@@ -202,10 +202,10 @@ impl NodePolicies {
     }
 
     /// Returns the permission for a change, or `None` if the change has to wait.
-    fn release(&self, name: &str, spec_hash: u64, change: PendingChange) -> Option<Release> {
+    fn release(&self, name: &str, spec_hash: u64, change: PendingChange) -> Option<ChangeRelease> {
         if !self.can_be_held(name) {
             self.forget_change(name);
-            return Some(Release::Normal);
+            return Some(ChangeRelease::Normal);
         }
         let release = self.gate.request_release(name, spec_hash, change);
         if release.is_none() {

@@ -7,8 +7,8 @@ use kube::{Resource, ResourceExt};
 use tracing::warn;
 
 use super::{
-    BATCH_DELAY, Holder, NodePolicies, PolicyKey, ReconcileOutcome, deleted_states::unknown_state,
-    gate::Release, writer::NodeWriteError,
+    BATCH_DELAY, HoldSource, PolicyController, PolicyKey, ReconcileOutcome,
+    deleted_states::unknown_state, gate::ChangeRelease, writer::NodeWriteError,
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
@@ -25,7 +25,7 @@ use crate::{
         RolloutDecisions, RolloutNode, RolloutState, decide, needs_drain, rollout_settings,
     },
     rollout_plan::ReportedNode,
-    stores::{Cached, Key as ObjectKey, NodeStateSummary, WrittenState},
+    stores::{Cached, NodeStateSummary, ObjectKey, WrittenState},
     time::span,
 };
 
@@ -34,7 +34,7 @@ const MARK_RETRY: Duration = Duration::from_secs(10);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
 
-impl NodePolicies {
+impl PolicyController {
     /// Returns whether annotations can hold a node.
     pub(super) fn can_be_held(&self, node: &str) -> bool {
         let config = self.config();
@@ -155,7 +155,7 @@ impl NodePolicies {
             let state = state.filter(|state| state.written.keep_until.is_none())?;
             let is_canary = waiting
                 .as_ref()
-                .is_some_and(|waiting| waiting.release == Some(Release::Canary));
+                .is_some_and(|waiting| waiting.release == Some(ChangeRelease::Canary));
             let mark = state.written.canary;
             let mut change = waiting.map(|waiting| waiting.change);
             if change.is_none() && mark.is_some() && self.is_outdated(name, &state) {
@@ -244,11 +244,11 @@ impl NodePolicies {
     /// Shares the decisions, and reconciles the nodes that may change.
     fn apply(&self, decisions: &RolloutDecisions<'_>) {
         let mut held: BTreeMap<&str, &Hold> = BTreeMap::new();
-        let mut holders: BTreeMap<Holder, (usize, &Hold)> = BTreeMap::new();
+        let mut holders: BTreeMap<HoldSource, (usize, &Hold)> = BTreeMap::new();
         for (node, decision) in &decisions.nodes {
             let release = match decision {
-                HoldDecision::Release { is_canary: false } => Some(Release::Normal),
-                HoldDecision::Release { is_canary: true } => Some(Release::Canary),
+                HoldDecision::Release { is_canary: false } => Some(ChangeRelease::Normal),
+                HoldDecision::Release { is_canary: true } => Some(ChangeRelease::Canary),
                 HoldDecision::Hold { hold, pool } => {
                     held.insert(node, hold);
                     holders.entry(pool.clone()).or_insert((0, hold)).0 += 1;
@@ -264,8 +264,8 @@ impl NodePolicies {
     }
 
     /// Records an Event for each pool, or the config, when its rollout begins to wait and when it continues.
-    fn record_holders(&self, holders: &BTreeMap<Holder, (usize, &Hold)>) {
-        let reasons: BTreeMap<Holder, HoldReason> = holders
+    fn record_holders(&self, holders: &BTreeMap<HoldSource, (usize, &Hold)>) {
+        let reasons: BTreeMap<HoldSource, HoldReason> = holders
             .iter()
             .map(|(holder, (_, hold))| (holder.clone(), hold.reason))
             .collect();
@@ -290,7 +290,7 @@ impl NodePolicies {
         }
     }
 
-    fn record_holder(&self, holder: &Holder, reason: Reason, note: &str) {
+    fn record_holder(&self, holder: &HoldSource, reason: Reason, note: &str) {
         let about = match holder {
             Some(pool) => self.pools.get(&self.namespace, pool).map(|stored| {
                 ResourceRef::new(POOL, &self.namespace, pool, &stored.uid).for_events()

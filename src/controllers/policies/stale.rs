@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{NodePolicies, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
+use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::stores::{Cached, NodeStateSummary};
 use crate::time::{after, span};
 
@@ -33,7 +33,7 @@ fn next_step(keep_until: Option<&str>, now: Timestamp, stale_after: Duration) ->
     }
 }
 
-impl NodePolicies {
+impl PolicyController {
     /// Removes the objects of a node that does not run the config daemon.
     pub(super) async fn clean_up(
         &self,

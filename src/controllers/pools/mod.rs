@@ -21,15 +21,15 @@ use tracing::info;
 use self::writer::PoolWriter;
 use super::{
     calls::{POOL, ResourceRef},
-    controller::{Context, Controller, Error},
+    controller::{Controller, ControllerContext, Error},
     drift::{Drift, WriteCause},
-    inputs::Inputs,
+    inputs::ControllerInputs,
     queue::ReconcileOutcome,
 };
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig},
     k8s::{
-        apply::{FieldManagerConflict, FinalizerChange, Repair},
+        apply::{FieldManagerConflict, FinalizerChange, RepairReason},
         events::{Events, Reason},
     },
     machine_config::{
@@ -45,7 +45,7 @@ use crate::{
 type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
 
 /// The controller of pools with hardware offload.
-pub struct Pools {
+pub struct PoolController {
     config: Cache<SriovOperatorConfig>,
     pools: Cache<StoredPool>,
     openshift: Option<OpenShift>,
@@ -78,7 +78,7 @@ struct OpenShift {
 }
 
 impl OpenShift {
-    fn new(caches: &Caches, inputs: &mut Inputs<()>) -> Self {
+    fn new(caches: &Caches, inputs: &mut ControllerInputs<()>) -> Self {
         let infrastructure = inputs.watch(caches.infrastructure(), |change, queue| {
             if change.has_changed(|infrastructure| infrastructure) {
                 queue.add(());
@@ -102,14 +102,14 @@ impl OpenShift {
     }
 }
 
-impl Controller for Pools {
+impl Controller for PoolController {
     type Key = ();
-    type Context = Context;
+    type Context = ControllerContext;
     const NAME: &'static str = "pools";
     const DUTY: &'static str = "configure OVS hardware offload";
     const WORKERS: usize = 1;
 
-    fn start(context: &Context, inputs: &mut Inputs<()>) -> Self {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
         let caches = &context.caches;
         let pools = inputs.watch(caches.pools(), |change, queue| {
             if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
@@ -163,12 +163,12 @@ impl Controller for Pools {
                 .map(|(name, is_current)| (&**name, *is_current))
                 .collect(),
         });
-        self.carry_out(&pools, openshift, plan).await
+        self.apply_plan(&pools, openshift, plan).await
     }
 }
 
-impl Pools {
-    async fn carry_out(
+impl PoolController {
+    async fn apply_plan(
         &self,
         pools: &StoredPools,
         openshift: Option<&OpenShift>,
@@ -235,7 +235,7 @@ impl Pools {
         &self,
         machine_pool: &String,
         openshift: Option<&OpenShift>,
-    ) -> Result<Result<Option<Repair>, OffloadProblem>, Error> {
+    ) -> Result<Result<Option<RepairReason>, OffloadProblem>, Error> {
         let name = machine_config_name(machine_pool);
         let live = openshift.and_then(|openshift| openshift.machine_configs.get("", &name));
         if live.as_ref().is_some_and(|live| !live.is_managed) {
@@ -262,7 +262,7 @@ impl Pools {
         }
         self.drift.record_write(machine_pool, (), cause, None);
         info!(machine_config = name, ?cause, "enabled hardware offload");
-        let repair = live.map_or(Repair::Deleted, |_| Repair::Changed(None));
+        let repair = live.map_or(RepairReason::Deleted, |_| RepairReason::Changed(None));
         Ok(Ok((cause == WriteCause::Drifted).then_some(repair)))
     }
 

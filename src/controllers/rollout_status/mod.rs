@@ -27,8 +27,8 @@ use tokio::time::Instant;
 use self::{nodes::NodeTable, writer::RolloutStatusWriter};
 use super::{
     calls::NODE_STATE,
-    controller::{Context, Controller, Error},
-    inputs::Inputs,
+    controller::{Controller, ControllerContext, Error},
+    inputs::ControllerInputs,
     leader::LEADER_SETTLE,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
@@ -37,7 +37,7 @@ use crate::{
     api::SriovOperatorConfig,
     rollout_hold::Hold,
     rollout_status::{NodeHold, ProgressTimeout, StoredConditions},
-    stores::{Cache, ClusterStores, Key, NodeSummary, StoredPolicy, StoredPool},
+    stores::{Cache, ClusterStores, NodeSummary, ObjectKey, StoredPolicy, StoredPool},
 };
 
 /// How long the controller collects the changes of an object before it writes the status.
@@ -57,7 +57,7 @@ pub enum StatusKey {
 type PendingSince = HashMap<StatusKey, Instant>;
 
 /// The controller of the status.
-pub struct RolloutStatus {
+pub struct RolloutStatusController {
     namespace: String,
     config: Cache<SriovOperatorConfig>,
     nodes: Arc<NodeTable>,
@@ -69,14 +69,14 @@ pub struct RolloutStatus {
     started: Instant,
 }
 
-impl Controller for RolloutStatus {
+impl Controller for RolloutStatusController {
     type Key = StatusKey;
-    type Context = Context;
+    type Context = ControllerContext;
     const NAME: &'static str = "status";
     const DUTY: &'static str = "report the progress of policies";
     const WORKERS: usize = 8;
 
-    fn start(context: &Context, inputs: &mut Inputs<StatusKey>) -> Self {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
         let caches = &context.caches;
         let timeout = ProgressTimeout(context.settings.components.node_progress_timeout);
         let nodes = Arc::new(NodeTable::new(caches, timeout));
@@ -156,7 +156,7 @@ impl Controller for RolloutStatus {
     }
 }
 
-impl RolloutStatus {
+impl RolloutStatusController {
     async fn reconcile_node_state(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         // The operator deletes the state of a node that does not exist or does not run the config daemon.
         let Some(node) = self.nodes.get(name) else {
@@ -204,8 +204,8 @@ impl RolloutStatus {
         (!left.is_zero() && !stored.is_empty()).then_some(left)
     }
 
-    fn object(&self, name: &str) -> Key {
-        Key::new(&self.namespace, name)
+    fn object(&self, name: &str) -> ObjectKey {
+        ObjectKey::new(&self.namespace, name)
     }
 }
 

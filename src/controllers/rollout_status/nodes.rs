@@ -11,7 +11,7 @@ use crate::{
     k8s::apply::Repairs,
     rollout_plan::READ_WITHIN,
     rollout_status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
-    stores::{Cache, Cached, Caches, Change, NodeStateSummary, NodeSummary},
+    stores::{Cache, CacheChange, Cached, Caches, NodeStateSummary, NodeSummary},
 };
 
 /// The nodes that run the config daemon.
@@ -62,7 +62,7 @@ impl NodeTable {
     }
 
     /// Records the change of a node state. Returns true if the readiness of the node has changed.
-    pub(super) fn record_state(&self, change: &Change<'_, NodeStateSummary>) -> bool {
+    pub(super) fn record_state(&self, change: &CacheChange<'_, NodeStateSummary>) -> bool {
         let name = &change.key.name;
         if let (Some(before), Some(after)) = (change.before, change.after) {
             let generations = before.generation.zip(after.generation);

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatus, StatusKey, node_hold};
+use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
     cluster::{Cluster, Node, ParsedPolicy},
@@ -34,7 +34,7 @@ struct StatusSelection {
     invalid: Option<String>,
 }
 
-impl RolloutStatus {
+impl RolloutStatusController {
     /// Returns true while the operator compares all nodes, because this replica is a new leader.
     pub(super) fn is_starting(&self) -> bool {
         self.started.elapsed() < START_LIMIT

@@ -5,7 +5,7 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 
 use crate::{
-    controllers::{Context, Error, calls::ResourceRef},
+    controllers::{ControllerContext, Error, calls::ResourceRef},
     k8s::apply::Kind,
     k8s::cache::version_of,
     rollout_status::STATUS_MANAGER,
@@ -23,7 +23,7 @@ pub(super) struct RolloutStatusWriter {
 }
 
 impl RolloutStatusWriter {
-    pub(super) fn new(context: &Context) -> Self {
+    pub(super) fn new(context: &ControllerContext) -> Self {
         Self {
             client: context.client.clone(),
             writes: Semaphore::new(CONCURRENT_WRITES),

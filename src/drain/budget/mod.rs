@@ -19,7 +19,7 @@ use crate::{
 /// How many names a message lists.
 const LISTED_NAMES: usize = 3;
 
-type Name = Arc<str>;
+type SharedName = Arc<str>;
 
 /// The labels of a node, as one text with a sorted line `key=value` per label. This saves memory, because the operator keeps the
 /// labels of all nodes. Clones share the text.
@@ -57,17 +57,17 @@ pub enum DrainDenial {
     /// The maximum number of nodes is draining. The budget reports when the node may drain.
     Full {
         /// `None` for nodes without a pool.
-        pool: Option<Name>,
+        pool: Option<SharedName>,
         limit: usize,
         /// Some of the draining nodes.
-        draining: Vec<Name>,
+        draining: Vec<SharedName>,
     },
     /// `maxUnavailable` of the pool is 0.
-    Never(Name),
+    Never(SharedName),
     /// More than one pool selects the node.
-    SeveralPools(Vec<Name>),
+    SeveralPools(Vec<SharedName>),
     /// `maxUnavailable` of the pool is invalid.
-    Invalid { pool: Name, error: FieldError },
+    Invalid { pool: SharedName, error: FieldError },
     /// The node does not exist.
     NoNode,
 }
@@ -119,9 +119,9 @@ impl fmt::Display for DrainDenial {
 pub struct DrainBudget {
     /// Sorted by name.
     pools: Vec<Pool>,
-    nodes: BTreeMap<Name, DrainNode>,
+    nodes: BTreeMap<SharedName, DrainNode>,
     /// The nodes that asked for a drain and were denied.
-    waiting: BTreeSet<Name>,
+    waiting: BTreeSet<SharedName>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -141,12 +141,12 @@ struct DrainNode {
 #[derive(Clone, Debug, Default)]
 struct DrainGroup<'a> {
     size: usize,
-    draining: Vec<&'a Name>,
+    draining: Vec<&'a SharedName>,
 }
 
 impl DrainBudget {
     /// Replaces all pools. Returns the nodes to reconcile.
-    pub fn set_pools(&mut self, mut pools: Vec<Pool>) -> Vec<Name> {
+    pub fn set_pools(&mut self, mut pools: Vec<Pool>) -> Vec<SharedName> {
         pools.sort_by(|a, b| a.name().cmp(b.name()));
         for node in self.nodes.values_mut() {
             node.groups = groups_of(&pools, node.labels.as_ref());
@@ -156,7 +156,7 @@ impl DrainBudget {
     }
 
     /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
-    pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<Name> {
+    pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<SharedName> {
         let groups = groups_of(&self.pools, labels);
         self.change(name, |node| {
             node.labels = labels.cloned();
@@ -166,7 +166,7 @@ impl DrainBudget {
     }
 
     /// Records whether the node state says that the node is draining or drained. Returns the nodes to reconcile.
-    pub fn set_busy(&mut self, name: &str, is_draining: bool) -> Vec<Name> {
+    pub fn set_busy(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
         if is_draining {
             self.waiting.remove(name);
         }
@@ -178,7 +178,7 @@ impl DrainBudget {
     }
 
     /// Claims a share of the budget for a node. On success, the node counts as draining until its node state shows the end of the
-    /// drain, or until [`Self::give_back`]. Otherwise, the node waits.
+    /// drain, or until [`Self::release_slot`]. Otherwise, the node waits.
     pub fn claim(&mut self, name: &str) -> Result<(), DrainDenial> {
         let known = self.nodes.get_key_value(name);
         let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
@@ -198,7 +198,7 @@ impl DrainBudget {
     }
 
     /// Records that the node does not need to drain now. Returns the nodes to reconcile.
-    pub fn give_back(&mut self, name: &str) -> Vec<Name> {
+    pub fn release_slot(&mut self, name: &str) -> Vec<SharedName> {
         let is_granted = self.nodes.get(name).is_some_and(|node| node.is_granted);
         if !self.waiting.remove(name) && !is_granted {
             return Vec::new();
@@ -208,7 +208,7 @@ impl DrainBudget {
     }
 
     /// Returns the pool of a node. `None` if no pool selects the node, or more than one.
-    pub fn pool_of(&self, name: &str) -> Option<Name> {
+    pub fn pool_of(&self, name: &str) -> Option<SharedName> {
         let [index] = self.nodes.get(name)?.groups[..] else {
             return None;
         };
@@ -216,13 +216,13 @@ impl DrainBudget {
     }
 
     /// Returns the nodes that cannot drain before one of these nodes has ended its drain.
-    pub fn find_waiting_for(&self, names: &[&str]) -> Vec<Name> {
+    pub fn find_waiting_for(&self, names: &[&str]) -> Vec<SharedName> {
         let nodes = names.iter().filter_map(|name| self.nodes.get(*name));
         let groups: BTreeSet<&[usize]> = nodes
             .filter(|node| node.is_draining)
             .map(|node| &*node.groups)
             .collect();
-        let waits = |name: &&Name| {
+        let waits = |name: &&SharedName| {
             let node = self.nodes.get(*name);
             node.is_some_and(|node| node.groups.len() == 1 && groups.contains(&*node.groups))
         };
@@ -284,7 +284,7 @@ impl DrainBudget {
     }
 
     /// Returns the waiting nodes that may drain now, in the order of their names.
-    fn next_nodes(&self) -> Vec<Name> {
+    fn next_nodes(&self) -> Vec<SharedName> {
         if self.waiting.is_empty() {
             return Vec::new();
         }
@@ -294,7 +294,7 @@ impl DrainBudget {
             limit.saturating_sub(group.draining.len())
         });
         let mut free: Vec<usize> = free.collect();
-        let mut may_drain = |name: &&Name| {
+        let mut may_drain = |name: &&SharedName| {
             let [index] = self.nodes.get(*name)?.groups[..] else {
                 return None;
             };

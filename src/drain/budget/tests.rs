@@ -187,22 +187,22 @@ fn nodes_wait_for_the_draining_nodes_of_their_pool() {
 fn the_end_of_a_drain_triggers_a_reconcile_of_the_next_node() {
     let mut budget = budget(&[("p", of("bm", json!(2)))], 5);
     assert_eq!(granted(&mut budget, "bm", 5), 2);
-    assert_eq!(budget.set_busy("bm-0", true), Vec::<Name>::new());
+    assert_eq!(budget.set_busy("bm-0", true), Vec::<SharedName>::new());
     let enqueued = budget.set_busy("bm-0", false);
-    assert_eq!(enqueued, [Name::from("bm-2")]);
+    assert_eq!(enqueued, [SharedName::from("bm-2")]);
     assert_eq!(budget.claim("bm-2"), Ok(()));
     assert_eq!(
-        budget.give_back("bm-1"),
-        [Name::from("bm-3")],
+        budget.release_slot("bm-1"),
+        [SharedName::from("bm-3")],
         "the write failed"
     );
     budget.claim("bm-3").unwrap();
     assert_eq!(
         budget.set_node("bm-2", None),
-        [Name::from("bm-4")],
+        [SharedName::from("bm-4")],
         "the node is deleted"
     );
-    assert!(budget.give_back("bm-4").is_empty(), "no node waits");
+    assert!(budget.release_slot("bm-4").is_empty(), "no node waits");
     assert!(budget.set_busy("bm-3", false).is_empty());
 }
 
@@ -220,7 +220,7 @@ fn a_node_that_cannot_drain_is_not_reconciled_after_the_end_of_a_drain() {
         Err(DrainDenial::SeveralPools(_))
     ));
     assert_eq!(granted(&mut budget, "bm", 2), 1);
-    assert_eq!(budget.give_back("bm-0"), [Name::from("bm-1")]);
+    assert_eq!(budget.release_slot("bm-0"), [SharedName::from("bm-1")]);
     assert_eq!(
         budget.set_pools(pools(&all)).len(),
         2,
@@ -249,7 +249,7 @@ fn a_draining_node_counts_for_its_current_pool() {
     budget.set_busy("vm-0", true);
     budget.set_busy("unknown", true);
     assert!(budget.claim("bm-0").is_ok());
-    budget.give_back("bm-0");
+    budget.release_slot("bm-0");
     budget.set_node("vm-0", Some(&role("bm")));
     assert!(budget.claim("bm-0").is_err());
     assert_eq!(budget.claim("unknown"), Err(DrainDenial::NoNode));

@@ -19,7 +19,7 @@ use crate::k8s::{cache::Subscription, call::CallError, reflectors::Reflectors};
 
 /// The result of an apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Applied {
+pub enum ApplyOutcome {
     /// The object was as rendered, so nothing was sent.
     Unchanged,
     /// The object was created.
@@ -27,19 +27,19 @@ pub enum Applied {
     /// The object has a new rendering, or the operator applied it for the first time since it became the leader.
     Applied,
     /// Somebody had changed or deleted the object.
-    Repaired(Repair),
+    Repaired(RepairReason),
 }
 
 /// The reason for a repair.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Repair {
+pub enum RepairReason {
     /// The object was changed, by this field manager if it is known.
     Changed(Option<String>),
     /// The object was deleted.
     Deleted,
 }
 
-impl Repair {
+impl RepairReason {
     /// Returns the note of the Event about this repair.
     pub fn describe(&self, object: impl std::fmt::Display) -> String {
         match self {
@@ -129,7 +129,7 @@ impl Applier {
     /// - [`Error::Conflict`]: another field manager keeps changing the object
     /// - [`Error::Malformed`] and [`Error::Unsupported`]: the template is wrong
     /// - [`Error::Call`]: the API server denied a request
-    pub async fn apply(&self, rendering: &Value) -> Result<Applied, Error> {
+    pub async fn apply(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
         self.apply_to(rendering, None).await
     }
 
@@ -138,9 +138,9 @@ impl Applier {
         &self,
         rendering: &Value,
         version: Option<&str>,
-    ) -> Result<Applied, Error> {
+    ) -> Result<ApplyOutcome, Error> {
         let object = ObjectRef::of(rendering)?;
-        let mut applied = Applied::Unchanged;
+        let mut applied = ApplyOutcome::Unchanged;
         // Somebody can change the object before the answer arrives. The next apply is a repair, and repairs are limited.
         while !self.known.is_current(&object, rendering) {
             applied = self.apply_once(&object, rendering, version).await?;
@@ -153,7 +153,7 @@ impl Applier {
         object: &ObjectRef,
         rendering: &Value,
         version: Option<&str>,
-    ) -> Result<Applied, Error> {
+    ) -> Result<ApplyOutcome, Error> {
         let is_repair = self.prepare_write(object, rendering)?;
         let live = self.get(object).await?;
         if let Some(live) = &live {
@@ -189,14 +189,14 @@ impl Applier {
 
     /// Creates an object if it does not exist. Later, this only applies the metadata, because the rest belongs to the users. An
     /// object of others is used as it is.
-    pub async fn create_once(&self, rendering: &Value) -> Result<Applied, Error> {
+    pub async fn create_once(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
         let object = ObjectRef::of(rendering)?;
         let metadata = metadata_of(rendering);
-        let mut applied = Applied::Unchanged;
+        let mut applied = ApplyOutcome::Unchanged;
         while !self.known.is_current(&object, &metadata) {
             applied = match self.create_or_apply(&object, rendering, &metadata).await {
                 Err(Error::OfOthers(_) | Error::OtherInstallation { .. }) => {
-                    return Ok(Applied::Unchanged);
+                    return Ok(ApplyOutcome::Unchanged);
                 }
                 applied => applied?,
             };
@@ -209,7 +209,7 @@ impl Applier {
         object: &ObjectRef,
         rendering: &Value,
         metadata: &Value,
-    ) -> Result<Applied, Error> {
+    ) -> Result<ApplyOutcome, Error> {
         let is_repair = self.prepare_write(object, metadata)?;
         let live = self.get(object).await?;
         if let Some(live) = &live {
@@ -255,18 +255,18 @@ impl Applier {
         answer: &DynamicObject,
         live: Option<&DynamicObject>,
         is_repair: bool,
-    ) -> Applied {
+    ) -> ApplyOutcome {
         self.known.record_apply(object, rendering, answer);
         let applied = match (is_repair, live) {
-            (false, None) => Applied::Created,
-            (false, Some(_)) => Applied::Applied,
+            (false, None) => ApplyOutcome::Created,
+            (false, Some(_)) => ApplyOutcome::Applied,
             (true, _) => {
                 let manager = live.and_then(|live| last_other_manager(&live.metadata));
                 let mut repairs = self.repairs.lock();
                 repairs.record_repair(object, manager.clone(), Instant::now());
-                Applied::Repaired(match live {
-                    Some(_) => Repair::Changed(manager),
-                    None => Repair::Deleted,
+                ApplyOutcome::Repaired(match live {
+                    Some(_) => RepairReason::Changed(manager),
+                    None => RepairReason::Deleted,
                 })
             }
         };

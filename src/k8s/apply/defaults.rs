@@ -76,9 +76,9 @@ pub(super) fn complete(object: &mut Value) {
         }
         "Service" => set(&mut object["spec"], SERVICE),
         "ValidatingWebhookConfiguration" => {
-            each(object, "webhooks.*", &mut |webhook| set(webhook, WEBHOOK));
+            for_each_at_path(object, "webhooks.*", &mut |webhook| set(webhook, WEBHOOK));
         }
-        "MutatingWebhookConfiguration" => each(object, "webhooks.*", &mut |webhook| {
+        "MutatingWebhookConfiguration" => for_each_at_path(object, "webhooks.*", &mut |webhook| {
             set(webhook, WEBHOOK);
             set(webhook, &[("reinvocationPolicy", r#""Never""#)]);
         }),
@@ -100,10 +100,10 @@ fn complete_pod(pod: &mut Value) {
     }
     let uses_node_ports = pod["hostNetwork"] == true;
     for containers in ["initContainers.*", "containers.*"] {
-        each(pod, containers, &mut |container| {
+        for_each_at_path(pod, containers, &mut |container| {
             set(container, CONTAINER);
             for amounts in ["resources.limits", "resources.requests"] {
-                each(container, amounts, &mut |amounts| {
+                for_each_at_path(container, amounts, &mut |amounts| {
                     for (_, amount) in amounts.as_object_mut().into_iter().flatten() {
                         let quantity = ParsedQuantity::from_json(&amount.to_string());
                         if let Some(stored) = quantity.and_then(ParsedQuantity::stored_text) {
@@ -116,16 +116,16 @@ fn complete_pod(pod: &mut Value) {
             let policy = json!(pull_policy(image)).to_string();
             set(container, &[("imagePullPolicy", &policy)]);
             for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
-                each(container, probe, &mut |probe| set(probe, PROBE));
+                for_each_at_path(container, probe, &mut |probe| set(probe, PROBE));
             }
             if uses_node_ports {
-                each(container, "ports.*", &mut |port| {
+                for_each_at_path(container, "ports.*", &mut |port| {
                     port["hostPort"] = port["containerPort"].clone();
                 });
             }
             for (path, dropped) in DROPPED {
                 let (parent, field) = path.rsplit_once('.').unwrap_or_default();
-                each(container, parent, &mut |parent| {
+                for_each_at_path(container, parent, &mut |parent| {
                     remove_if(parent, field, |value| *value == json_of(dropped));
                 });
             }
@@ -145,7 +145,7 @@ fn pull_policy(image: &str) -> &'static str {
 fn set(value: &mut Value, defaults: &[(&str, &str)]) {
     for (path, default) in defaults {
         let (parent, field) = path.rsplit_once('.').unwrap_or(("", path));
-        each(value, parent, &mut |parent| {
+        for_each_at_path(value, parent, &mut |parent| {
             if let Value::Object(fields) = parent
                 && !fields.contains_key(field)
             {
@@ -169,17 +169,17 @@ fn remove_if(value: &mut Value, field: &str, is_dropped: impl FnOnce(&Value) -> 
 }
 
 /// Changes everything that a path names. An empty path names the value itself.
-fn each(value: &mut Value, path: &str, change: &mut dyn FnMut(&mut Value)) {
+fn for_each_at_path(value: &mut Value, path: &str, change: &mut dyn FnMut(&mut Value)) {
     if path.is_empty() {
         return change(value);
     }
     let (first, rest) = path.split_once('.').unwrap_or((path, ""));
     if first == "*" {
         for item in value.as_array_mut().into_iter().flatten() {
-            each(item, rest, change);
+            for_each_at_path(item, rest, change);
         }
     } else if let Some(field) = value.get_mut(first) {
-        each(field, rest, change);
+        for_each_at_path(field, rest, change);
     }
 }
 

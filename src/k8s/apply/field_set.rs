@@ -30,7 +30,7 @@ pub(super) fn union(into: &mut Value, from: Option<Value>) {
 
 /// An element of a set: one part of an object or of a list.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Element {
+pub(super) enum FieldSetElement {
     /// A field of an object.
     Field(String),
     /// The items of a list that have these values.
@@ -39,7 +39,7 @@ pub(super) enum Element {
     Item(Value),
 }
 
-impl Element {
+impl FieldSetElement {
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (kind, value) = text.split_once(':')?;
         match kind {
@@ -103,13 +103,13 @@ impl ListKey {
         let mut elements = set
             .as_object()?
             .keys()
-            .filter_map(|key| Element::parse(key));
+            .filter_map(|key| FieldSetElement::parse(key));
         elements.find_map(|element| match element {
-            Element::Key(key) => Some(Self::Fields(
+            FieldSetElement::Key(key) => Some(Self::Fields(
                 key.into_iter().map(|(name, _)| name).collect(),
             )),
-            Element::Item(_) => Some(Self::WholeItem),
-            Element::Field(_) => None,
+            FieldSetElement::Item(_) => Some(Self::WholeItem),
+            FieldSetElement::Field(_) => None,
         })
     }
 

@@ -143,7 +143,7 @@ impl Kind {
     }
 
     /// Returns the API of the objects in all namespaces.
-    pub fn everywhere(&self, client: &Client) -> Api<DynamicObject> {
+    pub fn api_in_all_namespaces(&self, client: &Client) -> Api<DynamicObject> {
         Api::dynamic(client.clone(), &self.resource(), &Scope::Cluster)
     }
 

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::k8s::{
     cache::{Cache, Subscription},
-    object::Key,
+    object::ObjectKey,
     reflectors::Reflectors,
 };
 
@@ -255,13 +255,13 @@ impl KnownObjects {
         join_all(kinds).await;
     }
 
-    fn key(&self, object: &ObjectRef) -> Key {
+    fn key(&self, object: &ObjectRef) -> ObjectKey {
         let namespace = if object.kind.namespaced {
             &self.namespace
         } else {
             ""
         };
-        Key::new(namespace, &object.name)
+        ObjectKey::new(namespace, &object.name)
     }
 }
 

@@ -7,7 +7,7 @@ use kube::api::DynamicObject;
 use serde_json::Value;
 
 use super::{
-    field_set::{Element, ITSELF, ListKey, union},
+    field_set::{FieldSetElement, ITSELF, ListKey, union},
     ownership::{AdoptedFields, field_owners},
 };
 
@@ -21,20 +21,20 @@ pub(super) fn after_apply(
     let mut all = own.clone();
     union(&mut all, Some(others.clone()));
     let mut object = serde_json::to_value(live).unwrap_or_default();
-    lay_over(&mut object, rendering, &all);
+    overlay(&mut object, rendering, &all);
     remove_abandoned(&mut object, &own, Some(rendering), &others);
     object
 }
 
 /// Lays rendered fields over a value. `owned` are the fields of the value that field managers own.
-fn lay_over(live: &mut Value, rendered: &Value, owned: &Value) {
+fn overlay(live: &mut Value, rendered: &Value, owned: &Value) {
     match (&mut *live, rendered) {
         (Value::Object(fields), Value::Object(rendered))
             if !is_atomic(fields.is_empty(), owned) =>
         {
             for (name, value) in rendered {
                 let field = fields.entry(name.as_str()).or_insert(Value::Null);
-                lay_over(field, value, &owned[format!("f:{name}")]);
+                overlay(field, value, &owned[format!("f:{name}")]);
             }
         }
         (Value::Array(items), Value::Array(rendered)) => match ListKey::of(owned) {
@@ -64,10 +64,10 @@ fn merge_items(live: &mut Vec<Value>, rendered: &[Value], key: &ListKey, owned: 
         let mut item = rest.remove(index);
         let owned = owned.as_object().into_iter().flatten();
         let mut owned = owned.filter(|(element, _)| {
-            Element::parse(element).is_some_and(|element| element.is_key_of(&item))
+            FieldSetElement::parse(element).is_some_and(|element| element.is_key_of(&item))
         });
         let owned = owned.next().map_or(&Value::Null, |(_, fields)| fields);
-        lay_over(&mut item, new, owned);
+        overlay(&mut item, new, owned);
         live.push(item);
     }
     live.append(&mut rest);
@@ -76,13 +76,13 @@ fn merge_items(live: &mut Vec<Value>, rendered: &[Value], key: &ListKey, owned: 
 /// Removes the fields of `own` that are neither rendered nor owned by others.
 fn remove_abandoned(live: &mut Value, own: &Value, rendered: Option<&Value>, others: &Value) {
     for (name, parts) in own.as_object().into_iter().flatten() {
-        let Some(element) = Element::parse(name) else {
+        let Some(element) = FieldSetElement::parse(name) else {
             continue;
         };
         let rendered = rendered.and_then(|rendered| element.part(rendered));
         let others = others.get(name);
         // The operator can own some fields of an item that others have added.
-        let is_own = matches!(element, Element::Field(_))
+        let is_own = matches!(element, FieldSetElement::Field(_))
             || parts.get(ITSELF).is_some()
             || parts.as_object().is_some_and(serde_json::Map::is_empty);
         if rendered.is_none() && others.is_none() && is_own {

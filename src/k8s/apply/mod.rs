@@ -26,7 +26,7 @@ mod repairs;
 mod tests;
 mod webhook_configuration;
 
-pub use applier::{Applied, Applier, Repair};
+pub use applier::{Applier, ApplyOutcome, RepairReason};
 pub use error::Error;
 pub use finalizers::{FinalizerChange, Finalizers};
 pub use kinds::{Kind, KindWatch};

@@ -9,20 +9,20 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 use tracing::warn;
 
-use super::{Cached, Change, subscription::Subscriber};
+use super::{CacheChange, Cached, subscription::Subscriber};
 use crate::k8s::{
-    health::Health,
-    object::{Key, RawObject},
-    versions::Versions,
+    health::WatchHealth,
+    object::{ObjectKey, RawObject},
+    versions::CacheVersions,
     watch::AnyCache,
 };
 
 /// The objects of a cache, and everything that is necessary to change them.
-pub(super) struct Contents<T> {
+pub(super) struct CacheContents<T> {
     pub(super) name: String,
-    pub(super) health: Health,
+    pub(super) health: WatchHealth,
     pub(super) decode: Box<Decode<T>>,
-    pub(super) objects: RwLock<BTreeMap<Key, Arc<Cached<T>>>>,
+    pub(super) objects: RwLock<BTreeMap<ObjectKey, Arc<Cached<T>>>>,
     /// Locked while an object changes, so that subscribers see the changes in the right order.
     pub(super) order: Mutex<CacheWriteState<T>>,
     pub(super) changed: watch::Sender<()>,
@@ -30,26 +30,26 @@ pub(super) struct Contents<T> {
 
 /// The state that changes together with the objects.
 pub(super) struct CacheWriteState<T> {
-    pub(super) versions: Versions,
+    pub(super) versions: CacheVersions,
     pub(super) subscribers: Vec<Weak<Subscriber<T>>>,
     /// Versions of objects that cannot be decoded, so that each is logged once.
-    pub(super) malformed: HashMap<Key, u64>,
+    pub(super) malformed: HashMap<ObjectKey, u64>,
 }
 
 type Decode<T> = dyn Fn(&str) -> Result<T, String> + Send + Sync;
 
-impl<T: Send + Sync + 'static> Contents<T> {
+impl<T: Send + Sync + 'static> CacheContents<T> {
     pub(super) fn new(
         name: &str,
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
     ) -> Self {
         Self {
             name: name.to_owned(),
-            health: Health::new(),
+            health: WatchHealth::new(),
             decode: Box::new(decode),
             objects: RwLock::default(),
             order: Mutex::new(CacheWriteState {
-                versions: Versions::default(),
+                versions: CacheVersions::default(),
                 subscribers: Vec::new(),
                 malformed: HashMap::new(),
             }),
@@ -58,7 +58,12 @@ impl<T: Send + Sync + 'static> Contents<T> {
     }
 
     /// Changes an object and tells the subscribers.
-    pub(super) fn set(&self, order: &mut CacheWriteState<T>, key: &Key, after: Option<Cached<T>>) {
+    pub(super) fn set(
+        &self,
+        order: &mut CacheWriteState<T>,
+        key: &ObjectKey,
+        after: Option<Cached<T>>,
+    ) {
         let after = after.map(Arc::new);
         let before = {
             let mut objects = self.objects.write();
@@ -70,7 +75,7 @@ impl<T: Send + Sync + 'static> Contents<T> {
         if before.is_none() && after.is_none() {
             return;
         }
-        let change = Change {
+        let change = CacheChange {
             key,
             before: before.as_ref(),
             after: after.as_ref(),
@@ -110,7 +115,7 @@ impl<T: Send + Sync + 'static> Contents<T> {
     }
 }
 
-impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
+impl<T: Send + Sync + 'static> AnyCache for CacheContents<T> {
     fn begin_list(&self) {
         self.order.lock().versions.begin_list();
     }
@@ -131,10 +136,10 @@ impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
         }
     }
 
-    fn end_list(&self, listed: &HashSet<Key>, version: u64) {
+    fn end_list(&self, listed: &HashSet<ObjectKey>, version: u64) {
         let mut order = self.order.lock();
         order.malformed.retain(|key, _| listed.contains(key));
-        let missing: Vec<Key> = {
+        let missing: Vec<ObjectKey> = {
             let objects = self.objects.read();
             let missing = objects.keys().filter(|key| !listed.contains(key));
             missing.cloned().collect()
@@ -169,7 +174,7 @@ impl<T: Send + Sync + 'static> AnyCache for Contents<T> {
         self.order.lock().versions.bookmark(version);
     }
 
-    fn health(&self) -> &Health {
+    fn health(&self) -> &WatchHealth {
         &self.health
     }
 

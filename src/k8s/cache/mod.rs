@@ -26,18 +26,18 @@ use tracing::{debug, warn};
 pub use self::{
     cached::{Cached, from_json, version_of},
     status::CacheStatus,
-    subscription::{Change, Subscription},
+    subscription::{CacheChange, Subscription},
 };
-use self::{contents::Contents, subscription::Subscriber};
+use self::{contents::CacheContents, subscription::Subscriber};
 use super::{
     collection::Collection,
-    health::Health,
-    object::{Key, RawObject},
+    health::WatchHealth,
+    object::{ObjectKey, RawObject},
     watch::{AnyCache, run},
 };
 
 /// The objects of a collection. Clones are the same cache.
-pub struct Cache<T>(Arc<Contents<T>>);
+pub struct Cache<T>(Arc<CacheContents<T>>);
 
 impl<T> Clone for Cache<T> {
     fn clone(&self) -> Self {
@@ -52,7 +52,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         collection: Collection,
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
     ) -> (Self, BoxFuture<'static, Infallible>) {
-        let cache = Self(Arc::new(Contents::new(collection.name(), decode)));
+        let cache = Self(Arc::new(CacheContents::new(collection.name(), decode)));
         let reflector = run(client.clone(), collection, Arc::clone(&cache.0) as _);
         (cache, reflector)
     }
@@ -64,7 +64,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// One object. `namespace` is empty if the kind has none.
     pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<Cached<T>>> {
-        let key = Key::new(namespace, name);
+        let key = ObjectKey::new(namespace, name);
         self.0.objects.read().get(&key).cloned()
     }
 
@@ -74,7 +74,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the cache wait meanwhile.
-    pub fn read<R>(&self, read: impl FnOnce(&BTreeMap<Key, Arc<Cached<T>>>) -> R) -> R {
+    pub fn read<R>(&self, read: impl FnOnce(&BTreeMap<ObjectKey, Arc<Cached<T>>>) -> R) -> R {
         read(&self.0.objects.read())
     }
 
@@ -83,7 +83,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
     /// `on_change` can read this cache, which has the change already. It must neither wait nor record writes.
     pub fn subscribe(
         &self,
-        on_change: impl Fn(&Change<'_, T>) + Send + Sync + 'static,
+        on_change: impl Fn(&CacheChange<'_, T>) + Send + Sync + 'static,
     ) -> Subscription {
         let subscriber = Arc::new(Subscriber(Box::new(on_change)));
         let mut order = self.0.order.lock();
@@ -94,7 +94,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
                 .collect()
         });
         for (key, object) in &existing {
-            subscriber.0(&Change {
+            subscriber.0(&CacheChange {
                 key,
                 before: None,
                 after: Some(object),
@@ -114,14 +114,14 @@ impl<T: Send + Sync + 'static> Cache<T> {
         self.0.changed.subscribe()
     }
 
-    /// Calls `look` with an object when the first list has ended and after each change, until dropped.
-    pub async fn follow(&self, namespace: &str, name: &str, look: impl Fn(Option<&T>)) {
+    /// Calls `on_change` with an object when the first list has ended and after each change, until dropped.
+    pub async fn follow(&self, namespace: &str, name: &str, on_change: impl Fn(Option<&T>)) {
         let mut changes = self.changes();
         self.0.health.wait_filled().await;
         loop {
             {
                 let object = self.get(namespace, name);
-                look(object.as_ref().map(|object| &object.body));
+                on_change(object.as_ref().map(|object| &object.body));
             }
             if changes.changed().await.is_err() {
                 return;
@@ -152,7 +152,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// Like [`Self::record_write`], if the API server returned only a part of the object.
-    pub fn record(&self, key: &Key, object: Cached<T>) {
+    pub fn record(&self, key: &ObjectKey, object: Cached<T>) {
         let mut order = self.0.order.lock();
         if order
             .versions
@@ -164,7 +164,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Records that this process has deleted the object with this uid, and that no finalizer delays the deletion.
     pub fn record_deletion(&self, namespace: &str, name: &str, uid: &str) {
-        let key = Key::new(namespace, name);
+        let key = ObjectKey::new(namespace, name);
         let mut order = self.0.order.lock();
         let held = self.read(|objects| objects.get(&key).cloned());
         if let Some(held) = held.filter(|held| *held.uid == *uid) {
@@ -174,13 +174,13 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// Logs and counts that a part of an object is ignored because it is malformed.
-    pub fn report_ignored(&self, key: &Key, reason: &str) {
+    pub fn report_ignored(&self, key: &ObjectKey, reason: &str) {
         warn!(cache = self.0.name, object = %key, reason, "ignoring malformed object");
         self.0.health.count_ignored();
     }
 
     /// Returns the health of the watch.
-    pub fn health(&self) -> &Health {
+    pub fn health(&self) -> &WatchHealth {
         &self.0.health
     }
 

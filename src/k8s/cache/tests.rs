@@ -349,7 +349,7 @@ async fn a_list_replaces_the_expected_result_of_an_own_write() {
     scene.api.compact(|api| {
         let version = api.put(NODES, node("a", 3));
         let expected = before.with(version, Sized { size: 2 });
-        scene.cache.record(&Key::new("", "a"), expected);
+        scene.cache.record(&ObjectKey::new("", "a"), expected);
     });
     assert_eq!(scene.held(), [("a".to_owned(), 2)]);
     scene.until(&[("a", 3)]).await;

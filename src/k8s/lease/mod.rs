@@ -184,7 +184,7 @@ impl LeaseCandidate {
         let lease = self.cache.get(&self.namespace, LEASE_NAME);
         let before = self.election.holder().map(str::to_owned);
         let lease = lease.map(|lease| lease.body.clone());
-        self.election.see(lease, Instant::now().into_std());
+        self.election.record_lease(lease, Instant::now().into_std());
         let holder = self.election.holder();
         if holder != before.as_deref() && !self.election.is_leading() {
             info!(holder, "the Lease has another holder");
@@ -223,7 +223,7 @@ impl LeaseCandidate {
         if let Some(lease) = &lease {
             self.cache.record_write(lease);
         }
-        self.election.see(lease, Instant::now().into_std());
+        self.election.record_lease(lease, Instant::now().into_std());
         Ok(())
     }
 
@@ -260,7 +260,7 @@ impl LeaseCandidate {
                 }
                 self.has_failed = false;
                 self.cache.record_write(&lease);
-                self.election.win(lease, asked.into_std());
+                self.election.record_acquired(lease, asked.into_std());
                 Ok(())
             }
             // If the Lease is not found when it is created, the namespace does not exist.

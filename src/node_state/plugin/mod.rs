@@ -10,7 +10,7 @@ use serde::Serialize;
 
 pub use self::selection::Selectors;
 use self::selection::{NameMatch, NodeDevices, ParsedSelectors, normalized, range_list};
-use super::merge::{Group, MergedNic};
+use super::merge::{MergedNic, MergedVfGroup};
 use crate::{
     cluster::{
         ParsedPolicy, net_filter::NetFilter, nic_selector::Nic, supported_nics::NicIds,
@@ -132,7 +132,7 @@ struct ResourceVfs<'a> {
 }
 
 impl<'a> ResourceVfs<'a> {
-    fn new(name: &'a str, nic: &'a Nic, group: &Group<'a>) -> Self {
+    fn new(name: &'a str, nic: &'a Nic, group: &MergedVfGroup<'a>) -> Self {
         Self {
             name,
             policies: vec![group.policy],
@@ -140,7 +140,7 @@ impl<'a> ResourceVfs<'a> {
         }
     }
 
-    fn add(&mut self, nic: &'a Nic, group: &Group<'a>) {
+    fn add(&mut self, nic: &'a Nic, group: &MergedVfGroup<'a>) {
         if !self
             .policies
             .iter()

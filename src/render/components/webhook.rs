@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::{
     render::{
-        ComponentError, Registration, RenderInput, context::require_image,
+        ComponentError, RenderInput, WebhookRegistration, context::require_image,
         definition::ComponentValues,
     },
     settings::{CertificateMode, FailurePolicy, LogFormat, format_duration},
@@ -68,7 +68,7 @@ impl Webhook<'_> {
     }
 }
 
-impl Registration {
+impl WebhookRegistration {
     /// Returns the values for the template of the webhook configuration.
     pub(super) fn context(&self, failure_policy: FailurePolicy) -> Value {
         json!({

@@ -51,8 +51,8 @@ pub(super) struct World {
     environment: BTreeMap<String, String>,
     hypershift: bool,
     cluster_tls: Option<TlsOptions>,
-    operator: Registration,
-    injector: Registration,
+    operator: WebhookRegistration,
+    injector: WebhookRegistration,
     owners: Owners,
 }
 
@@ -65,7 +65,7 @@ impl World {
                 uid: uid.to_owned(),
             })
         };
-        let bundle = Registration {
+        let bundle = WebhookRegistration {
             ca_bundle: Some("the bundle\n".to_owned()),
             failure_policy: None,
         };
@@ -102,8 +102,8 @@ impl World {
     }
 
     fn openshift(mut self) -> Self {
-        self.operator = Registration::default();
-        self.injector = Registration::default();
+        self.operator = WebhookRegistration::default();
+        self.injector = WebhookRegistration::default();
         self.with("CLUSTER_TYPE", "openshift")
     }
 
@@ -131,7 +131,7 @@ impl World {
         all.swap_remove(index).1
     }
 
-    fn rendered(&self, component: Component) -> Rendered {
+    fn rendered(&self, component: Component) -> RenderedComponent {
         match self.outcome(component).unwrap() {
             DesiredComponent::On(rendered) => rendered,
             DesiredComponent::Off => panic!("{component} is off"),

@@ -10,7 +10,7 @@ use super::World;
 use crate::{
     api::SriovOperatorConfigSpec,
     cluster::daemon_nodes::linux_workers,
-    render::{Registration, RenderInput},
+    render::{RenderInput, WebhookRegistration},
     settings::Settings,
 };
 
@@ -91,7 +91,7 @@ fn contexts() -> Vec<(Component, Value)> {
         .with("METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES", "true");
     let spec: SriovOperatorConfigSpec = serde_json::from_value(world.config.clone()).unwrap();
     let settings = Settings::from_variables(world.environment.clone()).unwrap();
-    let registration = Registration::default();
+    let registration = WebhookRegistration::default();
     let input = RenderInput {
         config: &spec,
         settings: &settings,

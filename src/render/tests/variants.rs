@@ -5,12 +5,12 @@ use serde_json::json;
 use super::World;
 use crate::{
     api::features::Feature,
-    render::Registration,
+    render::WebhookRegistration,
     settings::{FailurePolicy, tls::TlsOptions},
 };
 
-fn waiting() -> Registration {
-    Registration {
+fn waiting() -> WebhookRegistration {
+    WebhookRegistration {
         ca_bundle: None,
         failure_policy: Some(FailurePolicy::Ignore),
     }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    super::{Component, Registration},
+    super::{Component, WebhookRegistration},
     World,
 };
 use crate::{
@@ -70,7 +70,7 @@ fn the_bundle_is_rendered_only_for_certificates_of_the_operator() {
             "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME",
             "pair",
         );
-    world.injector = Registration {
+    world.injector = WebhookRegistration {
         ca_bundle: None,
         failure_policy: Some(FailurePolicy::Ignore),
     };

@@ -161,7 +161,7 @@ async fn a_client_that_repeats_a_renegotiation_is_disconnected() {
         let length = usize::from(u16::from_be_bytes([*high, *low]));
         records = rest.get(length..).unwrap_or_default();
     }
-    assert_eq!(server.metrics.ended_for("broken"), 1);
+    assert_eq!(server.metrics.closed_count("broken"), 1);
     let mut other = server.connect().await;
     assert_eq!(other.post("/echo", "y").await.unwrap(), ok("y"));
 }

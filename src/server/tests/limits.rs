@@ -34,7 +34,7 @@ async fn a_connection_can_send_many_requests() {
     client.write(&both).await.unwrap();
     assert_eq!(client.read().await.unwrap(), ok("a"));
     assert_eq!(client.read().await.unwrap(), ok("b"));
-    assert_eq!(server.metrics.open_now(), 1);
+    assert_eq!(server.metrics.open_count(), 1);
 }
 
 #[tokio::test]
@@ -110,7 +110,7 @@ async fn idle_connections_are_closed() {
     assert_eq!(client.post("/echo", "1").await.unwrap(), ok("1"));
     assert!(client.is_closed().await);
     server.has_ended("idle", 1).await;
-    assert_eq!(server.metrics.open_now(), 0);
+    assert_eq!(server.metrics.open_count(), 0);
 }
 
 #[tokio::test]
@@ -156,7 +156,7 @@ async fn silent_connections_are_evicted_first() {
     assert_eq!(another.post("/echo", "2").await.unwrap(), ok("2"));
     assert_eq!(caller.post("/echo", "3").await.unwrap(), ok("3"));
     server.has_ended("evicted", 94).await;
-    assert!(server.metrics.open_now() <= 8);
+    assert!(server.metrics.open_count() <= 8);
     assert!(crowd[0].is_closed().await);
 }
 
@@ -249,10 +249,14 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
         crowd.push(connect_from(2, server).await.unwrap());
     }
     tokio::time::sleep(Duration::from_millis(500)).await;
-    assert!(metrics.open_now() <= 200, "{} are open", metrics.open_now());
+    assert!(
+        metrics.open_count() <= 200,
+        "{} are open",
+        metrics.open_count()
+    );
     // The server closes the other connections after the idle timeout.
     tokio::time::sleep(Duration::from_secs(6)).await;
-    assert_eq!(metrics.open_now(), 0);
+    assert_eq!(metrics.open_count(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -289,7 +293,7 @@ async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
     let (server, metrics) = start_without_tls(ServerOptions::for_probes());
     let attack = tokio::spawn(open_connections_forever(server, 1000));
-    while metrics.ended_for("evicted") < 1000 {
+    while metrics.closed_count("evicted") < 1000 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     for _ in 0..100 {

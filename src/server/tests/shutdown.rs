@@ -122,7 +122,7 @@ async fn requests_without_a_response_are_dropped_at_the_end() {
         .unwrap()
         .unwrap();
     assert!(client.is_closed().await);
-    assert_eq!(server.metrics.ended_for("shutdown"), 1);
+    assert_eq!(server.metrics.closed_count("shutdown"), 1);
 }
 
 /// The clients behave like an API server: they reuse a connection, and connect to another replica after `Connection: close`.
@@ -172,5 +172,5 @@ async fn a_shutdown_under_load_loses_no_request() {
         caller.await.unwrap();
     }
     assert!(answered.load(Ordering::Relaxed) > 100);
-    assert_eq!(servers[0].metrics.open_now(), 0);
+    assert_eq!(servers[0].metrics.open_count(), 0);
 }

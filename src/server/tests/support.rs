@@ -257,14 +257,14 @@ impl TestServer {
     /// Waits up to 2 s until this number of connections has ended for a reason.
     pub(super) async fn has_ended(&self, reason: &'static str, connections: u64) {
         for _ in 0..200 {
-            if self.metrics.ended_for(reason) >= connections {
+            if self.metrics.closed_count(reason) >= connections {
                 return;
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         panic!(
             "{} connections ended as {reason}, not {connections}",
-            self.metrics.ended_for(reason)
+            self.metrics.closed_count(reason)
         );
     }
 }

@@ -25,7 +25,7 @@ use crate::{
         cache::{Cache, Subscription},
         shared_call::SharedCall,
     },
-    validate::{self, ResourceKind, Subject, Validation, ValidationSettings},
+    validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
 };
 
 /// How long a review waits for a list of the policies.
@@ -99,7 +99,7 @@ impl ClusterStores {
     /// who reaches the webhook can send a review of a policy that is never stored.
     pub fn validate(
         &self,
-        subject: &Subject<'_>,
+        subject: &ValidationSubject<'_>,
         settings: &ValidationSettings,
         dry_run: bool,
         is_listed: bool,
@@ -135,7 +135,7 @@ impl ClusterStores {
     /// Validates an object against the caches and these policies.
     fn compare(
         &self,
-        subject: &Subject<'_>,
+        subject: &ValidationSubject<'_>,
         settings: &ValidationSettings,
         admitted: &[Arc<ParsedPolicy>],
     ) -> Validation {
@@ -152,9 +152,9 @@ impl ClusterStores {
         list.await.map_err(StoreUnavailable::Policies)
     }
 
-    /// Calls `look` with the cluster, which does not change meanwhile.
-    pub fn read<R>(&self, look: impl FnOnce(&Cluster) -> R) -> R {
-        look(&self.cluster.read())
+    /// Calls `read` with the cluster, which does not change meanwhile.
+    pub fn read<R>(&self, read: impl FnOnce(&Cluster) -> R) -> R {
+        read(&self.cluster.read())
     }
 
     /// Checks that every cache has ended its first list.
@@ -216,7 +216,7 @@ fn follow_policies(
         let parsed = policy.parsed.as_ref().ok().cloned();
         cluster.write().set_policy(name, parsed);
         match &policy.parsed {
-            Ok(policy) => recent.shown(policy),
+            Ok(policy) => recent.forget_if_cached(policy),
             // The operator itself changes the status of the policy.
             Err(malformed) if change.has_changed(|policy| policy.parsed.as_ref().err()) => {
                 cache.report_ignored(change.key, &malformed.to_string());

@@ -101,7 +101,7 @@ impl World {
     }
 
     async fn review(&self, object: &Value, dry_run: bool) -> Result<Validation, StoreUnavailable> {
-        let subject = Subject::new(ResourceKind::NodePolicy, object, None);
+        let subject = ValidationSubject::new(ResourceKind::NodePolicy, object, None);
         let mut is_listed = false;
         loop {
             let validation = self.stores.validate(&subject, &rules(), dry_run, is_listed);
@@ -304,7 +304,7 @@ async fn before_the_first_list_no_policy_is_validated() {
     let (reflectors, _run) = Reflectors::new(api.client());
     let stores = ClusterStores::new(&Caches::new(reflectors, NS));
     let policy = policy("a", "ens1f0");
-    let subject = Subject::new(ResourceKind::NodePolicy, &policy, None);
+    let subject = ValidationSubject::new(ResourceKind::NodePolicy, &policy, None);
     let error = stores
         .validate(&subject, &rules(), false, false)
         .unwrap_err();

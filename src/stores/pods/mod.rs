@@ -76,10 +76,10 @@ impl PodStores {
         })
     }
 
-    /// Calls `look` with the NADs that the watch has shown. They do not change meanwhile.
-    pub fn read<R>(&self, look: impl FnOnce(&Nads) -> R) -> Result<R, String> {
+    /// Calls `read` with the NADs that the watch has shown. They do not change meanwhile.
+    pub fn read<R>(&self, read: impl FnOnce(&Nads) -> R) -> Result<R, String> {
         self.check_filled()?;
-        Ok(look(&self.nads.read()))
+        Ok(read(&self.nads.read()))
     }
 
     /// Lists the NADs, and returns those that the watch has not shown. The reviews that wait at the same time share a list.

@@ -10,7 +10,7 @@ use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
     cluster::{
         ClusterView, Node, NodeSelection, ParsedPolicy,
-        vf_range::{Claim, Claims, Entry, VfRange},
+        vf_range::{NicEntry, VfClaim, VfClaims, VfRange},
     },
     field_error::FieldError,
     text::{ShortList, quote},
@@ -38,7 +38,7 @@ impl<'a> OtherPolicies<'a> {
     }
 
     /// Returns the policies that select a node.
-    pub(crate) fn on(&self, node: &Node) -> Vec<&'a ParsedPolicy> {
+    pub(crate) fn selecting(&self, node: &Node) -> Vec<&'a ParsedPolicy> {
         let selecting = self.0.iter().filter(|(nodes, _)| nodes.selects(node));
         // Allocates once, because growing the list for each node takes a sixth of the time of a validation.
         let mut policies = Vec::with_capacity(self.0.len());
@@ -62,9 +62,9 @@ pub(crate) struct Conflicts<'a> {
     /// The number of overlaps that were compared.
     compared: usize,
     /// Entries of the policy that overlap, as (later, earlier).
-    own_overlaps: BTreeMap<(Entry, Entry), ShortList>,
+    own_overlaps: BTreeMap<(NicEntry, NicEntry), ShortList>,
     /// Entries of the policy that overlap another policy.
-    overlaps: BTreeMap<(Entry, &'a str), ShortList>,
+    overlaps: BTreeMap<(NicEntry, &'a str), ShortList>,
     externally_managed: BTreeMap<&'a str, ShortList>,
     exclude_topology: BTreeMap<&'a str, ShortList>,
     settings: BTreeMap<(&'a str, SharedSetting), ShortList>,
@@ -151,9 +151,9 @@ impl<'a> Conflicts<'a> {
     fn compare_claims(
         &mut self,
         place: &NicPlace<'_>,
-        own: &Claims,
+        own: &VfClaims,
         other: &'a ParsedPolicy,
-        others: &Claims,
+        others: &VfClaims,
     ) {
         if other.is_externally_managed() != self.policy.is_externally_managed() {
             let places = self.externally_managed.entry(other.name()).or_default();
@@ -265,9 +265,9 @@ impl<'a> Conflicts<'a> {
 /// Returns true if both policies get virtual functions of a NIC. If their claims overlap, only one of the policies gets any.
 fn has_shared_nic(
     policy: &ParsedPolicy,
-    own: Option<&Claims>,
+    own: Option<&VfClaims>,
     other: &ParsedPolicy,
-    others: Option<&Claims>,
+    others: Option<&VfClaims>,
 ) -> bool {
     let own = own.map_or_else(|| all_vfs(policy), Cow::Borrowed);
     let others = others.map_or_else(|| all_vfs(other), Cow::Borrowed);
@@ -278,10 +278,10 @@ fn has_shared_nic(
 }
 
 /// Returns the claim of a policy on a NIC that it does not name.
-fn all_vfs<'a>(policy: &ParsedPolicy) -> Cow<'a, Claims> {
-    let claim = VfRange::whole(policy.vf_count()).map(|range| Claim {
+fn all_vfs<'a>(policy: &ParsedPolicy) -> Cow<'a, VfClaims> {
+    let claim = VfRange::whole(policy.vf_count()).map(|range| VfClaim {
         range,
-        entry: Entry::PfName(0),
+        entry: NicEntry::PfName(0),
     });
     Cow::Owned(claim.into_iter().collect())
 }

@@ -9,7 +9,7 @@ use crate::{
         ParsedPolicy,
         node_policy::{bridge_errors, has_bridge, is_ethernet},
         supported_nics::{CONFIG_MAP, NicIds, is_pci_id},
-        vf_range::Entry,
+        vf_range::NicEntry,
     },
     field_error::{FieldError, label_errors},
     names::{MAX_LABEL, check_resource_name},
@@ -274,10 +274,10 @@ fn check_modes(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
 }
 
 /// Returns the text of an entry of the NIC selector.
-pub(super) fn entry_text(spec: &SriovNetworkNodePolicySpec, entry: Entry) -> &str {
+pub(super) fn entry_text(spec: &SriovNetworkNodePolicySpec, entry: NicEntry) -> &str {
     let (list, index) = match entry {
-        Entry::PfName(index) => (&spec.nic_selector.pf_names, index),
-        Entry::RootDevice(index) => (&spec.nic_selector.root_devices, index),
+        NicEntry::PfName(index) => (&spec.nic_selector.pf_names, index),
+        NicEntry::RootDevice(index) => (&spec.nic_selector.root_devices, index),
     };
     list.iter().flatten().nth(index).map_or("", String::as_str)
 }

@@ -13,7 +13,7 @@ use crate::{
     cluster::{
         ClusterView, Node, ParsedPolicy,
         nic_selector::{MELLANOX, Nic, NicQuery},
-        vf_range::Entry,
+        vf_range::NicEntry,
     },
     field_error::FieldError,
     text::{ShortList, non_empty, quote},
@@ -35,7 +35,10 @@ pub(crate) fn check<'a>(
     let nodes = selected_nodes(policy, view);
     if nodes.is_empty() {
         if !validation.has_error_at("spec.nodeSelector") {
-            validation.add_error(no_match::no_node(policy.node_selector(), cluster.nodes()));
+            validation.add_error(no_match::no_node_error(
+                policy.node_selector(),
+                cluster.nodes(),
+            ));
         }
         return;
     }
@@ -49,7 +52,7 @@ pub(crate) fn check<'a>(
     let mut has_match = false;
     let mut previous: Option<NodeSetup<'_>> = None;
     for node in nodes {
-        let others = others.on(node);
+        let others = others.selecting(node);
         conflicts.compare_resources(node.name(), &others);
         match cluster.nics(node.name()) {
             None => {}
@@ -85,7 +88,7 @@ pub(crate) fn check<'a>(
     }
 
     for (node, nics) in rollout.released_nodes() {
-        rollout.add_released(node, nics, &others.on(node));
+        rollout.add_released(node, nics, &others.selecting(node));
     }
 
     limits.report(spec, validation);
@@ -93,7 +96,7 @@ pub(crate) fn check<'a>(
     if has_match {
         names.report(reported.len(), validation);
     } else if unreported.is_empty() && !validation.has_error_at("spec.nicSelector") {
-        no_match::no_nic(spec, policy, &reported, cluster.nic_ids(), validation);
+        no_match::add_no_nic_errors(spec, policy, &reported, cluster.nic_ids(), validation);
     }
     if !unreported.is_empty() {
         validation.add_warning(format!(
@@ -192,7 +195,7 @@ struct NamePresence<'a>(Vec<NameCount<'a>>);
 
 struct NameCount<'a> {
     name: &'a str,
-    entry: Entry,
+    entry: NicEntry,
     found: usize,
     missing: ShortList,
 }

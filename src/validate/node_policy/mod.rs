@@ -18,7 +18,7 @@ use serde::Deserialize;
 pub use self::claims::{NicClaim, claims};
 use self::rollout::PolicyRollout;
 use super::{
-    subject::{Subject, ValidationSettings},
+    subject::{ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
@@ -38,7 +38,7 @@ const REQUIRED: [(&str, &str); 4] = [
 ];
 
 pub(crate) fn validate(
-    subject: &Subject<'_>,
+    subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
     settings: &ValidationSettings,
     validation: &mut Validation,

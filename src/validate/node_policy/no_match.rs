@@ -9,7 +9,7 @@ use crate::{
         Node, Nodes, ParsedPolicy,
         nic_selector::{Nic, NicMismatch, NicQuery},
         supported_nics::{CONFIG_MAP, NicIds},
-        vf_range::Entry,
+        vf_range::NicEntry,
     },
     field_error::FieldError,
     text::{ShortList, quote},
@@ -23,7 +23,7 @@ const MAX_ITEMS: usize = 8;
 pub(crate) type NodeWithNics<'a> = (&'a Node, &'a [Nic]);
 
 /// Returns the error for a node selector that selects no node.
-pub(crate) fn no_node(selector: &BTreeMap<String, String>, nodes: &Nodes) -> FieldError {
+pub(crate) fn no_node_error(selector: &BTreeMap<String, String>, nodes: &Nodes) -> FieldError {
     let unknown = selector
         .iter()
         .filter(|(key, value)| !nodes.has_label(key, value));
@@ -50,7 +50,7 @@ pub(crate) fn no_node(selector: &BTreeMap<String, String>, nodes: &Nodes) -> Fie
 }
 
 /// Adds the errors for a policy that matches no NIC of a selected node. `nodes` are the selected nodes that report NICs.
-pub(crate) fn no_nic(
+pub(crate) fn add_no_nic_errors(
     spec: &SriovNetworkNodePolicySpec,
     policy: &ParsedPolicy,
     nodes: &[NodeWithNics<'_>],
@@ -63,7 +63,7 @@ pub(crate) fn no_nic(
         validation.add_error(FieldError::invalid("spec.nodeSelector", selector, detail));
         return;
     };
-    let mut names: Vec<(&str, Entry)> = policy.nics().names().collect();
+    let mut names: Vec<(&str, NicEntry)> = policy.nics().names().collect();
     names.sort_unstable_by_key(|(_, entry)| *entry);
     for (name, entry) in &names {
         validation.add_error_with(|| {
@@ -141,11 +141,11 @@ fn mismatch(policy: &ParsedPolicy, node: &Node, nic: &Nic, ids: &NicIds) -> Stri
     }
 }
 
-fn nics_of((node, nics): &NodeWithNics<'_>, entry: Entry) -> String {
+fn nics_of((node, nics): &NodeWithNics<'_>, entry: NicEntry) -> String {
     let shown = nics.iter().map(|nic| match entry {
-        Entry::PfName(_) if nic.alt_names.is_empty() => nic.label().to_owned(),
-        Entry::PfName(_) => format!("{} ({})", nic.label(), nic.alt_names.join(", ")),
-        Entry::RootDevice(_) => format!("{} ({})", nic.pci_address, nic.label()),
+        NicEntry::PfName(_) if nic.alt_names.is_empty() => nic.label().to_owned(),
+        NicEntry::PfName(_) => format!("{} ({})", nic.label(), nic.alt_names.join(", ")),
+        NicEntry::RootDevice(_) => format!("{} ({})", nic.pci_address, nic.label()),
     });
     format!("node {} has {}", node.name(), first_items(shown))
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::support::{NAMESPACE, TestObject, cluster_of, rules, world, world_objects};
 use crate::{
     cluster::Cluster,
-    validate::{ResourceKind, Subject, Validation, validate},
+    validate::{ResourceKind, Validation, ValidationSubject, validate},
 };
 
 fn output(validation: &Validation) -> (String, Vec<String>) {
@@ -174,7 +174,7 @@ proptest! {
         for spec in [spec, value] {
             let object = json!({"metadata": {"name": &text, "namespace": &text}, "spec": spec});
             let stored = json!({"spec": &text});
-            let subject = Subject::new(kind, &object, update.then_some(&stored));
+            let subject = ValidationSubject::new(kind, &object, update.then_some(&stored));
             let validation = validate(&subject, (&world()).into(), &rules());
             prop_assert!(!validation.status_message().contains(char::is_control));
             for cause in validation.causes() {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::{
     cluster::{Cluster, ClusterView},
-    validate::{ResourceKind, Subject, Validation, ValidationSettings, validate},
+    validate::{ResourceKind, Validation, ValidationSettings, ValidationSubject, validate},
 };
 
 pub(crate) const NAMESPACE: &str = "sriov-network-operator";
@@ -83,8 +83,8 @@ impl TestObject {
         self
     }
 
-    pub(crate) fn subject(&self) -> Subject<'_> {
-        Subject::new(self.kind, &self.object, self.old.as_ref())
+    pub(crate) fn subject(&self) -> ValidationSubject<'_> {
+        ValidationSubject::new(self.kind, &self.object, self.old.as_ref())
     }
 
     pub(crate) fn validation<'a>(

@@ -78,7 +78,7 @@ proptest! {
         for object in recorded("world.json")["objects"].as_array().unwrap() {
             cluster.insert_object(object, NAMESPACE);
         }
-        let subject = Subject::new(ResourceKind::NodePolicy, &object, None);
+        let subject = ValidationSubject::new(ResourceKind::NodePolicy, &object, None);
         let validation = validate::validate(&subject, (&cluster).into(), &ValidationSettings {
             namespace: NAMESPACE.to_owned(),
             dev_mode: false,

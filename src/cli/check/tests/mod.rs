@@ -10,7 +10,7 @@ use super::{checker::CheckedObject, *};
 use crate::{
     cluster::Cluster,
     settings::{GivenSettings, Settings},
-    validate::{self, ResourceKind, Subject, ValidationSettings},
+    validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
 };
 
 mod agreement;

@@ -21,9 +21,17 @@ use crate::{
 impl NodeFacts {
     /// Reads the facts. Fails if the node does not exist.
     pub(crate) async fn read(reader: &FactReader<'_>, name: &str) -> Result<Self> {
-        let (nodes, states, policies) = (reader.all(), reader.own(), reader.own());
-        let (daemon_sets, config_maps, pods, events) =
-            (reader.own(), reader.own(), reader.own(), reader.own());
+        let (nodes, states, policies) = (
+            reader.all(),
+            reader.namespaced_api(),
+            reader.namespaced_api(),
+        );
+        let (daemon_sets, config_maps, pods, events) = (
+            reader.namespaced_api(),
+            reader.namespaced_api(),
+            reader.namespaced_api(),
+            reader.namespaced_api(),
+        );
         let placed = ListParams::default().fields(&format!("spec.nodeName={name}"));
         let daemons = format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})");
         let unplaced = ListParams::default()
@@ -65,7 +73,7 @@ impl NodeFacts {
             }),
             events,
             log: None,
-            held: held.into_iter().find(|group| group.has(name)),
+            held: held.into_iter().find(|group| group.contains(name)),
         };
         facts.log = facts.read_log(reader).await;
         Ok(facts)

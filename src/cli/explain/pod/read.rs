@@ -43,7 +43,11 @@ impl PodFacts {
         };
         let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
         let settings = settings.admission.injector;
-        let (configs, webhooks, policies) = (reader.own(), reader.all(), reader.own());
+        let (configs, webhooks, policies) = (
+            reader.namespaced_api(),
+            reader.all(),
+            reader.namespaced_api(),
+        );
         let events: Api<Event> = Api::namespaced(reader.cluster.client.clone(), namespace);
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
         let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));

@@ -12,7 +12,7 @@ use k8s_openapi::{
 
 use super::super::ConfigKey;
 use crate::{
-    controllers::{Context, Inputs},
+    controllers::{ControllerContext, ControllerInputs},
     health::HealthChecks,
     k8s::apply::{LiveObject, is_managed},
     render::Component,
@@ -60,7 +60,10 @@ pub(super) struct Backends {
 }
 
 impl Backends {
-    pub(super) fn new(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
+    pub(super) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let (settings, caches) = (&context.settings, &context.caches);
         let namespace = &settings.process.namespace;
         let is_dedicated = settings.components.serving == AdmissionServing::Dedicated;

@@ -8,7 +8,7 @@ use std::{
 use tracing::debug;
 
 use super::{
-    RETRY_INTERVAL, Webhooks,
+    RETRY_INTERVAL, WebhookPlanner,
     backend::LiveService,
     plan::{BackendStep, WebhookPlan},
     registration::DeployedWebhook,
@@ -25,7 +25,7 @@ use crate::{
 /// only from the operator's own pod.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 
-impl Webhooks {
+impl WebhookPlanner {
     /// Plans the creation of missing configurations. They need a webhook that answers through its Service.
     pub(super) async fn plan_creation(
         &self,
@@ -48,7 +48,7 @@ impl Webhooks {
         let lacks = if matches!(plan.step, BackendStep::Blocked | BackendStep::Preparing) {
             Some("the new backend".to_owned())
         } else {
-            self.missing_answer(webhook, service, certificate_check, state, plan)
+            self.probe_webhook(webhook, service, certificate_check, state, plan)
                 .await
         };
         if let Some(lacks) = lacks.filter(|_| !missing.is_empty()) {
@@ -58,7 +58,7 @@ impl Webhooks {
     }
 
     /// Calls the webhook through its Service. Returns what the operator waits for before it registers the webhook.
-    async fn missing_answer(
+    async fn probe_webhook(
         &self,
         webhook: &DeployedWebhook<'_>,
         service: Option<&LiveService>,

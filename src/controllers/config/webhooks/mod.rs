@@ -36,10 +36,10 @@ use super::{
 use crate::{
     certs::{
         bundle::Bundle,
-        names::{self, Endpoint},
+        names::{self, TlsEndpoint},
         published::WebhookConfiguration,
     },
-    controllers::{Context, Inputs},
+    controllers::{ControllerContext, ControllerInputs},
     render::Component,
 };
 
@@ -47,15 +47,18 @@ use crate::{
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Plans the registration of the webhooks for one leadership.
-pub(crate) struct Webhooks {
-    context: Context,
-    endpoints: [Endpoint; 2],
+pub(crate) struct WebhookPlanner {
+    context: ControllerContext,
+    endpoints: [TlsEndpoint; 2],
     backends: Backends,
     states: Mutex<BTreeMap<Component, WebhookState>>,
 }
 
-impl Webhooks {
-    pub(crate) fn new(context: &Context, inputs: &mut Inputs<ConfigKey>) -> Self {
+impl WebhookPlanner {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let settings = &context.settings;
         Self {
             endpoints: names::endpoints(
@@ -147,7 +150,7 @@ impl Webhooks {
             webhook.registered().next().is_some() && self.backends.is_other(service)
         });
         if let Some(service) = old_backend {
-            self.plan_move(
+            self.plan_backend_migration(
                 webhook,
                 service,
                 &certificate_check,
@@ -207,7 +210,7 @@ impl Webhooks {
     }
 
     /// Plans the change from another backend to the wanted one.
-    async fn plan_move(
+    async fn plan_backend_migration(
         &self,
         webhook: &DeployedWebhook<'_>,
         service: &LiveService,

@@ -7,7 +7,7 @@ use kube::api::Patch;
 use serde_json::json;
 use tracing::{info, warn};
 
-use super::{Webhooks, plan::WebhookPlan, registration::DeployedWebhook};
+use super::{WebhookPlanner, plan::WebhookPlan, registration::DeployedWebhook};
 use crate::{
     certs::{bundle::Bundle, published::WebhookConfiguration},
     k8s::{
@@ -19,7 +19,7 @@ use crate::{
 /// The pause after a failed attempt to remove a CA from the bundle of another issuer.
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
 
-impl Webhooks {
+impl WebhookPlanner {
     /// Removes CAs that no certificate needs any more. Returns whether this has succeeded.
     ///
     /// If the operator writes the bundles, the next apply does it. If another issuer writes them, an apply cannot do it, because
@@ -62,7 +62,9 @@ impl Webhooks {
         let Ok(patch) = serde_json::from_value(patch) else {
             return Ok(());
         };
-        let api = configuration.kind().everywhere(&self.context.client);
+        let api = configuration
+            .kind()
+            .api_in_all_namespaces(&self.context.client);
         let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
         let request = api.patch(configuration.name(), &params, &patch);
         let answer = call("remove an old CA from", configuration, request).await?;

@@ -5,13 +5,13 @@ use std::{collections::BTreeMap, time::Duration};
 use crate::{
     certs::published::WebhookConfiguration,
     k8s::apply::{Kind, ObjectRef},
-    render::Registration,
+    render::WebhookRegistration,
 };
 
 /// The changes to the webhook of a component that are possible now.
 #[derive(Debug, Default)]
 pub(crate) struct WebhookPlan {
-    pub(super) registrations: BTreeMap<WebhookConfiguration, Registration>,
+    pub(super) registrations: BTreeMap<WebhookConfiguration, WebhookRegistration>,
     /// The versions of the live configurations from which a registration has copied its bundle.
     pub(super) copied_versions: BTreeMap<WebhookConfiguration, String>,
     /// The configurations that cannot be created yet.
@@ -41,7 +41,7 @@ pub(super) enum BackendStep {
 
 impl WebhookPlan {
     /// Returns how a configuration can be registered.
-    pub(crate) fn registration(&self, configuration: WebhookConfiguration) -> Registration {
+    pub(crate) fn registration(&self, configuration: WebhookConfiguration) -> WebhookRegistration {
         let registration = self.registrations.get(&configuration);
         registration.cloned().unwrap_or_default()
     }

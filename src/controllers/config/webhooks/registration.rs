@@ -12,17 +12,17 @@ use super::super::certificates::CaBundle;
 use crate::{
     certs::{
         bundle::Bundle, ca::CA_NAME, certificate::Certificate, key::CertificateWithKey,
-        names::Endpoint, published::WebhookConfiguration,
+        names::TlsEndpoint, published::WebhookConfiguration,
     },
     k8s::apply::LiveWebhookConfiguration,
-    render::{Component, Registration},
+    render::{Component, WebhookRegistration},
     settings::FailurePolicy,
 };
 
 /// A webhook with its live configurations and the certificate that its backend serves.
 pub(super) struct DeployedWebhook<'a> {
     pub(super) component: Component,
-    pub(super) endpoint: &'a Endpoint,
+    pub(super) endpoint: &'a TlsEndpoint,
     pub(super) ca_bundle: &'a CaBundle,
     pub(super) live: Vec<(WebhookConfiguration, Option<&'a LiveWebhookConfiguration>)>,
     pub(super) certificate: Option<CertificateWithKey>,
@@ -113,23 +113,23 @@ impl<'a> DeployedWebhook<'a> {
         live: Option<&LiveWebhookConfiguration>,
         inherited: &Bundle,
         is_working: bool,
-    ) -> Registration {
+    ) -> WebhookRegistration {
         if let CaBundle::Own(bundle) = self.ca_bundle {
             let mut published = inherited.clone();
             published.extend(bundle.certificates().iter().cloned());
-            return Registration {
+            return WebhookRegistration {
                 ca_bundle: Some(published.to_pem()),
                 failure_policy: None,
             };
         }
         match live.filter(|live| !live.bundle().is_empty()) {
             // Keep the bundle of the previous certificate mode. Without it, calls fail until the new issuer writes another one.
-            Some(live) if live.is_own => Registration {
+            Some(live) if live.is_own => WebhookRegistration {
                 ca_bundle: Some(live.bundle().to_pem()),
                 failure_policy: None,
             },
-            Some(live) if is_working || !live.ignores_failures => Registration::default(),
-            _ => Registration {
+            Some(live) if is_working || !live.ignores_failures => WebhookRegistration::default(),
+            _ => WebhookRegistration {
                 ca_bundle: None,
                 failure_policy: Some(FailurePolicy::Ignore),
             },
@@ -158,7 +158,7 @@ mod tests {
     }
 
     fn webhook<'a>(
-        endpoint: &'a Endpoint,
+        endpoint: &'a TlsEndpoint,
         ca_bundle: &'a CaBundle,
         issuer: &CertificateWithKey,
         live: Option<&'a LiveWebhookConfiguration>,
@@ -218,7 +218,7 @@ mod tests {
         let view = webhook(endpoint, &others, &other, Some(&after));
         assert_eq!(view.check_certificate(&published), Ok(()));
         let given_up = view.registration(Some(&after), &published, true);
-        assert_eq!(given_up, Registration::default());
+        assert_eq!(given_up, WebhookRegistration::default());
     }
 
     #[test]
@@ -254,7 +254,7 @@ mod tests {
             let registration = view.registration(registered.as_ref(), &none, is_working);
             assert_eq!(
                 registration,
-                Registration {
+                WebhookRegistration {
                     ca_bundle: None,
                     failure_policy: ignored.then_some(FailurePolicy::Ignore),
                 }

@@ -102,7 +102,7 @@ impl Election {
     }
 
     /// Records the Lease as the API server shows it.
-    pub(super) fn see(&mut self, lease: Option<Lease>, now: Instant) {
+    pub(super) fn record_lease(&mut self, lease: Option<Lease>, now: Instant) {
         self.known = match (lease, &self.known) {
             (None, _) => KnownLease::Absent,
             (Some(lease), known) => {
@@ -120,7 +120,7 @@ impl Election {
     }
 
     /// Records that this replica holds the Lease. `asked` is the time when it sent the request.
-    pub(super) fn win(&mut self, lease: Lease, asked: Instant) {
+    pub(super) fn record_acquired(&mut self, lease: Lease, asked: Instant) {
         self.known = KnownLease::Present {
             lease: Box::new(lease),
             changed: asked,

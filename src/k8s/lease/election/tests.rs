@@ -43,7 +43,7 @@ fn lease(holder: &str, version: u64, renewed: i64) -> Lease {
 fn a_replica_reads_the_lease_first_and_creates_a_missing_one() {
     let (mut election, clock) = start();
     assert_eq!(election.next(clock.at(0)), ElectionStep::Read);
-    election.see(None, clock.at(0));
+    election.record_lease(None, clock.at(0));
     assert_eq!(election.next(clock.at(0)), ElectionStep::Create);
 }
 
@@ -51,11 +51,11 @@ fn a_replica_reads_the_lease_first_and_creates_a_missing_one() {
 fn a_free_lease_and_an_own_one_are_acquired_immediately() {
     for holder in ["", "us"] {
         let (mut election, clock) = start();
-        election.see(Some(lease(holder, 1, 0)), clock.at(0));
+        election.record_lease(Some(lease(holder, 1, 0)), clock.at(0));
         assert_eq!(election.next(clock.at(0)), ElectionStep::Take, "{holder}");
     }
     let (mut election, clock) = start();
-    election.see(Some(Lease::default()), clock.at(0));
+    election.record_lease(Some(Lease::default()), clock.at(0));
     assert_eq!(
         election.next(clock.at(0)),
         ElectionStep::Take,
@@ -67,12 +67,12 @@ fn a_free_lease_and_an_own_one_are_acquired_immediately() {
 fn a_lease_expires_after_its_last_visible_change_whatever_the_clock_of_the_holder_says() {
     for skew in [-100_000, 0, 100_000] {
         let (mut election, clock) = start();
-        election.see(Some(lease("them", 1, skew)), clock.at(0));
+        election.record_lease(Some(lease("them", 1, skew)), clock.at(0));
         assert_eq!(
             election.next(clock.at(14)),
             ElectionStep::Wait(clock.at(15))
         );
-        election.see(Some(lease("them", 2, skew + 10)), clock.at(10));
+        election.record_lease(Some(lease("them", 2, skew + 10)), clock.at(10));
         assert_eq!(
             election.next(clock.at(24)),
             ElectionStep::Wait(clock.at(25))
@@ -84,8 +84,8 @@ fn a_lease_expires_after_its_last_visible_change_whatever_the_clock_of_the_holde
 #[test]
 fn a_change_of_the_metadata_does_not_prolong_a_lease() {
     let (mut election, clock) = start();
-    election.see(Some(lease("them", 1, 0)), clock.at(0));
-    election.see(Some(lease("them", 2, 0)), clock.at(10)); // A label has changed.
+    election.record_lease(Some(lease("them", 1, 0)), clock.at(0));
+    election.record_lease(Some(lease("them", 2, 0)), clock.at(10)); // A label has changed.
     assert_eq!(election.next(clock.at(15)), ElectionStep::Take);
     let taken_under = election.lease().unwrap().metadata.resource_version.clone();
     assert_eq!(taken_under.as_deref(), Some("2"));
@@ -96,7 +96,7 @@ fn the_lease_duration_of_the_holder_counts() {
     let (mut election, clock) = start();
     let mut long = lease("them", 1, 0);
     long.spec.as_mut().unwrap().lease_duration_seconds = Some(60);
-    election.see(Some(long), clock.at(0));
+    election.record_lease(Some(long), clock.at(0));
     assert_eq!(
         election.next(clock.at(59)),
         ElectionStep::Wait(clock.at(60))
@@ -106,25 +106,25 @@ fn the_lease_duration_of_the_holder_counts() {
 #[test]
 fn a_released_lease_is_taken_at_once() {
     let (mut election, clock) = start();
-    election.see(Some(lease("them", 1, 0)), clock.at(0));
-    election.see(Some(lease("", 2, 1)), clock.at(1));
+    election.record_lease(Some(lease("them", 1, 0)), clock.at(0));
+    election.record_lease(Some(lease("", 2, 1)), clock.at(1));
     assert_eq!(election.next(clock.at(1)), ElectionStep::Take);
 }
 
 #[test]
 fn a_leader_renews_each_retry_period() {
     let (mut election, clock) = start();
-    election.win(lease("us", 1, 0), clock.at(0));
+    election.record_acquired(lease("us", 1, 0), clock.at(0));
     assert_eq!(election.next(clock.at(1)), ElectionStep::Wait(clock.at(2)));
     assert_eq!(election.next(clock.at(2)), ElectionStep::Renew);
-    election.win(lease("us", 2, 2), clock.at(2));
+    election.record_acquired(lease("us", 2, 2), clock.at(2));
     assert_eq!(election.next(clock.at(3)), ElectionStep::Wait(clock.at(4)));
 }
 
 #[test]
 fn a_leader_without_a_successful_renewal_resigns_at_the_deadline() {
     let (mut election, clock) = start();
-    election.win(lease("us", 1, 0), clock.at(0));
+    election.record_acquired(lease("us", 1, 0), clock.at(0));
     for failure in [2, 4, 6, 8] {
         assert_eq!(election.next(clock.at(failure)), ElectionStep::Renew);
         election.fail(clock.at(failure));
@@ -144,7 +144,7 @@ fn a_leader_without_a_successful_renewal_resigns_at_the_deadline() {
 #[test]
 fn a_wait_after_a_failure_ends_at_the_deadline() {
     let (mut election, clock) = start();
-    election.win(lease("us", 1, 0), clock.at(0));
+    election.record_acquired(lease("us", 1, 0), clock.at(0));
     election.fail(clock.at(9));
     assert_eq!(election.next(clock.at(9)), ElectionStep::Wait(clock.at(10)));
     assert_eq!(election.next(clock.at(10)), ElectionStep::Resign);
@@ -153,8 +153,8 @@ fn a_wait_after_a_failure_ends_at_the_deadline() {
 #[test]
 fn a_leader_that_sees_another_holder_resigns() {
     let (mut election, clock) = start();
-    election.win(lease("us", 1, 0), clock.at(0));
-    election.see(Some(lease("them", 2, 1)), clock.at(1));
+    election.record_acquired(lease("us", 1, 0), clock.at(0));
+    election.record_lease(Some(lease("them", 2, 1)), clock.at(1));
     assert_eq!(election.next(clock.at(1)), ElectionStep::Resign);
     election.resign();
     assert_eq!(election.next(clock.at(1)), ElectionStep::Wait(clock.at(16)));
@@ -163,8 +163,8 @@ fn a_leader_that_sees_another_holder_resigns() {
 #[test]
 fn a_leader_creates_a_deleted_lease_again() {
     let (mut election, clock) = start();
-    election.win(lease("us", 1, 0), clock.at(0));
-    election.see(None, clock.at(1));
+    election.record_acquired(lease("us", 1, 0), clock.at(0));
+    election.record_lease(None, clock.at(1));
     assert_eq!(election.next(clock.at(1)), ElectionStep::Create);
 }
 
@@ -182,12 +182,12 @@ fn a_claim_counts_transitions_and_keeps_the_time_of_acquisition() {
     let first = election.claim(wall(7));
     assert_eq!(first.lease_transitions, Some(0));
     assert_eq!(first.acquire_time, Some(MicroTime(wall(7))));
-    election.see(Some(lease("them", 1, 0)), clock.at(0));
+    election.record_lease(Some(lease("them", 1, 0)), clock.at(0));
     let taken = election.claim(wall(8));
     assert_eq!(taken.holder_identity.as_deref(), Some("us"));
     assert_eq!(taken.lease_transitions, Some(4));
     assert_eq!(taken.acquire_time, Some(MicroTime(wall(8))));
-    election.win(lease("us", 2, 8), clock.at(8));
+    election.record_acquired(lease("us", 2, 8), clock.at(8));
     let renewed = election.claim(wall(9));
     assert_eq!(renewed.lease_transitions, Some(3));
     assert_eq!(renewed.acquire_time, Some(MicroTime(wall(0))));
@@ -198,9 +198,9 @@ fn a_claim_counts_transitions_and_keeps_the_time_of_acquisition() {
 fn a_replica_releases_only_its_own_lease() {
     let (mut election, clock) = start();
     assert_eq!(election.release(wall(1)), None);
-    election.see(Some(lease("them", 1, 0)), clock.at(0));
+    election.record_lease(Some(lease("them", 1, 0)), clock.at(0));
     assert_eq!(election.release(wall(1)), None);
-    election.see(Some(lease("us", 2, 0)), clock.at(0));
+    election.record_lease(Some(lease("us", 2, 0)), clock.at(0));
     let released = election.release(wall(1)).unwrap();
     let holder = released.spec.unwrap().holder_identity;
     assert_eq!(holder.as_deref(), Some(""));
