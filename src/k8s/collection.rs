@@ -8,6 +8,8 @@ use kube::{
     api::{ListParams, WatchEvent, WatchParams},
     core::Request,
 };
+use tokio::time::Instant;
+use tracing::warn;
 
 use super::{
     call::{CallError, call_within},
@@ -20,6 +22,8 @@ const PAGE_SIZE: u32 = 100;
 /// The page size for objects that untrusted users can create, because each can have more than a megabyte.
 pub const SMALL_PAGE: u32 = 20;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
+/// After a page that takes less time, a reduced page size doubles again.
+const FAST_PAGE: Duration = Duration::from_secs(2);
 /// How long the API server keeps one watch open. This limits how long a dead connection goes unnoticed.
 const WATCH_SECONDS: u32 = 60;
 const WATCH_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -119,31 +123,57 @@ impl Collection {
         client: &Client,
         mut take: impl FnMut(Vec<RawObject>),
     ) -> Result<u64, CallError> {
-        let mut params = ListParams {
-            limit: Some(self.page_size),
+        let (mut size, mut continue_token) = (self.page_size, None);
+        loop {
+            let started = Instant::now();
+            let page = self.page(client, size, continue_token.clone());
+            let page = match call_within(PAGE_TIMEOUT, "list", &self.name, page).await {
+                // A user can create objects that the API server needs seconds to send. The same page would never arrive.
+                Err(error)
+                    if self.page_size == SMALL_PAGE
+                        && size > 1
+                        && started.elapsed() >= PAGE_TIMEOUT =>
+                {
+                    size = (size / 4).max(1);
+                    warn!(%error, size, "continuing the list with smaller pages");
+                    continue;
+                }
+                page => page?,
+            };
+            if started.elapsed() < FAST_PAGE {
+                size = self.page_size.min(size * 2);
+            }
+            take(page.items);
+            continue_token = page.metadata.next.filter(|token| !token.is_empty());
+            if continue_token.is_none() {
+                return Ok(page.metadata.resource_version);
+            }
+        }
+    }
+
+    async fn page(
+        &self,
+        client: &Client,
+        size: u32,
+        continue_token: Option<String>,
+    ) -> kube::Result<ListPage> {
+        let params = ListParams {
+            limit: Some(size),
+            continue_token,
             field_selector: self.field.clone(),
             label_selector: self.labels.clone(),
             ..ListParams::default()
         };
-        loop {
-            let page = async {
-                let request = Request::new(&self.path);
-                let request = if self.has_metadata_only {
-                    request.list_metadata(&params)
-                } else {
-                    request.list(&params)
-                };
-                let request = request.map_err(kube::Error::BuildRequest)?;
-                let text = client.request_text(request).await?;
-                ListPage::parse(&text).map_err(kube::Error::SerdeError)
-            };
-            let page = call_within(PAGE_TIMEOUT, "list", &self.name, page).await?;
-            take(page.items);
-            params.continue_token = page.metadata.next.filter(|token| !token.is_empty());
-            if params.continue_token.is_none() {
-                return Ok(page.metadata.resource_version);
-            }
-        }
+        let request = Request::new(&self.path);
+        let request = if self.has_metadata_only {
+            request.list_metadata(&params)
+        } else {
+            request.list(&params)
+        };
+        let text = client
+            .request_text(request.map_err(kube::Error::BuildRequest)?)
+            .await?;
+        ListPage::parse(&text).map_err(kube::Error::SerdeError)
     }
 
     /// Opens a watch that shows the changes after `version`.
@@ -184,5 +214,48 @@ impl Collection {
         Self::new("/apis/apiextensions.k8s.io/v1/customresourcedefinitions")
             .named(&format!("{plural}.{group}"))
             .metadata_only()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use http::{Request, Response};
+    use kube::client::Body;
+    use serde_json::json;
+    use tokio::time::sleep;
+
+    use super::*;
+
+    /// Returns a server with 100 objects. It needs 10 seconds for each of the first 20.
+    fn slow_server() -> Client {
+        let list = async |request: Request<Body>| {
+            let parameter = |name: &str| {
+                let mut parameters = request.uri().query()?.split('&');
+                parameters.find_map(|it| it.strip_prefix(name)?.parse::<u64>().ok())
+            };
+            let first = parameter("continue=").unwrap_or_default();
+            let end = (first + parameter("limit=").unwrap()).min(100);
+            sleep(Duration::from_secs(10 * end.min(20).saturating_sub(first))).await;
+            let item = |number: u64| json!({"metadata": {"name": number.to_string(), "uid": "u", "resourceVersion": "1"}});
+            let page = json!({
+                "metadata": {"resourceVersion": "1", "continue": (end < 100).then(|| end.to_string())},
+                "items": (first..end).map(item).collect::<Vec<_>>(),
+            });
+            Ok::<_, Infallible>(Response::new(Body::from(page.to_string().into_bytes())))
+        };
+        Client::new(tower::service_fn(list), "default")
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn objects_that_take_long_only_delay_a_list() {
+        let mut sizes = Vec::new();
+        let collection = Collection::new("/api/v1/pods").in_small_pages();
+        let listed = collection
+            .list(&slow_server(), |page| sizes.push(page.len()))
+            .await;
+        assert_eq!((listed.unwrap(), sizes.iter().sum()), (1, 100_usize));
+        assert_eq!(sizes[19..26], [1, 1, 2, 4, 8, 16, 20]);
     }
 }
