@@ -281,19 +281,23 @@ impl WebhookRoute {
             Ok(Ok(decision)) => Ok(decision),
             Ok(Err(DecisionError::Unavailable(reason))) => Err(HttpError::Unavailable(reason)),
             Ok(Err(DecisionError::Bug(reason))) => {
-                error!(
-                    uid = &*request.uid,
-                    webhook, reason, "failed to decide because of a bug"
-                );
+                if self.shared.lines.can_log() {
+                    error!(
+                        uid = &*request.uid,
+                        webhook, reason, "failed to decide because of a bug"
+                    );
+                }
                 let message = format!("internal error of sriov-operator: {reason}");
                 Ok(self.decide_by_policy(request, "handler", &message))
             }
             Err(panic) => {
                 let reason = panic_message(panic.as_ref());
-                error!(
-                    uid = &*request.uid,
-                    webhook, reason, "failed to decide because of a panic"
-                );
+                if self.shared.lines.can_log() {
+                    error!(
+                        uid = &*request.uid,
+                        webhook, reason, "failed to decide because of a panic"
+                    );
+                }
                 let message = "internal error of sriov-operator; see the log of the operator";
                 Ok(self.decide_by_policy(request, "panic", message))
             }

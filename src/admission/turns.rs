@@ -2,7 +2,7 @@
 //!
 //! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
 //! API server, a probe and the Lease would wait for all of them. The next turn goes to the address that has used the least time
-//! (start-time fair queuing). So the short reviews of an API server do not wait for a long review of each other address.
+//! (start-time fair queuing). So during a flood, the short reviews of an API server do not wait for a long review of each other address.
 
 use std::{
     collections::{BTreeMap, HashMap},

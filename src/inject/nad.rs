@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, collections::HashMap, fmt, sync::Arc};
 
-use crate::text::shorten;
+use crate::text::{escape_control, shorten};
 
 /// The annotation of a NAD with the labels of the nodes that have the network.
 pub const NODE_SELECTOR: &str = "k8s.v1.cni.cncf.io/nodeSelector";
@@ -34,7 +34,8 @@ impl Nad {
         Self {
             resources: resources
                 .filter(|name| !name.is_empty() && !name.ends_with('/'))
-                .map(|name| shortened(name).into())
+                // The API server prints an invalid name in its denial.
+                .map(|name| shortened(&escape_control(name)).into())
                 .collect(),
             node_selector: annotation(NODE_SELECTOR).map(|text| shortened(text).into()),
         }
@@ -218,5 +219,12 @@ mod tests {
         assert!(matches!(complete.find("a", "x"), NadLookup::Nad(_)));
         assert!(matches!(complete.find("a", "y"), NadLookup::Nad(_)));
         assert_eq!(complete.find("a", "z"), NadLookup::Missing);
+    }
+
+    #[test]
+    fn a_resource_name_contains_no_control_characters() {
+        let nad = Nad::new(&["key".to_owned()], |_| Some("a/\u{1b}[2J\nb"));
+        let name = nad.resources().next().unwrap();
+        assert!(!name.contains(char::is_control), "{name:?}");
     }
 }
