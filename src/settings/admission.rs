@@ -85,10 +85,6 @@ pub struct SecretNames {
 }
 
 impl SecretNames {
-    pub fn both(&self) -> [&str; 2] {
-        [&self.operator, &self.injector]
-    }
-
     /// Checks that the operator can write one certificate into each Secret. `exporter` is the Secret of the metrics exporter.
     pub(super) fn check(&self, exporter: &str) -> Result<(), SettingsError> {
         let secrets = [

@@ -197,6 +197,17 @@ pub struct InjectorWebhook {
     pub exempt_namespaces: List<String>,
 }
 
+/// The Secret of the metrics exporter, which `sriov-operator cleanup` also needs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]
+#[command(next_help_heading = "Metrics exporter")]
+pub struct ExporterSecret {
+    /// Secret with the serving certificate of the metrics exporter.
+    #[arg(long = "metrics-exporter-secret-name")]
+    #[arg(env = "METRICS_EXPORTER_SECRET_NAME")]
+    #[arg(value_name = "NAME", default_value = "metrics-exporter-cert", value_parser = dns_subdomain)]
+    pub secret_name: String,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]
 #[command(next_help_heading = "Metrics exporter")]
 pub struct MetricsExporterSettings {
@@ -204,11 +215,9 @@ pub struct MetricsExporterSettings {
     #[arg(long = "metrics-exporter-port", env = "METRICS_EXPORTER_PORT")]
     #[arg(value_name = "PORT", default_value = "9110", value_parser = port)]
     pub port: u16,
-    /// Secret with the serving certificate of the metrics exporter.
-    #[arg(long = "metrics-exporter-secret-name")]
-    #[arg(env = "METRICS_EXPORTER_SECRET_NAME")]
-    #[arg(value_name = "NAME", default_value = "metrics-exporter-cert", value_parser = dns_subdomain)]
-    pub secret_name: String,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub secret: ExporterSecret,
     /// Create a ServiceMonitor for the Prometheus operator.
     #[arg(long = "metrics-exporter-prometheus-operator-enabled")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED")]

@@ -34,7 +34,7 @@ pub use certificates::{
     ProvidedBundles,
 };
 pub use components::{
-    AdmissionServing, ClusterType, ComponentSettings, Images, InjectorWebhook,
+    AdmissionServing, ClusterType, ComponentSettings, ExporterSecret, Images, InjectorWebhook,
     MetricsExporterSettings,
 };
 pub use daemon_sets::{DaemonSetSettings, PodSettings, ResourceSettings, Toleration};
@@ -105,7 +105,7 @@ impl Settings {
         if self.certificate_mode() == CertificateMode::SelfSigned {
             self.admission
                 .secret_names
-                .check(&self.components.metrics_exporter.secret_name)?;
+                .check(&self.components.metrics_exporter.secret.secret_name)?;
         }
         Ok(self)
     }

@@ -2,6 +2,8 @@
 
 use std::{convert::Infallible, env, path::PathBuf, time::Duration};
 
+use clap::{Args, FromArgMatches, builder::Resettable};
+
 use super::{
     SettingsError,
     values::{BindAddress, List, dns_label, duration, optional_address, positive_duration},
@@ -54,7 +56,7 @@ pub enum LogFormat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Leader election")]
 pub struct LeaderElection {
-    /// Time after which other replicas take over a Lease that the leader does not renew.
+    /// Time after which other replicas acquire a Lease that the leader does not renew.
     #[arg(
         long = "leader-elect-lease-duration",
         env = "LEADER_ELECT_LEASE_DURATION"
@@ -75,6 +77,13 @@ pub struct LeaderElection {
 }
 
 impl LeaderElection {
+    /// Returns the defaults of the flags, whatever the environment contains.
+    pub fn defaults() -> Result<Self, clap::Error> {
+        let command = Self::augment_args(clap::Command::new("defaults"));
+        let command = command.mut_args(|setting| setting.env(Resettable::Reset));
+        Self::from_arg_matches(&command.try_get_matches_from(["defaults"])?)
+    }
+
     pub(super) fn check(&self) -> Result<(), SettingsError> {
         // A Lease stores whole seconds.
         if self.lease_duration < Duration::from_secs(1) {

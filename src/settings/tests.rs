@@ -233,6 +233,13 @@ fn settings_that_depend_on_each_other() {
             &[("LEADER_ELECT_RETRY_PERIOD", "9s")],
             ["retry-period is 9s", "renew-deadline, which is 10s"],
         ),
+        (
+            &[("METRICS_EXPORTER_SECRET_NAME", "sriov-operator-ca")],
+            [
+                "--metrics-exporter-secret-name",
+                "must be different Secrets",
+            ],
+        ),
         (&[("CA_LIFETIME", "40000d")], ["--ca-lifetime", "36500d"]),
         (
             &[("CERTIFICATE_LIFETIME", "4000d")],

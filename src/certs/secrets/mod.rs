@@ -266,8 +266,12 @@ impl SecretReconciler {
     /// The first request that fails. The other Secrets are deleted anyway.
     pub async fn remove(&self, owner: &OwnerReference) -> Result<(), CallError> {
         self.is_outdated.store(true, Ordering::Relaxed);
-        let names = self.secrets.keys().map(String::as_str);
-        let serving: Vec<&str> = names.filter(|name| *name != CA_SECRET).collect();
+        let serving: Vec<String> = self
+            .secrets
+            .keys()
+            .filter(|name| *name != CA_SECRET)
+            .cloned()
+            .collect();
         let deleted = removal::delete_managed(&self.api, &serving, owner).await;
         deleted.into_iter().try_for_each(|secret| secret.map(drop))
     }

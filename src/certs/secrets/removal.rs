@@ -15,24 +15,24 @@ pub type SecretResults = Vec<Result<ObjectMeta, CallError>>;
 /// Returns the CA Secret and these serving Secrets, if the operator manages them.
 pub async fn find_managed(
     api: &Api<Secret>,
-    serving: &[&str],
+    serving: &[String],
     owner: &OwnerReference,
 ) -> SecretResults {
-    let names = [serving, &[CA_SECRET]].concat();
+    let names = [serving, &[CA_SECRET.to_owned()]].concat();
     find(api, &names, |secret| is_managed(secret, owner)).await
 }
 
 /// Deletes the Secrets that [`find_managed`] returns. Continues after an error.
 pub async fn delete_managed(
     api: &Api<Secret>,
-    serving: &[&str],
+    serving: &[String],
     owner: &OwnerReference,
 ) -> SecretResults {
     delete(api, find_managed(api, serving, owner).await).await
 }
 
 /// Deletes those of the Secrets that cert-manager has written, because it keeps the Secrets of deleted Certificates.
-pub async fn delete_of_cert_manager(api: &Api<Secret>, names: &[&str]) -> SecretResults {
+pub async fn delete_of_cert_manager(api: &Api<Secret>, names: &[String]) -> SecretResults {
     delete(
         api,
         find(api, names, object::is_annotated_by_cert_manager).await,
@@ -42,7 +42,7 @@ pub async fn delete_of_cert_manager(api: &Api<Secret>, names: &[&str]) -> Secret
 
 async fn find(
     api: &Api<Secret>,
-    names: &[&str],
+    names: &[String],
     is_wanted: impl Fn(&Secret) -> bool,
 ) -> SecretResults {
     let mut results = Vec::new();

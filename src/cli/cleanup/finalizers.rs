@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use kube::{
     Api, Resource, ResourceExt,
-    api::{ListParams, Patch},
+    api::{ListParams, ObjectMeta, Patch},
     core::NamespaceResourceScope,
 };
 use serde::de::DeserializeOwned;
@@ -19,9 +19,12 @@ use crate::{
     cli::output,
     k8s::{
         apply::{FinalizerChange, Finalizers},
-        call::call,
+        call::{CallError, call, found},
     },
 };
+
+/// How often the command tries to change an object that others change at the same time.
+const ATTEMPTS: usize = 3;
 
 impl Cleaner {
     /// Removes the finalizers. The objects stay.
@@ -62,27 +65,51 @@ impl Cleaner {
             Err(error) => return self.problems.push(error.into()),
         };
         for object in objects {
-            let Some(removal) =
-                Finalizers::of(&object.metadata).patch(FinalizerChange::Remove, finalizer)
-            else {
-                continue;
-            };
             let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
             let what = format!("{kind} {namespace}/{name}");
             let api: Api<K> = Api::namespaced(self.client.clone(), &namespace);
-            let patch = Patch::Json::<()>(removal);
-            match self.patch(&api, &what, &name, &patch).await {
+            match self
+                .remove_from(&api, &what, object.metadata, finalizer)
+                .await
+            {
                 Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
-                // Otherwise, a user who keeps changing the finalizers of a network could make each uninstallation fail.
+                // Otherwise, a user could make each uninstallation fail.
                 Err(error) if error.is_conflict() && namespace != self.namespace => {
                     output::print_to_stderr(format_args!(
-                        "warning: {what} keeps finalizer {finalizer}, because somebody has just changed its finalizers"
+                        "warning: {what} keeps finalizer {finalizer}, because somebody keeps changing its finalizers"
                     ));
                 }
                 Err(error) => self.problems.push(error.into()),
             }
         }
+    }
+
+    /// Removes the finalizer from one object. Returns false if the object does not have it.
+    async fn remove_from<K: Clone + Debug + DeserializeOwned>(
+        &self,
+        api: &Api<K>,
+        what: &str,
+        mut metadata: ObjectMeta,
+        finalizer: &str,
+    ) -> Result<bool, CallError> {
+        let name = metadata.name.clone().unwrap_or_default();
+        for _ in 0..ATTEMPTS {
+            let Some(removal) = Finalizers::of(&metadata).patch(FinalizerChange::Remove, finalizer)
+            else {
+                return Ok(false);
+            };
+            match self
+                .patch(api, what, &name, &Patch::Json::<()>(removal))
+                .await
+            {
+                Err(error) if error.is_conflict() => {}
+                other => return other,
+            }
+            let current = found(call("read", what, api.get_metadata(&name)).await)?;
+            metadata = current.map(|current| current.metadata).unwrap_or_default();
+        }
+        Err(CallError::conflict("patch", what))
     }
 }
 
@@ -92,27 +119,26 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{k8s::fake_api::FakeApi, settings::SecretNames};
+    use crate::k8s::fake_api::FakeApi;
 
     #[tokio::test]
     async fn a_user_who_keeps_changing_finalizers_does_not_fail_the_cleanup() {
         let api = FakeApi::default();
         for namespace in ["sriov", "tenant"] {
             let metadata = json!({"name": namespace, "namespace": namespace, "finalizers": [NETWORK_FINALIZER]});
-            api.put(
-                "/apis/sriovnetwork.openshift.io/v1/sriovnetworks",
-                json!({"metadata": metadata}),
-            );
+            for scope in [String::new(), format!("/namespaces/{namespace}")] {
+                api.put(
+                    &format!("/apis/sriovnetwork.openshift.io/v1{scope}/sriovnetworks"),
+                    json!({"metadata": metadata}),
+                );
+            }
         }
         api.fail("PATCH", Some(StatusCode::CONFLICT));
-        let secrets = SecretNames {
-            operator: "a".into(),
-            injector: "b".into(),
-        };
-        let mut cleaner = Cleaner::new(api.client(), "sriov".into(), secrets, false);
+        let mut cleaner = Cleaner::new(api.client(), "sriov".into(), Vec::new(), false);
         cleaner
             .remove_finalizer::<SriovNetwork>(NETWORK_FINALIZER)
             .await;
+        assert_eq!(api.requests("PATCH").len(), 2 * ATTEMPTS);
         let problems = cleaner.problems;
         assert!(
             problems.len() == 1 && problems[0].text.contains("sriov/sriov"),

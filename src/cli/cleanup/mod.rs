@@ -48,7 +48,7 @@ use crate::{
         lease::{self, Elector, LEASE_NAME, Leadership},
     },
     render::Component,
-    settings::{self, ClusterType, LeaderElection, SecretNames},
+    settings::{self, ClusterType, ExporterSecret, LeaderElection, SecretNames},
 };
 
 const CONFIG: &str = "SriovOperatorConfig";
@@ -89,6 +89,8 @@ pub(crate) struct CleanupCommand {
     cluster: ClusterArgs,
     #[command(flatten)]
     secrets: SecretNames,
+    #[command(flatten)]
+    exporter: ExporterSecret,
 }
 
 impl CleanupCommand {
@@ -99,13 +101,8 @@ impl CleanupCommand {
     async fn clean(&self) -> Result<()> {
         let ConnectedCluster { client, namespace } = self.cluster.connect().await?;
         if !self.cert_manager_secrets.is_empty() {
-            let names: Vec<&str> = self
-                .cert_manager_secrets
-                .iter()
-                .map(String::as_str)
-                .collect();
             let api = Api::namespaced(client, &namespace);
-            for secret in removal::delete_of_cert_manager(&api, &names).await {
+            for secret in removal::delete_of_cert_manager(&api, &self.cert_manager_secrets).await {
                 let name = secret?.name.unwrap_or_default();
                 output::print_progress(format_args!("deleted Secret {name}"));
             }
@@ -114,8 +111,18 @@ impl CleanupCommand {
         if self.cluster.namespace.is_none() {
             output::print_to_stderr(format_args!("the namespace of the operator is {namespace}"));
         }
-        let mut cleaner = Cleaner::new(client, namespace, self.secrets.clone(), self.dry_run);
-        Box::pin(cleaner.clean(self.timeout)).await;
+        let secrets = [
+            &self.secrets.operator,
+            &self.secrets.injector,
+            &self.exporter.secret_name,
+        ];
+        let mut cleaner = Cleaner::new(
+            client,
+            namespace,
+            secrets.map(String::clone).into(),
+            self.dry_run,
+        );
+        Box::pin(cleaner.clean(LeaderElection::defaults()?, self.timeout)).await;
         if !cleaner.problems.is_empty() {
             for problem in &cleaner.problems {
                 output::print_to_stderr(&problem.text);
@@ -136,7 +143,8 @@ struct Cleaner {
     configs: Api<SriovOperatorConfig>,
     applier: Applier,
     namespace: String,
-    secrets: SecretNames,
+    /// The Secrets with the serving certificates.
+    secrets: Vec<String>,
     dry_run: bool,
     /// The owner reference to the config. The uid is empty if there is no config.
     owner: OwnerReference,
@@ -146,7 +154,7 @@ struct Cleaner {
 }
 
 impl Cleaner {
-    fn new(client: Client, namespace: String, secrets: SecretNames, dry_run: bool) -> Self {
+    fn new(client: Client, namespace: String, secrets: Vec<String>, dry_run: bool) -> Self {
         Self {
             configs: Api::namespaced(client.clone(), &namespace),
             applier: Applier::new(client.clone(), &namespace),
@@ -160,7 +168,7 @@ impl Cleaner {
         }
     }
 
-    async fn clean(&mut self, timeout: Duration) {
+    async fn clean(&mut self, election: LeaderElection, timeout: Duration) {
         self.delete_config().await;
         let (remaining, mut problems) = self.remaining_objects().await;
         if self.dry_run {
@@ -168,7 +176,7 @@ impl Cleaner {
                 self.print_step(&format!("remove {}", remaining.object));
             }
         } else if !remaining.is_empty() || !problems.is_empty() {
-            problems = Box::pin(self.delete_everything(timeout)).await;
+            problems = Box::pin(self.delete_everything(election, timeout)).await;
         }
         self.problems.extend(problems);
         self.remove_finalizers().await;
@@ -205,9 +213,13 @@ impl Cleaner {
     }
 
     /// Waits until a running operator has deleted everything. If there is none, this process takes the Lease and does it.
-    async fn delete_everything(&mut self, timeout: Duration) -> Vec<CleanupProblem> {
+    async fn delete_everything(
+        &mut self,
+        election: LeaderElection,
+        timeout: Duration,
+    ) -> Vec<CleanupProblem> {
         let identity = format!("cleanup_{}", std::process::id());
-        let elector = Elector::new(self.client.clone(), &self.namespace, identity, ELECTION);
+        let elector = Elector::new(self.client.clone(), &self.namespace, identity, election);
         let (leadership, stop) = (elector.leadership(), CancellationToken::new());
         let deleted = async {
             let problems = self.delete_as_leader(leadership, timeout).await;
@@ -288,8 +300,7 @@ impl Cleaner {
         if is_registered {
             return problems;
         }
-        for secret in
-            removal::delete_managed(&self.namespaced(), &self.secrets.both(), &self.owner).await
+        for secret in removal::delete_managed(&self.namespaced(), &self.secrets, &self.owner).await
         {
             match secret {
                 Ok(secret) => self.print_step(&format!(

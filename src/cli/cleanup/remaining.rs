@@ -44,9 +44,7 @@ impl Cleaner {
                 Err(error) => problems.push(error.into()),
             }
         }
-        for secret in
-            removal::find_managed(&self.namespaced(), &self.secrets.both(), &self.owner).await
-        {
+        for secret in removal::find_managed(&self.namespaced(), &self.secrets, &self.owner).await {
             match secret {
                 Ok(metadata) => remaining.push(RemainingObject {
                     object: format!("Secret {}", metadata.name.unwrap_or_default()),

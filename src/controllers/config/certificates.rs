@@ -76,7 +76,7 @@ impl CertificateReconciler {
             settings, caches, ..
         } = context;
         let names = &settings.admission.secret_names;
-        let exporter = &settings.components.metrics_exporter.secret_name;
+        let exporter = &settings.components.metrics_exporter.secret.secret_name;
         let namespace = caches.namespace();
         let secrets = [&*names.operator, &*names.injector, &**exporter];
         Self {

@@ -51,6 +51,8 @@ spec:
               value: {{ .operator | quote }}
             - name: ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME
               value: {{ .injector | quote }}
+            - name: METRICS_EXPORTER_SECRET_NAME
+              value: {{ $.Values.operator.metricsExporter.certificates.secretName | quote }}
           {{- end }}
           resources:
             requests:
