@@ -42,7 +42,7 @@ impl Injector {
             &pod,
             KnownNads::watched(&self.nads),
             &self.switches,
-            inject::MULTUS_NAMESPACE,
+            sriov_operator::settings::MULTUS_NAMESPACE,
         ))
     }
 }

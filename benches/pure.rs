@@ -152,7 +152,7 @@ fn inject(networks: Option<&str>) -> Box<dyn Fn()> {
                 &pod,
                 KnownNads::watched(&nads),
                 &switches,
-                inject::MULTUS_NAMESPACE,
+                sriov_operator::settings::MULTUS_NAMESPACE,
             )
         });
         let expected = match outcome {

@@ -60,7 +60,12 @@ impl World {
     /// Returns the injection of a pod if only the recorded networks exist.
     pub(crate) fn inject(&self, pod: &PodReview<'_>, switches: &ControlSwitches) -> Injection {
         let nads = KnownNads::listed(&self.nads, &self.nads);
-        inject::decide(pod, nads, switches, inject::MULTUS_NAMESPACE)
+        inject::decide(
+            pod,
+            nads,
+            switches,
+            sriov_operator::settings::MULTUS_NAMESPACE,
+        )
     }
 }
 

@@ -2,9 +2,13 @@
 
 use std::fmt;
 
+use serde::Deserialize;
+use serde_json::Value;
+use serde_path_to_error::Segment;
+
 use crate::{
     names::{check_label_key, check_label_value},
-    text::{ShortList, one_line, quote, quote_value, shorten},
+    text::{ShortList, json_error, one_line, quote, quote_value, shorten},
 };
 
 /// The most errors in the message of a denial.
@@ -165,6 +169,23 @@ pub fn join_errors(errors: &[FieldError], unlisted: usize) -> String {
     list.extend(errors);
     list.add_unlisted(unlisted);
     list.join("; ")
+}
+
+/// Decodes a spec. The error names the field and its value.
+pub(crate) fn decode_spec<'a, T: Deserialize<'a>>(spec: &'a Value) -> Result<T, FieldError> {
+    serde_path_to_error::deserialize(spec).map_err(|error| {
+        let field = match error.path().to_string().as_str() {
+            "." => "spec".to_owned(),
+            path => format!("spec.{path}"),
+        };
+        let mut segments = error.path().iter();
+        let value = segments.try_fold(spec, |value, segment| match segment {
+            Segment::Seq { index } => value.get(index),
+            Segment::Map { key } => value.get(key),
+            _ => None,
+        });
+        FieldError::invalid(field, value, json_error(error.inner()))
+    })
 }
 
 /// Returns the path of an annotation.

@@ -22,3 +22,8 @@ pub fn before(at: Timestamp, by: Duration) -> Timestamp {
 fn signed(duration: Duration) -> SignedDuration {
     SignedDuration::try_from(duration).unwrap_or(SignedDuration::MAX)
 }
+
+/// Returns a time as annotations contain it: RFC 3339 with whole seconds.
+pub fn annotation_text(at: Timestamp) -> String {
+    at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
+}

@@ -10,6 +10,7 @@ use kube::api::DynamicObject;
 use super::bundle::Bundle;
 use crate::{
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
+    render::Component,
     render::INJECTOR_WEBHOOK_CONFIG,
     render::OPERATOR_WEBHOOK_CONFIG,
     stores::{Cache, Caches},
@@ -27,6 +28,14 @@ pub enum WebhookConfiguration {
 }
 
 impl WebhookConfiguration {
+    /// Returns the component that the configuration belongs to.
+    pub fn component(self) -> Component {
+        match self {
+            Self::OperatorMutating | Self::OperatorValidating => Component::OperatorWebhook,
+            Self::Injector => Component::Injector,
+        }
+    }
+
     pub const ALL: [Self; 3] = [
         Self::OperatorMutating,
         Self::OperatorValidating,

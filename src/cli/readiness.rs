@@ -38,15 +38,8 @@ pub(crate) struct ServedWebhook {
 
 impl ServedWebhook {
     fn is_enabled(&self, config: &SriovOperatorConfigSpec) -> bool {
-        let enabled = |configuration: &WebhookConfiguration| match configuration {
-            WebhookConfiguration::OperatorMutating | WebhookConfiguration::OperatorValidating => {
-                config.enable_operator_webhook
-            }
-            WebhookConfiguration::Injector => config.enable_injector,
-        };
-        self.configurations
-            .iter()
-            .any(|configuration| enabled(configuration) == Some(true))
+        let mut configurations = self.configurations.iter();
+        configurations.any(|configuration| configuration.component().is_enabled(config))
     }
 }
 
@@ -101,7 +94,7 @@ impl Readiness {
 
     /// Checks that each enabled webhook has a serving certificate that the API server accepts.
     fn check_certificates(&self) -> CheckResult {
-        let Some(config) = self.stores.caches.default_config() else {
+        let Some(config) = self.stores.caches.config().current() else {
             return Ok(());
         };
         let now = Timestamp::now();

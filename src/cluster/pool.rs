@@ -1,7 +1,7 @@
 //! A parsed `SriovNetworkPoolConfig`: which nodes it selects, how many of them may drain at the same time, their RDMA mode, and what
 //! holds their rollout.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{borrow::Borrow, collections::BTreeMap, sync::Arc};
 
 use super::{
     Node, Nodes, label_selector::ParsedLabelSelector, max_unavailable::MaxUnavailable,
@@ -60,9 +60,14 @@ impl Pool {
         selector.is_ok_and(|selector| selector.matches(label))
     }
 
-    /// Returns the first error of an invalid selector, for an Event.
-    pub fn selector_error(&self) -> Option<String> {
-        let error = self.selector.as_ref().err()?.first()?;
+    /// Returns the first error of an invalid selector.
+    pub fn selector_error(&self) -> Option<&FieldError> {
+        self.selector.as_ref().err()?.first()
+    }
+
+    /// Describes an invalid selector, for an Event and a condition.
+    pub fn selector_problem(&self) -> Option<String> {
+        let error = self.selector_error()?;
         Some(format!("the pool selects no node: {error}"))
     }
 
@@ -93,17 +98,23 @@ impl Pool {
     }
 }
 
+/// Returns the indexes of the pools that select a node. `label` returns the value of a label of the node.
+pub fn selecting_pools<'l>(
+    pools: &[impl Borrow<Pool>],
+    label: impl Fn(&str) -> Option<&'l str>,
+) -> Vec<usize> {
+    let pools = pools.iter().map(Borrow::borrow).enumerate();
+    let selecting = pools.filter(|(_, pool)| pool.selects(&label));
+    selecting.map(|(index, _)| index).collect()
+}
+
 /// Returns how many of the `drained` nodes drain at the same time, or `usize::MAX` for all of them. Returns `None` if the nodes have
 /// different limits, if they may not drain, or if the answer takes too long. `nodes` contains all nodes of the cluster.
 pub fn common_drain_limit(pools: &[&Pool], nodes: &Nodes, drained: &[&Node]) -> Option<usize> {
     if drained.len().saturating_mul(pools.len()) > MAX_COMPARISONS {
         return None;
     }
-    let selecting = |node: &&Node| -> Vec<usize> {
-        let pools = pools.iter().enumerate();
-        let selecting = pools.filter(|(_, pool)| pool.selects(|key| node.label(key)));
-        selecting.map(|(index, _)| index).collect()
-    };
+    let selecting = |node: &&Node| selecting_pools(pools, |key| node.label(key));
     let mut groups = drained.iter().map(selecting);
     let group = groups.next()?;
     if groups.any(|other| other != group) {

@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn the_limit_counts_from_the_annotation() {
-        let left = |second| limit(TimeoutAction::Report).remaining(at(second)).as_secs();
+        let remaining = |second| limit(TimeoutAction::Report).remaining(at(second)).as_secs();
         assert_eq!(
             [
                 remaining(40),

@@ -50,8 +50,6 @@ use self::{
 pub const RESOURCES_CONTAINER: &str = "sriovnetwork.openshift.io/network-resources-container";
 /// How many containers an error lists.
 const LISTED_CONTAINERS: usize = 10;
-/// The default namespace of Multus.
-pub const MULTUS_NAMESPACE: &str = "kube-system";
 
 /// The decision about a pod. The warnings are within the limits of the API server.
 #[derive(Debug, PartialEq, Eq)]

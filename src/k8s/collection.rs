@@ -231,8 +231,9 @@ mod tests {
     /// Returns a server with 100 objects. It needs 10 seconds for each of the first 20.
     fn slow_server() -> Client {
         let list = async |request: Request<Body>| {
+            let uri = request.uri().clone();
             let parameter = |name: &str| {
-                let mut parameters = request.uri().query()?.split('&');
+                let mut parameters = uri.query()?.split('&');
                 parameters.find_map(|it| it.strip_prefix(name)?.parse::<u64>().ok())
             };
             let first = parameter("continue=").unwrap_or_default();

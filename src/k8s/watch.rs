@@ -34,7 +34,7 @@ struct WatchBackoff(DefaultBackoff);
 
 impl WatchBackoff {
     fn pause(&mut self) -> Duration {
-        self.0.next().map_or(LONGEST_PAUSE, limited)
+        self.0.next().map_or(LONGEST_PAUSE, limit_pause)
     }
 
     fn reset(&mut self) {

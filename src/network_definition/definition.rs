@@ -12,6 +12,7 @@ use super::{NetworkKind, NetworkRef, NetworkSpec, PassedMetadata};
 use crate::{
     api::{API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     field_error::FieldError,
+    field_error::decode_spec,
     json_scan::{MAX_VALUES, has_more_values},
     names::{check_dns_label, check_network_resource_name},
     settings::Settings,
@@ -108,17 +109,7 @@ impl WantedNad {
         let spec: S = if spec.is_null() {
             S::default()
         } else {
-            serde_path_to_error::deserialize(spec).map_err(|error| {
-                let field = match error.path().to_string().as_str() {
-                    "." => "spec".to_owned(),
-                    path => format!("spec.{path}"),
-                };
-                vec![FieldError::invalid(
-                    field,
-                    None::<()>,
-                    error.inner().to_string(),
-                )]
-            })?
+            decode_spec(spec).map_err(|error| vec![error])?
         };
         let config = check_spec(network, &spec, &settings.operator_namespace)?;
         let fields = spec.common();

@@ -122,6 +122,13 @@ mod tests {
             rdma_mode(&[broken(), any()]),
             RdmaMode::Desired(Some("shared"))
         );
-        assert!(broken().unwrap().selector_error().unwrap().contains("Like"));
+        assert!(
+            broken()
+                .unwrap()
+                .selector_error()
+                .unwrap()
+                .to_string()
+                .contains("Like")
+        );
     }
 }

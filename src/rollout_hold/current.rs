@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::hold::{Hold, HoldReason};
 use crate::cluster::{
     maintenance_window::WindowState,
-    pool::Pool,
+    pool::{Pool, selecting_pools},
     rollout_settings::{PAUSED, RolloutSettings},
 };
 
@@ -42,9 +42,7 @@ impl<'a> CurrentHolds<'a> {
 
     /// Returns the pools that select a node, as indexes. `label` returns the value of a label of the node.
     pub fn pools_of<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> Vec<usize> {
-        let pools = self.pools.iter().enumerate();
-        let selecting = pools.filter(|(_, pool)| pool.selects(&label));
-        selecting.map(|(index, _)| index).collect()
+        selecting_pools(self.pools, label)
     }
 
     /// Returns why the change of a node in these pools waits, and the pool whose annotations hold it. The config comes first, because

@@ -12,6 +12,9 @@ use super::{
 };
 use crate::api::CA_SECRET;
 
+/// The default namespace of Multus, except on OpenShift.
+pub const MULTUS_NAMESPACE: &str = "kube-system";
+
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Webhook server")]
 pub struct AdmissionSettings {
@@ -152,7 +155,7 @@ pub struct InjectorSettings {
     pub inject_hugepage_down_api: bool,
     /// Namespace of Multus, in which the injector looks for default networks without a namespace. On OpenShift, kube-system means
     /// openshift-multus.
-    #[arg(long, env, value_name = "NAMESPACE", default_value = "kube-system", value_parser = dns_label)]
+    #[arg(long, env, value_name = "NAMESPACE", default_value = MULTUS_NAMESPACE, value_parser = dns_label)]
     pub multus_namespace: String,
 }
 

@@ -27,7 +27,8 @@ use std::{
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
 pub use admission::{
-    AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, SecretNames,
+    AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
+    SecretNames,
 };
 pub use certificates::{
     CertificateMode, CertificateSettings, INJECTOR_CA_CRT, Lifetimes, OPERATOR_CA_CRT,
@@ -83,7 +84,7 @@ impl Settings {
     pub fn checked(mut self) -> Result<Self, SettingsError> {
         let multus_namespace = &mut self.admission.injector.multus_namespace;
         let is_openshift = self.components.cluster_type == ClusterType::OpenShift;
-        if is_openshift && multus_namespace == "kube-system" {
+        if is_openshift && multus_namespace == MULTUS_NAMESPACE {
             // On OpenShift, Multus is never in kube-system.
             "openshift-multus".clone_into(multus_namespace);
         }

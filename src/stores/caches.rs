@@ -33,10 +33,15 @@ use crate::{
 };
 
 impl Cache<SriovOperatorConfig> {
+    /// Returns the config, even if it is being deleted.
+    pub fn current(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
+        self.read(|configs| configs.values().next().cloned())
+    }
+
     /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing that `cleanup` removes.
     pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
-        let config = self.read(|configs| configs.values().next().cloned());
-        config.filter(|config| config.metadata.deletion_timestamp.is_none())
+        self.current()
+            .filter(|config| config.metadata.deletion_timestamp.is_none())
     }
 }
 
@@ -85,11 +90,6 @@ impl Caches {
     pub fn config(&self) -> Cache<SriovOperatorConfig> {
         let configs = Collection::of::<SriovOperatorConfig>(Some(&self.namespace)).required();
         self.get(configs.named(DEFAULT_CONFIG_NAME))
-    }
-
-    /// Returns the `SriovOperatorConfig` named `default`, if it exists.
-    pub fn default_config(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
-        self.config().get(&self.namespace, DEFAULT_CONFIG_NAME)
     }
 
     pub fn namespaces(&self) -> Cache<NamespaceSummary> {

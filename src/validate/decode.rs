@@ -2,10 +2,9 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use serde_path_to_error::{Path, Segment};
 
 use super::{subject::ValidationSubject, validation::Validation};
-use crate::{field_error::FieldError, text::json_error};
+use crate::{field_error::FieldError, field_error::decode_spec};
 
 impl ValidationSubject<'_> {
     /// Decodes the spec. Adds an error for each missing field of `required`, which contains names and descriptions, or an error
@@ -31,26 +30,8 @@ impl ValidationSubject<'_> {
             validation.add_errors(missing);
             return None;
         }
-        match serde_path_to_error::deserialize(spec) {
-            Ok(spec) => Some(spec),
-            Err(error) => {
-                let path = error.path().to_string();
-                let field = match path.as_str() {
-                    "." => "spec".to_owned(),
-                    path => format!("spec.{path}"),
-                };
-                let value = value_at(spec, error.path());
-                validation.add_error(FieldError::invalid(field, value, json_error(error.inner())));
-                None
-            }
-        }
+        decode_spec(spec)
+            .map_err(|error| validation.add_error(error))
+            .ok()
     }
-}
-
-fn value_at<'a>(value: &'a Value, path: &Path) -> Option<&'a Value> {
-    path.iter().try_fold(value, |value, segment| match segment {
-        Segment::Seq { index } => value.get(index),
-        Segment::Map { key } => value.get(key),
-        _ => None,
-    })
 }

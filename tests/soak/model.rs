@@ -304,7 +304,12 @@ impl Model {
         let pod = PodReview::new("default", &raw).context("the pod is invalid")?;
         let nads = KnownNads::listed(&nads, &nads);
         Ok(
-            match inject::decide(&pod, nads, &switches, inject::MULTUS_NAMESPACE) {
+            match inject::decide(
+                &pod,
+                nads,
+                &switches,
+                sriov_operator::settings::MULTUS_NAMESPACE,
+            ) {
                 Injection::Unchanged { warnings } => Outcome::Allowed {
                     changeable_parts: request.changeable_parts(&object),
                     warnings: sorted(warnings),

@@ -244,7 +244,8 @@ impl ClusterState {
 
 impl DaemonState {
     fn new(object: &Value) -> Option<Self> {
-        let state = SriovNetworkNodeState::deserialize(object).ok()?;
+        // Like the operator, the commands use a node state even if some of its fields cannot be decoded.
+        let state = SriovNetworkNodeState::deserialize(object).unwrap_or_default();
         Some(Self {
             summary: NodeStateSummary::of(object).ok()?,
             error: reported_error(&state).map(str::to_owned),

@@ -58,12 +58,6 @@ const AT_ONCE: usize = 16;
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// How long the command is silent while it waits for an operator.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The default durations of the operator's leader election.
-const ELECTION: LeaderElection = LeaderElection {
-    lease_duration: Duration::from_secs(15),
-    renew_deadline: Duration::from_secs(10),
-    retry_period: Duration::from_secs(2),
-};
 
 /// Delete what the operator deployed, even if no operator runs.
 ///

@@ -11,6 +11,7 @@ use crate::{
         check::input,
         file::{self, FileLimit},
     },
+    field_error::decode_spec,
     text::quote,
 };
 
@@ -49,8 +50,7 @@ impl ConfigFile {
         }
         let spec = match &config["spec"] {
             Value::Null => SriovOperatorConfigSpec::default(),
-            spec => serde_path_to_error::deserialize(spec)
-                .map_err(|error| anyhow::anyhow!("spec.{}: {}", error.path(), error.inner()))?,
+            spec => decode_spec(spec)?,
         };
         Ok(Self {
             namespace: text("namespace"),

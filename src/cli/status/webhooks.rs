@@ -16,6 +16,7 @@ use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::readable::{Readable, find},
+    cluster::label_selector::ParsedLabelSelector,
     k8s::pod::{has_labels, is_ready},
     render::Component,
     render::INJECTOR_SERVICE,
@@ -72,11 +73,11 @@ pub(crate) enum WebhookAccess {
 /// Returns the status of each webhook configuration.
 pub(crate) fn all(gathered: &StatusObjects) -> Vec<WebhookStatus> {
     let status = |configuration: WebhookConfiguration| {
-        let (component, service) = match configuration {
-            WebhookConfiguration::Injector => (Component::Injector, INJECTOR_SERVICE),
-            WebhookConfiguration::OperatorMutating | WebhookConfiguration::OperatorValidating => {
-                (Component::OperatorWebhook, OPERATOR_SERVICE)
-            }
+        let component = configuration.component();
+        let service = if component == Component::Injector {
+            INJECTOR_SERVICE
+        } else {
+            OPERATOR_SERVICE
         };
         let live = find(&gathered.configurations, &configuration);
         WebhookStatus {
@@ -190,16 +191,13 @@ fn has_ingress_limit(policy: &NetworkPolicySpec) -> bool {
         .is_none_or(|types| types.iter().any(|type_| type_ == "Ingress"))
 }
 
-/// Returns whether a policy selects the pod by labels alone. Policies with other expressions count as not selecting it.
 fn selects(policy: &NetworkPolicySpec, pod: &Pod) -> bool {
-    let selector = policy.pod_selector.clone().unwrap_or_default();
-    let labels = pod.metadata.labels.clone().unwrap_or_default();
-    selector.match_expressions.is_none_or(|all| all.is_empty())
-        && selector
-            .match_labels
-            .iter()
-            .flatten()
-            .all(|(key, value)| labels.get(key) == Some(value))
+    // The selector of a pool has the same fields.
+    let selector =
+        serde_json::from_value(serde_json::json!(policy.pod_selector)).unwrap_or_default();
+    let selector = ParsedLabelSelector::parse("spec.podSelector", Option::as_ref(&selector));
+    let label = |key: &str| pod.metadata.labels.as_ref()?.get(key).map(String::as_str);
+    selector.is_ok_and(|selector| selector.matches(label))
 }
 
 fn has_port(rule: &NetworkPolicyIngressRule, port: Option<i32>) -> bool {
@@ -259,6 +257,10 @@ mod tests {
         let usual = json!({});
         let alone = std::slice::from_ref(&limited);
         assert_eq!(access(&usual, alone), WebhookAccess::Limited);
+        let mut by_expression = limited.clone();
+        by_expression["podSelector"] =
+            json!({ "matchExpressions": [{ "key": "name", "operator": "Exists" }] });
+        assert_eq!(access(&usual, &[by_expression]), WebhookAccess::Limited);
         assert_eq!(access(&on_host, alone), WebhookAccess::Everyone);
         assert_eq!(access(&usual, &[]), WebhookAccess::Everyone);
         assert_eq!(

@@ -9,7 +9,7 @@ use super::{
     key::{ConfigKey, add_all},
 };
 use crate::{
-    api::{Condition, DEFAULT_CONFIG_NAME, SriovOperatorConfig},
+    api::{Condition, SriovOperatorConfig},
     cluster::Nodes,
     controllers::{ControllerContext, ControllerInputs},
     settings::ClusterType,
@@ -101,7 +101,7 @@ impl ConfigCaches {
         if !self.config.health().is_filled() {
             return ConfigGoal::Unknown;
         }
-        let Some(config) = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME) else {
+        let Some(config) = self.config.current() else {
             return ConfigGoal::Remove(None);
         };
         let namespace = self.namespace();

@@ -51,7 +51,6 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    api::DEFAULT_CONFIG_NAME,
     cluster::drain_timeout::TimeoutAction,
     drain::{CordonAction, DrainRequest, DrainStep, STATE, next, protocol},
     k8s::{call::CallSlots, events::Reason},
@@ -419,7 +418,7 @@ impl DrainController {
         let outcome = stalled
             .check_in
             .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter);
-        let config = self.caches.config.get(&self.namespace, DEFAULT_CONFIG_NAME);
+        let config = self.caches.config.current();
         let Some(config) = config else {
             return Ok(outcome);
         };

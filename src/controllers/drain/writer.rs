@@ -30,6 +30,7 @@ use crate::{
         call::CallSlots,
     },
     stores::{Cached, MachinePool, NodeStateSummary, NodeSummary, OPERATOR},
+    time::annotation_text,
 };
 
 /// How long the API server may take to write the start of a drain. The next leader starts no drain before this time is over.
@@ -292,7 +293,7 @@ impl DrainWriter {
 
 /// Returns the time in the format of an annotation.
 fn time_now() -> String {
-    Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
+    annotation_text(Timestamp::now())
 }
 
 /// Returns a merge patch of annotations that fails if the object is not the version that the operator read.

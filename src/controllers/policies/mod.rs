@@ -318,7 +318,7 @@ impl PolicyController {
         }
         for pool in self.pools.node_pools() {
             let stored = self.pools.get(&self.namespace, pool.name());
-            if let (Some(error), Some(stored)) = (pool.selector_error(), stored) {
+            if let (Some(error), Some(stored)) = (pool.selector_problem(), stored) {
                 let about =
                     ResourceRef::new(POOL, &self.namespace, pool.name(), &stored.uid).for_events();
                 self.events

@@ -199,7 +199,8 @@ impl PluginPatch {
                     terse,
                     restart,
                 } => {
-                    let text = if size > TERSE_FROM { terse } else { full };
+                    let is_large = size > TERSE_FROM || full.len() > MAX_NODE_BYTES;
+                    let text = if is_large { terse } else { full };
                     let then = size.saturating_sub(was) + node.len() + text.len();
                     let is_full = then > MAX_BYTES && then > size;
                     if is_full || text.len() > MAX_NODE_BYTES {
@@ -306,6 +307,23 @@ mod tests {
         let change = PluginPatch::new(None, &edits);
         assert_eq!(json!(change.left_out), json!(["a"]));
         assert_eq!(json!(change.data), json!({"b": "1"}));
+    }
+
+    #[test]
+    fn a_large_node_gets_the_short_format() {
+        let action = EditAction::Put {
+            full: "x".repeat(MAX_NODE_BYTES + 1),
+            terse: "1".into(),
+            restart: false,
+        };
+        let edits = [PluginEdit {
+            node: "a".into(),
+            action,
+        }];
+        assert_eq!(
+            json!(PluginPatch::new(None, &edits).data),
+            json!({"a": "1"})
+        );
     }
 
     #[test]

@@ -24,6 +24,7 @@ use crate::{
     render::DEVICE_PLUGIN,
     stores::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
     text::json_error,
+    time::annotation_text,
 };
 
 /// Why the objects of a node could not be written.
@@ -156,7 +157,7 @@ impl NodeWriter {
         until: Timestamp,
     ) -> Result<(), Error> {
         info!(node, %until, "keeping the node state although the node does not run the config daemon");
-        let until = until.strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+        let until = annotation_text(until);
         let patch = json!({
             "metadata": {
                 "uid": state.uid, "resourceVersion": state.version.to_string(), "annotations": { KEEP_UNTIL: until },

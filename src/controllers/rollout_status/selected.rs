@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
+    api::node_policy::DEFAULT_POLICY_NAME,
     cluster::{Cluster, Node, ParsedPolicy},
     controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
@@ -98,7 +98,7 @@ impl RolloutStatusController {
             self.selection(selected.map(Node::name))
         });
         let selection = StatusSelection {
-            invalid: nodes.selector_error(),
+            invalid: nodes.selector_problem(),
             ..selection
         };
         let written = self.write(key, &POOL, name, &pool, &pool.status, &selection);
@@ -211,7 +211,7 @@ impl RolloutStatusController {
 
     /// Returns the error in the config that stops the operator from changing nodes.
     fn config_error(&self) -> Option<String> {
-        let config = self.config.get(&self.namespace, DEFAULT_CONFIG_NAME)?;
+        let config = self.config.current()?;
         let error = daemon_selector(&config).err()?;
         Some(format!("SriovOperatorConfig {error}"))
     }

@@ -12,6 +12,7 @@ use std::{
 use serde::{Deserialize, Deserializer};
 
 use crate::{
+    cluster::pool::selecting_pools,
     cluster::pool::{Pool, WITHOUT_POOL},
     field_error::FieldError,
 };
@@ -334,9 +335,7 @@ pub(super) fn selecting_groups<'l>(
     pools: &[Pool],
     label: impl Fn(&str) -> Option<&'l str>,
 ) -> Vec<usize> {
-    let selects = |pool: &Pool| pool.selects(&label);
-    let selecting = pools.iter().enumerate().filter(|(_, pool)| selects(pool));
-    let groups: Vec<usize> = selecting.map(|(index, _)| index).collect();
+    let groups = selecting_pools(pools, label);
     if groups.is_empty() {
         vec![pools.len()]
     } else {

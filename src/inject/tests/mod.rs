@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::field_error::join_errors;
+use crate::{field_error::join_errors, settings::MULTUS_NAMESPACE};
 
 /// The NADs and switches of a small cluster, and the namespace of new pods.
 struct World {

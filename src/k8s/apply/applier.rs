@@ -180,7 +180,7 @@ impl Applier {
                 let patch = full_adoption(&live.metadata).ok_or(error)?;
                 info!(%object, "removing the fields of other field managers, because they make the object invalid");
                 self.calls.adopt(object, patch).await?;
-                self.calls.apply(object, rendering).await?
+                self.calls.apply(object, &guarded).await?
             }
             (answer, _) => answer?,
         };

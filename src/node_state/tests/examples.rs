@@ -381,7 +381,7 @@ fn problems_name_the_fields_without_an_effect() {
         (
             whole("10/a", 0, "r", none()),
             false,
-            Some("spec.numVfs is 0"),
+            Some("spec.numVfs: Invalid value: 0"),
         ),
         (
             policy("10/a", json!({}), 4, "r", none()),
@@ -391,7 +391,7 @@ fn problems_name_the_fields_without_an_effect() {
         (
             whole("10/a", 4, "", none()),
             false,
-            Some("spec.resourceName \"\" must not be empty"),
+            Some("spec.resourceName: Invalid value: \"\": must not be empty"),
         ),
         (
             whole("10/a", 4, "a.b", none()),

@@ -86,7 +86,13 @@ async fn read_networks(
     let mut different = selected.clone();
     different.sort_unstable();
     different.dedup();
-    different.truncate(MAX_NETWORKS);
+    if different.len() > MAX_NETWORKS {
+        reader.record(format!(
+            "networks: only the first {MAX_NETWORKS} of {} were read",
+            different.len()
+        ));
+        different.truncate(MAX_NETWORKS);
+    }
     let nads = different.into_iter().map(|key| async move {
         let nad = read_nad(reader, &key.0, &key.1, injector).await;
         (key, nad)
