@@ -75,8 +75,8 @@ impl Default for ReviewLimits {
     fn default() -> Self {
         Self {
             review_bytes: 7 * 1024 * 1024,
-            body_bytes: 256 * 1024 * 1024,
-            response_bytes: 64 * 1024 * 1024,
+            body_bytes: 64 * 1024 * 1024,
+            response_bytes: 16 * 1024 * 1024,
             body_time: Duration::from_secs(10),
             reviews: 1000,
         }

@@ -2,6 +2,10 @@
 
 use crate::json_scan::Scanner;
 
+/// The most values of a part of a pod that the injector reads. A value needs up to 16 times the memory of its text, and a pod with more
+/// values hardly fits into etcd.
+pub(super) const MAX_POD_VALUES: usize = 200_000;
+
 /// The members of a JSON object: their names, and the JSON texts of their values.
 #[derive(Debug, Default)]
 pub(super) struct JsonObject<'a>(Vec<(&'a str, &'a str)>);
@@ -15,7 +19,7 @@ impl<'a> JsonObject<'a> {
         let mut members = Vec::new();
         scanner.members(|name, scanner| {
             members.push((name, scanner.value()?));
-            Some(())
+            (members.len() <= MAX_POD_VALUES).then_some(())
         })?;
         Some(Some(Self(members)))
     }

@@ -2,10 +2,10 @@
 
 use std::{borrow::Cow, fmt};
 
-use super::json_object::JsonObject;
+use super::json_object::{JsonObject, MAX_POD_VALUES};
 use crate::{
     field_error::FieldError,
-    json_scan::{Scanner, set_once, string},
+    json_scan::{Scanner, has_more_values, set_once, string},
 };
 
 /// The most entries of `containers` and of `initContainers`. No node can run more, and each container makes the patch longer.
@@ -25,6 +25,10 @@ pub(super) struct PodSpecParts<'a> {
 
 impl<'a> PodSpecParts<'a> {
     pub(super) fn read(text: &'a str) -> Result<Self, FieldError> {
+        if has_more_values(text, MAX_POD_VALUES) {
+            let detail = format!("must have at most {MAX_POD_VALUES} values");
+            return Err(FieldError::forbidden("spec", detail));
+        }
         let (mut node_selector, mut volumes) = (None, None);
         let (mut containers, mut init_containers) = (None, None);
         let mut field = "";

@@ -55,6 +55,15 @@ fn a_pod_with_too_many_containers_is_denied() {
 }
 
 #[test]
+fn a_pod_with_too_many_values_is_denied() {
+    let spec = json!({"containers": [{"volumeMounts": vec![json!({}); 100_000]}]});
+    let denied = World::new().denied(&pod_with("foo", &spec));
+    assert_eq!(denied, "spec: Forbidden: must have at most 200000 values");
+    let labels = format!(r#"{{"labels":{{{}"a":""}}}}"#, r#""a":"","#.repeat(200_000));
+    assert!(PodReview::from_parts("a", Some(&labels), None).is_err());
+}
+
+#[test]
 fn a_pod_without_containers_is_allowed_because_the_api_server_denies_it() {
     let world = World::new().selecting("sel", "a=b");
     for spec in [
