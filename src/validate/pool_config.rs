@@ -19,6 +19,7 @@ use crate::{
     field_error::FieldError,
     names::check_dns_subdomain,
     rollout_plan::{AffectedNodes, NodeChange, NodeEffect},
+    text::{non_empty, quote},
 };
 
 /// The most nodes that are compared with a pool, so that the review stays fast in a large cluster.
@@ -36,6 +37,7 @@ pub(crate) fn validate(
     subject.warn_outside_operator_namespace("pools", settings, validation);
     if let Some(name) = spec.offload_pool() {
         check_offload_pool(name, validation);
+        warn_about_ignored_mode(&spec, validation);
         let excluded = [
             ("spec.maxUnavailable", spec.max_unavailable.is_some()),
             ("spec.nodeSelector", spec.node_selector.is_some()),
@@ -121,6 +123,16 @@ fn check_offload_pool(name: &str, validation: &mut Validation) {
             field,
             name,
             "must be the name of a MachineConfigPool: lower-case letters, digits, '-' and '.'",
+        ));
+    }
+}
+
+/// Warns if a pool with OVS hardware offload sets an RDMA mode. Such a pool selects no node itself, so no node gets the mode.
+fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut Validation) {
+    if let Some(mode) = non_empty(spec.rdma_mode.as_ref()) {
+        validation.add_warning(format!(
+            "spec.rdmaMode: {} has no effect together with ovsHardwareOffloadConfig; set it in another pool that selects the nodes",
+            quote(mode)
         ));
     }
 }

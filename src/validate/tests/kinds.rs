@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::support::{TestObject, assert_allowed, assert_denied, rules, world};
+use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
 use crate::validate::ResourceKind;
 
 /// Returns a spec that the CRD allows and the webhook denies.
@@ -98,6 +98,33 @@ fn pools_without_effect_cause_a_warning() {
         &elsewhere.validation(&world(), &rules()),
         &["metadata.namespace: pools outside namespace"],
     );
+}
+
+#[test]
+fn an_rdma_mode_with_hardware_offload_causes_a_warning() {
+    let with = |spec: Value| {
+        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&world(), &rules())
+    };
+    let offload = json!({"name": "worker"});
+    for mode in ["shared", "exclusive"] {
+        let validation = with(json!({"ovsHardwareOffloadConfig": offload, "rdmaMode": mode}));
+        let warning = format!(
+            "spec.rdmaMode: \"{mode}\" has no effect together with ovsHardwareOffloadConfig"
+        );
+        assert_allowed(&validation, &[&warning]);
+        assert_eq!(validation.warnings().len(), 1, "no node restarts");
+    }
+    for effective in [
+        json!({"rdmaMode": "exclusive"}),
+        json!({"ovsHardwareOffloadConfig": offload}),
+        // Without a name, there is no hardware offload, and the mode applies.
+        json!({"ovsHardwareOffloadConfig": {}, "rdmaMode": "exclusive"}),
+        json!({"ovsHardwareOffloadConfig": {"name": ""}, "rdmaMode": "exclusive"}),
+    ] {
+        let validation = with(effective);
+        assert_allowed(&validation, &[]);
+        assert_no_warnings(&validation);
+    }
 }
 
 #[test]
