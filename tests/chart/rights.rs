@@ -559,6 +559,13 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
         "only register webhooks of its own namespace",
     )?;
 
+    let system_pods = with(&|webhook| webhook["namespaceSelector"] = json!({}));
+    let running_pods = with(&|webhook| webhook["rules"][0]["operations"] = json!(["*"]));
+    for patch in [system_pods, running_pods] {
+        let answer = operator.merge(MUTATING, name, &patch).await;
+        is_denied(answer, "for new pods outside of kube-system")?;
+    }
+
     // Another account with the role of the operator could register them.
     let group = "rbac.authorization.k8s.io";
     let name = "sriov-operator-metrics-exporter";

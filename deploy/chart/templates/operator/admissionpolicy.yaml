@@ -33,6 +33,16 @@ spec:
         rule.resources == ['pods'] || rule.apiGroups == ['sriovnetwork.openshift.io']))
       message: the operator can only register webhooks for pods and for SR-IOV resources
       reason: Forbidden
+    # A webhook can give a pod any ServiceAccount of its namespace, and some of those in kube-system can change roles.
+    - expression: >-
+        variables.isUnchanged || object.?webhooks.orValue([]).all(webhook,
+        webhook.?rules.orValue([]).all(rule, rule.resources != ['pods']) ||
+        (webhook.rules.all(rule, rule.operations == ['CREATE']) &&
+        webhook.?namespaceSelector.?matchExpressions.orValue([]).exists(requirement,
+        requirement.key == 'kubernetes.io/metadata.name' && requirement.operator == 'NotIn' &&
+        'kube-system' in requirement.?values.orValue([]))))
+      message: the operator can only register webhooks for new pods outside of kube-system
+      reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
