@@ -4,8 +4,8 @@
 use std::fmt::Debug;
 
 use kube::{
-    Api, Resource, ResourceExt,
-    api::{ListParams, ObjectMeta, Patch},
+    Api, Resource,
+    api::{ObjectMeta, Patch},
     core::NamespaceResourceScope,
 };
 use serde::de::DeserializeOwned;
@@ -17,9 +17,12 @@ use crate::{
         SriovNetworkPoolConfig,
     },
     cli::output,
+    json_scan::member,
     k8s::{
         apply::{FinalizerChange, Finalizers},
         call::{CallError, call, found},
+        collection::Collection,
+        object::RawObject,
     },
 };
 
@@ -46,32 +49,29 @@ impl Cleaner {
             + DeserializeOwned,
     {
         let kind = K::kind(&());
-        let everywhere: Api<K> = Api::all(self.client.clone());
-        let params = ListParams::default();
-        let objects = match call("list", K::plural(&()), everywhere.list_metadata(&params)).await {
+        let objects = match self.list::<K>(None).await {
             Err(error) if error.is_forbidden() => {
                 let namespace = &self.namespace;
                 output::print_progress(format_args!(
                     "skipped: {kind} objects outside of {namespace}, because you have no right to list them"
                 ));
-                let own: Api<K> = self.namespaced();
-                call("list", K::plural(&()), own.list_metadata(&params)).await
+                self.list::<K>(Some(namespace)).await
             }
             other => other,
         };
         let objects = match objects {
-            Ok(objects) => objects.items,
+            Ok(objects) => objects,
             Err(error) if error.is_unknown_kind() => return,
             Err(error) => return self.problems.push(error.into()),
         };
         for object in objects {
-            let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
+            let (name, namespace) = (
+                object.name.clone().unwrap_or_default(),
+                object.namespace.clone().unwrap_or_default(),
+            );
             let what = format!("{kind} {namespace}/{name}");
             let api: Api<K> = Api::namespaced(self.client.clone(), &namespace);
-            match self
-                .remove_from(&api, &what, object.metadata, finalizer)
-                .await
-            {
+            match self.remove_from(&api, &what, object, finalizer).await {
                 Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
                 // Otherwise, a user could make each uninstallation fail.
@@ -83,6 +83,31 @@ impl Cleaner {
                 Err(error) => self.problems.push(error.into()),
             }
         }
+    }
+
+    /// Lists the objects with finalizers. Keeps only a part of their metadata, because users can create very large objects.
+    async fn list<K: Resource<DynamicType = ()>>(
+        &self,
+        namespace: Option<&str>,
+    ) -> Result<Vec<ObjectMeta>, CallError> {
+        let mut found = Vec::new();
+        let collection = Collection::of::<K>(namespace)
+            .metadata_only()
+            .in_small_pages();
+        let keep = |page: Vec<RawObject>| {
+            let all = page
+                .iter()
+                .filter_map(|object| serde_json::from_str(member(&object.text, "metadata")?).ok());
+            let with_finalizers = all.filter(|metadata: &ObjectMeta| metadata.finalizers.is_some());
+            found.extend(with_finalizers.map(|metadata| ObjectMeta {
+                annotations: None,
+                labels: None,
+                managed_fields: None,
+                ..metadata
+            }));
+        };
+        collection.list(&self.client, keep).await?;
+        Ok(found)
     }
 
     /// Removes the finalizer from one object. Returns false if the object does not have it.

@@ -303,7 +303,10 @@ mod tests {
     #[test]
     fn one_node_cannot_fill_the_map() {
         let long = "x".repeat(MAX_NODE_BYTES + 1);
-        let edits = [put("a", &long, true), put("b", "1", false)];
+        let edits = [
+            PluginEdit::put("a", long.clone(), long, true),
+            put("b", "1", false),
+        ];
         let change = PluginPatch::new(None, &edits);
         assert_eq!(json!(change.left_out), json!(["a"]));
         assert_eq!(json!(change.data), json!({"b": "1"}));
@@ -311,15 +314,7 @@ mod tests {
 
     #[test]
     fn a_large_node_gets_the_short_format() {
-        let action = EditAction::Put {
-            full: "x".repeat(MAX_NODE_BYTES + 1),
-            terse: "1".into(),
-            restart: false,
-        };
-        let edits = [PluginEdit {
-            node: "a".into(),
-            action,
-        }];
+        let edits = [put("a", &"x".repeat(MAX_NODE_BYTES + 1), false)];
         assert_eq!(
             json!(PluginPatch::new(None, &edits).data),
             json!({"a": "1"})
