@@ -132,7 +132,7 @@ impl Evictions {
                 },
             };
         }
-        let mut pods = Vec::new();
+        let (mut pods, mut unclear) = (Vec::new(), Vec::new());
         for pod in self.pods.list() {
             if !is_evicted(pod.view(false), request, prefix) {
                 continue;
@@ -145,12 +145,16 @@ impl Evictions {
                 }
                 // Only this pod has to wait. The next attempt reads the DaemonSet again.
                 Err(error) => {
-                    self.attempts.insert(pod.uid.clone(), Instant::now());
+                    unclear.push(pod.uid.clone());
                     self.denials.insert(pod.uid.clone(), error.to_string());
                 }
             }
             pods.push(pod);
         }
+        // After all requests, because a slow one takes longer than the pause between two attempts.
+        let now = Instant::now();
+        self.attempts
+            .extend(unclear.into_iter().map(|uid| (uid, now)));
         let present: BTreeSet<Box<str>> = pods.iter().map(|pod| pod.uid.clone()).collect();
         let left = self.rounds.remaining(&present);
         pods.retain(|pod| left.contains(&pod.uid));
@@ -355,6 +359,24 @@ mod tests {
             panic!("the drain reports no reason");
         };
         assert!(reason.unwrap().starts_with("failed to list pods"));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn no_pod_is_evicted_while_its_daemon_set_cannot_be_read() {
+        let api = FakeApi::default();
+        for name in ["a", "b"] {
+            let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": name, "uid": "o", "controller": true});
+            api.put("/api/v1/pods", json!({
+                "metadata": {"name": name, "namespace": "ns", "uid": name, "ownerReferences": [owner]},
+                "spec": {"containers": []},
+            }));
+        }
+        let (calls, mut evictions) = started(&api).await;
+        api.set_silent(true);
+        evictions
+            .advance(&calls, DrainRequest::Reboot, "openshift.io", None)
+            .await;
+        assert_eq!(api.requests("eviction"), [""; 0]);
     }
 
     async fn started(api: &FakeApi) -> (PodCalls, Evictions) {
