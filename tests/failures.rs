@@ -68,6 +68,9 @@ async fn a_failure_affects_one_component_is_named_and_recovers_without_a_restart
     for object in &unmanaged {
         stored.push(scene.admin().create(object).await?);
     }
+    let mut old_role = of_a_user(ROLE, "sriov-plugin", &json!({}));
+    old_role["metadata"]["labels"] = json!({ "app.kubernetes.io/managed-by": "sriov-operator" });
+    scene.admin().create(&old_role).await?;
     scene.admin().create(&unanswered_webhook()).await?;
     scene.operator.start()?;
     scene.configure(&both_webhooks()).await?;
@@ -112,6 +115,8 @@ async fn a_failure_affects_one_component_is_named_and_recovers_without_a_restart
         Ok(())
     })
     .await?;
+    // The device plugin needs its old rights until its new objects exist.
+    scene.admin().must_get(ROLE, "sriov-plugin").await?;
 
     // The other webhook is deleted, and the next retry succeeds.
     scene.admin().delete(VALIDATING, "policy-engine").await?;
@@ -135,6 +140,7 @@ async fn a_failure_affects_one_component_is_named_and_recovers_without_a_restart
             .delete(kind, text(object, "/metadata/name"))
             .await?;
     }
+    scene.is_deleted(ROLE, "sriov-plugin").await?;
     a_missing_right_is_named_until_it_is_granted(&scene).await?;
     an_admission_policy_denies_an_object_until_it_is_deleted(&scene).await?;
     scene.is_ready().await?;

@@ -160,7 +160,7 @@ impl ComponentDeployer {
         if let Some(note) = &webhook.unreachable {
             self.events.record(config, Reason::WebhookUnreachable, note);
         }
-        let (mut kept, mut has_created) = (Vec::new(), false);
+        let (mut kept, mut has_created, mut has_failed) = (Vec::new(), false, false);
         let once = rendered.created_once.into_iter();
         let objects = rendered.objects.into_iter().map(|object| (object, false));
         for (object, once) in once.map(|object| (object, true)).chain(objects) {
@@ -179,11 +179,13 @@ impl ComponentDeployer {
                     self.applier.apply_to(&object, version).await
                 };
                 has_created |= matches!(applied, Ok(ApplyOutcome::Created));
+                has_failed |= !matches!(applied, Ok(_) | Err(Error::UnknownKind(_)));
                 self.record_apply(config, component, &reference, applied, report);
             }
             kept.push(reference);
         }
-        if webhook.can_delete_old_objects() {
+        // Without its new binding, a component still needs the old one.
+        if !has_failed && webhook.can_delete_old_objects() {
             self.delete_unrendered(component, &kept, report).await;
         }
         has_created

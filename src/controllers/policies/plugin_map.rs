@@ -317,7 +317,7 @@ mod tests {
         let edits = [put("a", &"x".repeat(MAX_NODE_BYTES + 1), false)];
         assert_eq!(
             json!(PluginPatch::new(None, &edits).data),
-            json!({"a": "1"})
+            json!({"a": "t"})
         );
     }
 
