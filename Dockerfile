@@ -1,4 +1,3 @@
-# syntax=docker/dockerfile:1
 #
 # The image of sriov-operator: one binary on glibc, without shell or package manager, as user 65532.
 #

@@ -100,12 +100,39 @@ jobs:
           TARGET: ${{ matrix.target }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
-          name: binary-${{ matrix.target }}
+          name: files-${{ matrix.target }}
           path: target/release-files/*.tar.gz
           if-no-files-found: error
 
+  # This job runs the build scripts of tools, so it can neither sign nor publish.
+  manifests:
+    needs: [version, image]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: stable
+          cache: false
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - run: |
+          deploy/release.sh image "$IMAGE"
+          deploy/release.sh manifests
+        env:
+          IMAGE: ${{ needs.version.outputs.registry }}/sriov-operator:${{ needs.version.outputs.version }}@${{ needs.image.outputs.digest }}
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: files-manifests
+          path: target/release-files/*
+          if-no-files-found: error
+
   publish:
-    needs: [version, image, binaries]
+    needs: [version, binaries, manifests]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -123,15 +150,9 @@ jobs:
           cache: false
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          pattern: binary-*
+          pattern: files-*
           path: target/release-files
           merge-multiple: true
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
-      - run: |
-          deploy/release.sh image "$IMAGE"
-          deploy/release.sh manifests
-        env:
-          IMAGE: ${{ needs.version.outputs.registry }}/sriov-operator:${{ needs.version.outputs.version }}@${{ needs.image.outputs.digest }}
       - uses: docker/login-action@4907a6ddec9925e35a0a9e82d7399ccc52663121 # v4.1.0
         with:
           registry: ghcr.io
