@@ -5,6 +5,8 @@
 //! | --- | --- | --- |
 //! | the node state is not yet compared with the policies | `policies` | `rollout_status` |
 //! | an administrator holds the change | `policies` | `rollout_status` |
+//! | another field manager keeps changing the node state | `policies` | `rollout_status` |
+//! | many nodes wait for their spec | `policies` | `rollout_status` |
 //! | the drain request can be for an earlier spec | `policies` | `drain` |
 //! | the drain is blocked | `drain` | `rollout_status` |
 //!
