@@ -1,4 +1,3 @@
-#
 # The image of sriov-operator: one binary on glibc, without shell or package manager, as user 65532.
 #
 #   make image                                                          for this machine
