@@ -1165,7 +1165,7 @@ spec:
         scope: "*"
   matchConditions:
     - name: is-operator
-      expression: request.userInfo.username == 'system:serviceaccount:sriov-network-operator:sriov-network-operator'
+      expression: "request.userInfo.username in ['system:serviceaccount:sriov-network-operator:sriov-network-operator', 'system:serviceaccount:sriov-network-operator:sriov-network-operator-cleanup']"
   variables:
     # The operator repairs a changed configuration in two steps. The first one does not change the webhooks yet.
     - name: isUnchanged
@@ -1216,7 +1216,7 @@ spec:
         scope: "*"
   matchConditions:
     - name: is-operator
-      expression: request.userInfo.username == 'system:serviceaccount:sriov-network-operator:sriov-network-operator'
+      expression: "request.userInfo.username in ['system:serviceaccount:sriov-network-operator:sriov-network-operator', 'system:serviceaccount:sriov-network-operator:sriov-network-operator-cleanup']"
   validations:
     - expression: >-
         object.roleRef.name in ["sriov-operator-device-plugin","sriov-operator-injector","sriov-operator-metrics-exporter","sriov-operator-prometheus","sriov-operator-webhook","system:auth-delegator"]
@@ -1226,7 +1226,7 @@ spec:
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
-# Services of the webhooks, where the calls of the API server would fail.
+# Services of the webhooks, where the calls of the API server would fail, or answer `kubectl exec` for the Deployment.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1253,6 +1253,7 @@ spec:
   validations:
     - expression: >-
         object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
+        object.metadata.?labels['name'].orValue('') != 'sriov-network-operator' &&
         !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
       message: a node cannot create pods with the labels of the webhook servers
       reason: Forbidden

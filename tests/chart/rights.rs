@@ -614,6 +614,7 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
     };
     for (label, value) in [
         ("app.kubernetes.io/name", "sriov-operator"),
+        ("name", "sriov-network-operator"),
         ("app", "operator-webhook"),
         ("app", "network-resources-injector"),
     ] {

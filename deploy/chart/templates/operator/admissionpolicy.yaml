@@ -1,3 +1,6 @@
+{{- /* During an uninstallation, the cleanup has the roles of the operator. */ -}}
+{{- $prefix := printf "system:serviceaccount:%s:" .Release.Namespace -}}
+{{- $isOperator := printf "request.userInfo.username in ['%s%s', '%s%s']" $prefix (include "sriov-operator.fullname" .) $prefix (include "sriov-operator.cleanupName" .) -}}
 # Webhooks see and change the objects that they are called for. With this policy, the token of the operator cannot register a
 # webhook for other resources, such as Secrets, or one outside of the operator's namespace.
 apiVersion: admissionregistration.k8s.io/v1
@@ -17,7 +20,7 @@ spec:
         scope: "*"
   matchConditions:
     - name: is-operator
-      expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "sriov-operator.fullname" . }}'
+      expression: {{ $isOperator | quote }}
   variables:
     # The operator repairs a changed configuration in two steps. The first one does not change the webhooks yet.
     - name: isUnchanged
@@ -74,7 +77,7 @@ spec:
         scope: "*"
   matchConditions:
     - name: is-operator
-      expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "sriov-operator.fullname" . }}'
+      expression: {{ $isOperator | quote }}
   validations:
     - expression: >-
         object.roleRef.name in {{ include "sriov-operator.boundRoles" . }}
@@ -92,7 +95,7 @@ spec:
   validationActions: [Deny]
 ---
 # A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
-# Services of the webhooks, where the calls of the API server would fail.
+# Services of the webhooks, where the calls of the API server would fail, or answer `kubectl exec` for the Deployment.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -117,6 +120,7 @@ spec:
   validations:
     - expression: >-
         object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
+        object.metadata.?labels['name'].orValue('') != 'sriov-network-operator' &&
         !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
       message: a node cannot create pods with the labels of the webhook servers
       reason: Forbidden
