@@ -43,6 +43,7 @@ pub(crate) struct Pod {
 pub(crate) struct ServiceProxy {
     pods: Arc<Mutex<Vec<Pod>>>,
     probe_period: Arc<Mutex<Duration>>,
+    ready: watch::Receiver<Vec<Pod>>,
     _tasks: JoinSet<()>,
 }
 
@@ -80,10 +81,11 @@ impl ServiceProxy {
         let (ready, receiver) = watch::channel(Vec::new());
         let probe_period = Arc::new(Mutex::new(every));
         tasks.spawn(probe(Arc::clone(&pods), ready, Arc::clone(&probe_period)));
-        tasks.spawn(run(client, receiver));
+        tasks.spawn(run(client, receiver.clone()));
         Self {
             pods,
             probe_period,
+            ready: receiver,
             _tasks: tasks,
         }
     }
@@ -96,6 +98,11 @@ impl ServiceProxy {
     /// Adds a replica.
     pub(crate) fn add(&self, pod: Pod) {
         lock(&self.pods).push(pod);
+    }
+
+    /// Returns true if the last probe of the replica with this address has succeeded.
+    pub(crate) fn is_ready(&self, ip: Ipv4Addr) -> bool {
+        self.ready.borrow().iter().any(|pod| pod.ip == ip)
     }
 
     /// Removes the replica with this address. Its connections stay open.
@@ -183,25 +190,33 @@ async fn probe(
     period: Arc<Mutex<Duration>>,
 ) {
     while !ready_pods.is_closed() {
-        let pods = lock(&pods).clone();
-        let probes = pods.iter().map(async |pod| {
-            let ready = pod.probe.ready().await;
-            if let Err(error) = &ready
-                && ready_pods.borrow().iter().any(|before| before.ip == pod.ip)
-            {
-                eprintln!("service proxy: {} is not ready any more: {error:#}", pod.ip);
-            }
-            ready.is_ok()
-        });
-        let ready = futures::future::join_all(probes).await;
-        let pods = pods.into_iter().zip(ready);
-        ready_pods.send_replace(
-            pods.filter_map(|(pod, ready)| ready.then_some(pod))
-                .collect(),
-        );
+        let (mut ready, has_lost_one) = probe_all(&pods, &ready_pods).await;
+        // A test stops a replica as soon as the next one is ready, which can happen between two probes of one round.
+        if has_lost_one {
+            ready = probe_all(&pods, &ready_pods).await.0;
+        }
+        ready_pods.send_replace(ready);
         let period = *lock(&period);
         tokio::time::sleep(period).await;
     }
+}
+
+/// Returns the ready pods, and whether one of those that were ready `before` is not ready any more.
+async fn probe_all(pods: &Mutex<Vec<Pod>>, before: &watch::Sender<Vec<Pod>>) -> (Vec<Pod>, bool) {
+    let pods = lock(pods).clone();
+    let answers = futures::future::join_all(pods.iter().map(|pod| pod.probe.ready())).await;
+    let (mut ready, mut has_lost_one) = (Vec::new(), false);
+    for (pod, answer) in pods.into_iter().zip(answers) {
+        match answer {
+            Ok(()) => ready.push(pod),
+            Err(error) if before.borrow().iter().any(|known| known.ip == pod.ip) => {
+                eprintln!("service proxy: {} is not ready any more: {error:#}", pod.ip);
+                has_lost_one = true;
+            }
+            Err(_) => {}
+        }
+    }
+    (ready, has_lost_one)
 }
 
 /// Updates the target of each forwarder.

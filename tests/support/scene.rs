@@ -146,6 +146,11 @@ impl Scene {
         let mut workload = self.cluster.pod_of(&daemon_set, number).await?;
         self.proxy.add(workload.pod());
         workload.ready().await?;
+        eventually(PATIENCE, "the proxy to know the pod", async || {
+            ensure!(self.proxy.is_ready(workload.pod().ip), "it is not ready");
+            Ok(())
+        })
+        .await?;
         let status = json!({
             "currentNumberScheduled": 1,
             "desiredNumberScheduled": 1,
