@@ -36,6 +36,8 @@ const MAX_NIC_TEXT: usize = 127;
 pub struct NodeStateSummary {
     /// The NICs that the node reports, by PCI address.
     pub nics: Arc<[Nic]>,
+    /// The config daemon is configuring the node. Unlike `report`, this does not change when the operator writes a new spec.
+    pub is_in_progress: bool,
     /// When the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, because the node reports too many or too long names.
@@ -209,6 +211,7 @@ impl NodeStateSummary {
             }
         }
         Ok(Self {
+            is_in_progress: matches!(report, DaemonReport::InProgress(_)),
             unfinished_since: metadata.last_change().filter(|_| is_unfinished),
             generation: metadata.generation,
             conditions: StoredConditions::new(&status.conditions, metadata.applied()),
@@ -234,6 +237,7 @@ impl NodeStateSummary {
     pub fn created(written: WrittenState) -> Self {
         Self {
             nics: Arc::default(),
+            is_in_progress: false,
             unfinished_since: None,
             ignored_nics: 0,
             written,
@@ -274,11 +278,6 @@ impl NodeStateSummary {
             conditions,
             ..self.clone()
         }
-    }
-
-    /// Returns whether the config daemon is configuring the node now.
-    pub fn is_in_progress(&self) -> bool {
-        matches!(self.report, DaemonReport::InProgress(_))
     }
 
     /// Returns the annotation in which the operator records the progress of the drain.
@@ -396,6 +395,18 @@ mod tests {
             is_stale: false,
         };
         assert_eq!(state.view(), expected);
+    }
+
+    #[test]
+    fn a_write_of_the_spec_does_not_hide_that_the_config_daemon_is_working() {
+        let working = NodeStateSummary::of(&json!({
+            "metadata": {}, "status": {"syncStatus": "InProgress"},
+        }));
+        let written = working
+            .unwrap()
+            .with_spec(WrittenState::default(), &ObjectMeta::default());
+        assert_eq!(written.report, DaemonReport::Outdated);
+        assert!(written.is_in_progress);
     }
 
     #[test]

@@ -25,6 +25,7 @@ use crate::{
         RolloutDecisions, RolloutNode, RolloutState, decide, needs_drain, rollout_settings,
     },
     rollout_plan::ReportedNode,
+    rollout_status::DaemonReport,
     stores::{Cached, NodeStateSummary, ObjectKey, WrittenState},
     time::span,
 };
@@ -170,7 +171,7 @@ impl PolicyController {
             let node = node.as_ref().map(|node| &node.body);
             let mut view = state.rollout_node(name, node, self.progress_timeout, now);
             if let Some(mark) = mark {
-                let is_working = state.is_in_progress();
+                let is_working = matches!(state.report, DaemonReport::InProgress(_));
                 view.progress =
                     self.gate
                         .canary_progress(name, mark.since, is_working, view.progress);

@@ -68,7 +68,7 @@ impl NodeTable {
             let generations = before.generation.zip(after.generation);
             if generations.is_some_and(|(before, after)| before != after) {
                 self.unread.lock().insert(name.clone(), Instant::now());
-            } else if after.is_in_progress() && !before.is_in_progress() {
+            } else if after.is_in_progress && !before.is_in_progress {
                 self.unread.lock().remove(name);
             }
             if after.conditions.is_empty() && !before.conditions.is_empty() {

@@ -187,7 +187,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>
             Some(state) => {
                 cluster
                     .write()
-                    .set_nics(name, &state.nics, state.is_in_progress());
+                    .set_nics(name, &state.nics, state.is_in_progress);
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!(
