@@ -14,7 +14,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
     k8s::{
         apply::{FinalizerChange, Finalizers, Kind, patch_params},
-        call::{CallError, call, found},
+        call::{CallError, CallSlots, call, found},
     },
     network_definition::NetworkRef,
 };
@@ -84,8 +84,8 @@ impl<'a> ResourceRef<'a> {
         let patch = Patch::Apply(self.status_body(status));
         let params = PatchParams::apply(manager).force();
         let api = self.kind.api(client, self.namespace);
-        self.send_status(api.patch_status(self.name, &params, &patch))
-            .await
+        let written = api.patch_status(self.name, &params, &patch);
+        unless_outdated(call("write the status of", self, written).await)
     }
 
     /// Applies the status only to this version of the object. Returns only the metadata, because node states are large. Returns
@@ -93,6 +93,7 @@ impl<'a> ResourceRef<'a> {
     pub(crate) async fn write_status_of_version(
         self,
         client: &Client,
+        slots: &CallSlots,
         manager: &str,
         status: &Value,
         version: u64,
@@ -111,7 +112,7 @@ impl<'a> ResourceRef<'a> {
                 .request(request.map_err(kube::Error::BuildRequest)?)
                 .await
         };
-        self.send_status(written).await
+        unless_outdated(slots.call("write the status of", self, written).await)
     }
 
     fn status_body(self, status: &Value) -> Value {
@@ -121,17 +122,6 @@ impl<'a> ResourceRef<'a> {
             "metadata": {"name": self.name, "uid": self.uid},
             "status": status,
         })
-    }
-
-    async fn send_status(
-        self,
-        request: impl Future<Output = kube::Result<DynamicObject>>,
-    ) -> Result<Option<DynamicObject>, CallError> {
-        match call("write the status of", self, request).await {
-            // The watch shows the change, and triggers the next reconcile.
-            Err(error) if error.is_outdated() => Ok(None),
-            other => other.map(Some),
-        }
     }
 
     /// Adds or removes a finalizer. Returns the object, unless it needs no change or is deleted.
@@ -155,6 +145,14 @@ impl<'a> ResourceRef<'a> {
 impl fmt::Display for ResourceRef<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}/{}", self.kind.kind, self.namespace, self.name)
+    }
+}
+
+/// Returns `None` if the object has changed. The watch shows the change, and triggers the next reconcile.
+fn unless_outdated<T>(written: Result<T, CallError>) -> Result<Option<T>, CallError> {
+    match written {
+        Err(error) if error.is_outdated() => Ok(None),
+        other => other.map(Some),
     }
 }
 

@@ -2,12 +2,10 @@
 
 use kube::Client;
 use serde_json::Value;
-use tokio::sync::Semaphore;
 
 use crate::{
     controllers::{ControllerContext, Error, calls::ResourceRef},
-    k8s::apply::Kind,
-    k8s::cache::version_of,
+    k8s::{apply::Kind, cache::version_of, call::CallSlots},
     rollout_status::STATUS_MANAGER,
     stores::Cached,
 };
@@ -18,7 +16,7 @@ const CONCURRENT_WRITES: usize = 2;
 /// Sends the writes of the controller.
 pub(super) struct RolloutStatusWriter {
     client: Client,
-    writes: Semaphore,
+    slots: CallSlots,
     namespace: String,
 }
 
@@ -26,7 +24,7 @@ impl RolloutStatusWriter {
     pub(super) fn new(context: &ControllerContext) -> Self {
         Self {
             client: context.client.clone(),
-            writes: Semaphore::new(CONCURRENT_WRITES),
+            slots: CallSlots::new(CONCURRENT_WRITES),
             namespace: context.caches.namespace().to_owned(),
         }
     }
@@ -42,11 +40,14 @@ impl RolloutStatusWriter {
         object: &Cached<T>,
         status: &Value,
     ) -> Result<Option<u64>, Error> {
-        // Fails only if the semaphore is closed, which nobody does.
-        let _permit = self.writes.acquire().await;
         let resource = ResourceRef::new(*kind, &self.namespace, name, &object.uid);
-        let written =
-            resource.write_status_of_version(&self.client, STATUS_MANAGER, status, object.version);
+        let written = resource.write_status_of_version(
+            &self.client,
+            &self.slots,
+            STATUS_MANAGER,
+            status,
+            object.version,
+        );
         Ok(written.await?.map(|written| version_of(&written.metadata)))
     }
 }
