@@ -44,7 +44,7 @@ use crate::{
     api::CA_SECRET,
     k8s::{
         apply::{FIELD_MANAGER, patch_params, post_params},
-        call::{CallError, call, found, with_uid},
+        call::{CallError, call},
     },
     settings::Lifetimes,
     stores::{Cache, Cached, Caches},
@@ -336,13 +336,9 @@ impl SecretReconciler {
     }
 
     async fn delete(&self, secret: &Secret) -> Result<(), SecretError> {
-        let name = object::name(secret);
-        let uid = with_uid(secret.metadata.uid.as_deref().unwrap_or_default());
         // A finalizer can keep the Secret for a while.
         self.is_outdated.store(true, Ordering::Relaxed);
-        let request = self.api.delete(name, &uid);
-        found(call("delete", format!("Secret {name}"), request).await)?;
-        Ok(())
+        Ok(removal::delete_one(&self.api, &secret.metadata).await?)
     }
 }
 

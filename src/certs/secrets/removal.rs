@@ -60,13 +60,17 @@ async fn find(
 async fn delete(api: &Api<Secret>, mut secrets: SecretResults) -> SecretResults {
     for secret in &mut secrets {
         let Ok(metadata) = secret else { continue };
-        let name = metadata.name.as_deref().unwrap_or_default();
-        let uid = with_uid(metadata.uid.as_deref().unwrap_or_default());
-        if let Err(error) =
-            found(call("delete", format!("Secret {name}"), api.delete(name, &uid)).await)
-        {
+        if let Err(error) = delete_one(api, metadata).await {
             *secret = Err(error);
         }
     }
     secrets
+}
+
+/// Deletes the Secret with this name and uid, if it still exists.
+pub(super) async fn delete_one(api: &Api<Secret>, metadata: &ObjectMeta) -> Result<(), CallError> {
+    let name = metadata.name.as_deref().unwrap_or_default();
+    let uid = with_uid(metadata.uid.as_deref().unwrap_or_default());
+    found(call("delete", format!("Secret {name}"), api.delete(name, &uid)).await)?;
+    Ok(())
 }
