@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -18,9 +19,7 @@ use crate::{
     cluster::{Cluster, ReportedState, pool::Pool},
     controllers::policies::plugin_map::PluginMap,
     inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
-    render::CONFIG_DAEMON,
-    render::DEVICE_PLUGIN_CONFIG,
-    render::SWITCHES,
+    render::{CONFIG_DAEMON, DEVICE_PLUGIN_CONFIG, SWITCHES},
     rollout_plan::ReportedNode,
     settings::Settings,
     stores::{NodeStateSummary, NodeSummary},
@@ -160,7 +159,7 @@ impl ClusterState {
                 if let Some(status) = &status {
                     self.reported.insert(name.to_owned(), status.into());
                 }
-                if let Some(daemon) = DaemonState::new(object) {
+                if let Some(daemon) = DaemonState::new(object, status) {
                     self.daemons.insert(name.to_owned(), daemon);
                 }
             }
@@ -243,9 +242,12 @@ impl ClusterState {
 }
 
 impl DaemonState {
-    fn new(object: &Value) -> Option<Self> {
-        // Like the operator, the commands use a node state even if some of its fields cannot be decoded.
-        let state = SriovNetworkNodeState::deserialize(object).unwrap_or_default();
+    fn new(object: &Value, status: Option<SriovNetworkNodeStateStatus>) -> Option<Self> {
+        let state = SriovNetworkNodeState {
+            metadata: ObjectMeta::deserialize(&object["metadata"]).unwrap_or_default(),
+            status,
+            ..SriovNetworkNodeState::default()
+        };
         Some(Self {
             summary: NodeStateSummary::of(object).ok()?,
             error: reported_error(&state).map(str::to_owned),
