@@ -279,9 +279,10 @@ mod tests {
         let loaded =
             load(r#"{"features":{"enableHugePageDownApi":false},"user-defined-injections":[]}"#);
         assert!(!loaded.switches.hugepages && loaded.switches.injections.is_empty());
+        let ignored: Vec<_> = loaded.ignored.iter().map(ToString::to_string).collect();
         assert_eq!(
-            loaded.ignored[0].to_string(),
-            "config.json: user-defined-injections: Invalid value: []: must be a JSON object"
+            ignored,
+            ["config.json: user-defined-injections: Invalid value: []: must be a JSON object"]
         );
     }
 
