@@ -5,8 +5,10 @@
 
 use jiff::Timestamp;
 use memchr::memmem;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::{PemObject, SectionKind};
+use rustls::pki_types::{
+    CertificateDer,
+    pem::{PemObject, SectionKind},
+};
 
 use super::certificate::{Certificate, CertificateError};
 

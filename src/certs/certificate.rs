@@ -4,13 +4,14 @@
 
 use std::fmt;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use base64::{Engine, engine::general_purpose::STANDARD};
 use jiff::Timestamp;
 use rustls::pki_types::CertificateDer;
-use x509_parser::certificate::X509Certificate;
-use x509_parser::parse_x509_certificate;
-use x509_parser::x509::{X509Name, X509Version};
+use x509_parser::{
+    certificate::X509Certificate,
+    parse_x509_certificate,
+    x509::{X509Name, X509Version},
+};
 
 use super::lifetimes::Validity;
 

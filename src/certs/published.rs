@@ -10,9 +10,7 @@ use kube::api::DynamicObject;
 use super::bundle::Bundle;
 use crate::{
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
-    render::Component,
-    render::INJECTOR_WEBHOOK_CONFIG,
-    render::OPERATOR_WEBHOOK_CONFIG,
+    render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
     stores::{Cache, Caches},
 };
 

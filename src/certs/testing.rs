@@ -1,12 +1,13 @@
 //! A fixed time, names and certificates for the tests of this module.
 
-use std::sync::LazyLock;
-use std::time::Duration;
+use std::{sync::LazyLock, time::Duration};
 
 use jiff::Timestamp;
 
-use super::key::CertificateWithKey;
-use super::names::{ServiceName, TlsEndpoint};
+use super::{
+    key::CertificateWithKey,
+    names::{ServiceName, TlsEndpoint},
+};
 use crate::time::after;
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);

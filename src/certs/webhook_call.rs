@@ -3,32 +3,36 @@
 //! The operator registers a webhook only after such a call, so that no request fails during an installation: a new Service
 //! works only when the pods are ready and every node knows the endpoints.
 
-use std::error::Error as StdError;
-use std::io::{self, ErrorKind};
-use std::net::SocketAddr;
-use std::pin::pin;
-use std::sync::Arc;
-use std::time::Duration;
+use std::{
+    error::Error as StdError,
+    io::{self, ErrorKind},
+    net::SocketAddr,
+    pin::pin,
+    sync::Arc,
+    time::Duration,
+};
 
-use http::header::{CONTENT_TYPE, HOST};
-use http::{Request, StatusCode};
+use http::{
+    Request, StatusCode,
+    header::{CONTENT_TYPE, HOST},
+};
 use hyper::client::conn::http1::handshake;
 use hyper_util::rt::TokioIo;
 use jiff::Timestamp;
-use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, aws_lc_rs};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
+use rustls::{
+    AlertDescription, CertificateError, ClientConfig, Error,
+    client::danger::{ServerCertVerified, ServerCertVerifier},
+    crypto::{WebPkiSupportedAlgorithms, aws_lc_rs},
+    pki_types::{CertificateDer, ServerName, UnixTime},
+};
 use serde_json::json;
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::TlsConnector;
 
-use super::bundle::Bundle;
-use super::certificate::Certificate;
-use super::names::ServiceName;
-use super::serving_certificate::CertificateChain;
-use super::signatures::verify_signatures;
+use super::{
+    bundle::Bundle, certificate::Certificate, names::ServiceName,
+    serving_certificate::CertificateChain, signatures::verify_signatures,
+};
 
 /// How long a call may take. If no node knows the endpoints yet, there is no answer.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
@@ -177,13 +181,17 @@ impl ServerCertVerifier for ApiServerVerifier {
 #[cfg(test)]
 mod tests {
     use rustls::ServerConfig;
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpListener;
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt},
+        net::TcpListener,
+    };
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-    use crate::certs::key::CertificateWithKey;
-    use crate::certs::testing::{HOUR, operator_service};
+    use crate::certs::{
+        key::CertificateWithKey,
+        testing::{HOUR, operator_service},
+    };
 
     /// Serves one call with a certificate of `ca`.
     async fn serve(ca: &CertificateWithKey, answer: &'static str) -> SocketAddr {

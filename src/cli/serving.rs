@@ -26,7 +26,7 @@ use crate::{
         self, AdmissionWebhook, DefaultingWebhook, PodWebhook, ReviewLimits, ValidatingWebhook,
     },
     certs::{
-        names::{self},
+        names,
         published::{PublishedWebhooks, WebhookConfiguration},
         serving::ServingStore,
     },

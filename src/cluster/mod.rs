@@ -28,13 +28,15 @@ use std::{
 
 use serde::Deserialize;
 
-pub use self::ignored_object::IgnoredObject;
-pub use self::node_policy::ParsedPolicy;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
-pub use self::nodes::{Node, NodeSelection, Nodes};
 use self::{
     daemon_settings::DaemonSettings, nic_selector::Nic, pool::Pool, supported_nics::NicIds,
+};
+pub use self::{
+    ignored_object::IgnoredObject,
+    node_policy::ParsedPolicy,
+    nodes::{Node, NodeSelection, Nodes},
 };
 use crate::api::SriovNetworkNodePolicy;
 

@@ -4,16 +4,14 @@
 //! reviews, so that a flood of reviews cannot overload the API server. Each call runs in its own task, because a request that nobody
 //! polls would block its connection and the client.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use futures::{
     FutureExt as _,
     future::{BoxFuture, Shared},
 };
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
-use tokio::time::sleep;
+use tokio::{sync::oneshot, time::sleep};
 
 /// The pause between two calls.
 pub(crate) const PAUSE: Duration = Duration::from_millis(250);

@@ -11,8 +11,7 @@ use serde_json::{Value, json};
 use super::{NetworkKind, NetworkRef, NetworkSpec, PassedMetadata};
 use crate::{
     api::{API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
-    field_error::FieldError,
-    field_error::decode_spec,
+    field_error::{FieldError, decode_spec},
     json_scan::{MAX_VALUES, has_more_values},
     names::{check_dns_label, check_network_resource_name},
     settings::Settings,

@@ -1,5 +1,4 @@
-use std::convert::Infallible;
-use std::sync::Arc;
+use std::{convert::Infallible, sync::Arc};
 
 use parking_lot::Mutex;
 

@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{subject::ValidationSubject, validation::Validation};
-use crate::{field_error::FieldError, field_error::decode_spec};
+use crate::field_error::{FieldError, decode_spec};
 
 impl ValidationSubject<'_> {
     /// Decodes the spec. Adds an error for each missing field of `required`, which contains names and descriptions, or an error

@@ -4,13 +4,21 @@ use std::{fmt, time::Duration};
 
 use jiff::Timestamp;
 
-use super::serving_secret::{IssuingState, SecretAction, ServingSecret};
-use super::state::{CaState, SuccessorCa};
-use crate::certs::bundle::Bundle;
-use crate::certs::ca::{CA_NAME, CaError};
-use crate::certs::certificate::Certificate;
-use crate::certs::key::CertificateWithKey;
-use crate::{certs::lifetimes::MAX_CHECK_INTERVAL, settings::Lifetimes, time::after, time::span};
+use super::{
+    serving_secret::{IssuingState, SecretAction, ServingSecret},
+    state::{CaState, SuccessorCa},
+};
+use crate::{
+    certs::{
+        bundle::Bundle,
+        ca::{CA_NAME, CaError},
+        certificate::Certificate,
+        key::CertificateWithKey,
+        lifetimes::MAX_CHECK_INTERVAL,
+    },
+    settings::Lifetimes,
+    time::{after, span},
+};
 
 /// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it earlier.
 const OUTDATED_CHECK_INTERVAL: Duration = Duration::from_secs(2);

@@ -2,13 +2,18 @@
 
 use jiff::Timestamp;
 
-use crate::certs::SecretData;
-use crate::certs::bundle::Bundle;
-use crate::certs::certificate::Certificate;
-use crate::certs::key::CertificateWithKey;
-use crate::certs::names::ServiceName;
-use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
-use crate::{settings::Lifetimes, time::after};
+use crate::{
+    certs::{
+        SecretData,
+        bundle::Bundle,
+        certificate::Certificate,
+        key::CertificateWithKey,
+        names::ServiceName,
+        serving_certificate::{CA_CRT, UnusableCertificate},
+    },
+    settings::Lifetimes,
+    time::after,
+};
 
 /// The content of a serving Secret, parsed once.
 #[derive(Clone, Debug)]

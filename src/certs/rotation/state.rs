@@ -6,9 +6,7 @@
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
 
-use crate::certs::SecretData;
-use crate::certs::bundle::Bundle;
-use crate::certs::key::CertificateWithKey;
+use crate::certs::{SecretData, bundle::Bundle, key::CertificateWithKey};
 
 /// Certificate of the CA that issues.
 pub const CURRENT_CRT: &str = "ca.crt";

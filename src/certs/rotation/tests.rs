@@ -6,20 +6,23 @@ use jiff::Timestamp;
 use k8s_openapi::ByteString;
 
 use super::*;
-use crate::certs::SecretData;
-use crate::certs::bundle::Bundle;
-use crate::certs::key::CertificateWithKey;
-use crate::certs::names::TlsEndpoint;
-use crate::certs::serving_certificate::{CA_CRT, UnusableCertificate};
-use crate::certs::testing::{at, endpoints, now, operator_service};
-use crate::time::before;
+use crate::{
+    certs::{
+        SecretData,
+        bundle::Bundle,
+        key::CertificateWithKey,
+        names::TlsEndpoint,
+        serving_certificate::{CA_CRT, UnusableCertificate},
+        testing::{at, endpoints, now, operator_service},
+    },
+    time::before,
+};
 
 use super::{
     serving_secret::{IssueReason, SecretAction, ServingSecret},
     state::CaState,
 };
-use crate::settings::Lifetimes;
-use crate::time::span;
+use crate::{settings::Lifetimes, time::span};
 
 fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::certs::SecretData;
-use crate::certs::bundle::Bundle;
-use crate::certs::key::CertificateWithKey;
-use crate::certs::lifetimes::Validity;
-use crate::certs::names::TlsEndpoint;
-use crate::certs::serving_certificate::UnusableCertificate;
-use crate::time::span;
+use crate::{
+    certs::{
+        SecretData, bundle::Bundle, key::CertificateWithKey, lifetimes::Validity,
+        names::TlsEndpoint, serving_certificate::UnusableCertificate,
+    },
+    time::span,
+};
 
 /// How long a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the
 /// `caBundle` that verifies it.

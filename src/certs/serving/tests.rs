@@ -1,11 +1,16 @@
 //! Which certificate is served when Secrets and bundles change.
 
 use super::*;
-use crate::certs::serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate};
-use crate::certs::testing::{
-    HOUR, LATER, at, ca, endpoints, injector_service, now, operator_service, serving_certificate,
+use crate::{
+    certs::{
+        serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate},
+        testing::{
+            HOUR, LATER, at, ca, endpoints, injector_service, now, operator_service,
+            serving_certificate,
+        },
+    },
+    time::after,
 };
-use crate::time::after;
 use slot::UNUSABLE_GRACE;
 
 fn data(certificate: &CertificateWithKey) -> SecretData {

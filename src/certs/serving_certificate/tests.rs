@@ -9,11 +9,13 @@ use rcgen::{
 use time::OffsetDateTime;
 
 use super::*;
-use crate::certs::key::{CertificateWithKey, PrivateKey};
-use crate::certs::testing::{
-    HOUR, LATER, ca, injector_service, now, operator_service, serving_certificate,
+use crate::{
+    certs::{
+        key::{CertificateWithKey, PrivateKey},
+        testing::{HOUR, LATER, ca, injector_service, now, operator_service, serving_certificate},
+    },
+    time::{after, before},
 };
-use crate::time::{after, before};
 
 /// A certificate as another tool creates it.
 fn params(name: &str) -> CertificateParams {

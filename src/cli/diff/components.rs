@@ -17,11 +17,9 @@ use crate::{
         apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
         call::call,
     },
-    render::CONFIG_DAEMON,
-    render::SWITCHES,
     render::{
-        self, Component, DesiredComponent, Owner, Owners, RenderInput, Renderer,
-        WebhookRegistration,
+        self, CONFIG_DAEMON, Component, DesiredComponent, Owner, Owners, RenderInput, Renderer,
+        SWITCHES, WebhookRegistration,
     },
     settings::{CertificateMode, Settings},
     stores::node_selector,

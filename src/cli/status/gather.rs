@@ -19,9 +19,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::{
-    api::CA_SECRET,
     api::{
-        DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        CA_SECRET, DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovOperatorConfig,
     },
     certs::published::WebhookConfiguration,

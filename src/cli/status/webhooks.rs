@@ -18,9 +18,7 @@ use crate::{
     cli::readable::{Readable, find},
     cluster::label_selector::ParsedLabelSelector,
     k8s::pod::{has_labels, is_ready},
-    render::Component,
-    render::INJECTOR_SERVICE,
-    render::OPERATOR_SERVICE,
+    render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE},
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

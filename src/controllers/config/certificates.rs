@@ -22,8 +22,7 @@ use crate::{
     },
     controllers::ControllerContext,
     metrics::Metrics,
-    render::Component,
-    render::EXPORTER_SERVICE,
+    render::{Component, EXPORTER_SERVICE},
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 

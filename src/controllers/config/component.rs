@@ -20,9 +20,9 @@ use crate::{
         apply::{Applier, ApplyOutcome, Error, ObjectRef},
         events::Reason,
     },
-    render::CONFIG_DAEMON,
     render::{
-        Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput, RenderedComponent,
+        CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
+        RenderedComponent,
     },
     stores::node_selector,
 };

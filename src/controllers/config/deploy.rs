@@ -12,8 +12,7 @@ use super::{
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
     controllers::Error,
-    k8s::apply::FinalizerChange,
-    k8s::events::Reason,
+    k8s::{apply::FinalizerChange, events::Reason},
     render::Component,
 };
 

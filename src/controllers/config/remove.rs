@@ -4,7 +4,9 @@ use tracing::{info, warn};
 
 use super::{ConfigController, ConfigKey, finalizer, owner_reference, report::KeyReport, teardown};
 use crate::{
-    api::SriovOperatorConfig, controllers::Error, k8s::apply::FinalizerChange, k8s::cache::Cached,
+    api::SriovOperatorConfig,
+    controllers::Error,
+    k8s::{apply::FinalizerChange, cache::Cached},
 };
 
 impl ConfigController {

@@ -9,8 +9,7 @@ use super::{
     plugin_map::PluginEdit, writer::NodeWriteError,
 };
 use crate::{
-    api::SriovNetworkNodeStateSpec,
-    api::{PLUGIN_DISABLED, PLUGIN_ENABLED},
+    api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec},
     controllers::{
         drift::WriteCause,
         node_delays::{NewSpec, NodeDelay},

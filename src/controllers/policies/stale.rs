@@ -6,8 +6,10 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
-use crate::stores::{Cached, NodeStateSummary};
-use crate::time::{after, span};
+use crate::{
+    stores::{Cached, NodeStateSummary},
+    time::{after, span},
+};
 
 /// The next step for a stale node state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,9 +15,9 @@ use super::state_object::{new_state, state_patch};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     controllers::{Error, calls::undecodable},
-    k8s::cache::version_of,
     k8s::{
         apply::{patch_params, post_params},
+        cache::version_of,
         call::{CallSlots, found, with_uid},
         collection::Collection,
     },

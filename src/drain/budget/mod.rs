@@ -12,8 +12,7 @@ use std::{
 use serde::{Deserialize, Deserializer};
 
 use crate::{
-    cluster::pool::selecting_pools,
-    cluster::pool::{Pool, WITHOUT_POOL},
+    cluster::pool::{Pool, WITHOUT_POOL, selecting_pools},
     field_error::FieldError,
 };
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    api::PLUGIN_ENABLED,
-    api::{DEVICE_PLUGIN_LABEL, features::Feature},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, features::Feature},
     render::{
         ComponentError, RenderInput,
         catalog::{APPS, CORE, DEVICE_PLUGIN, RBAC, object},

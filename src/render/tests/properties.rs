@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use proptest::{prelude::*, test_runner::TestRunner};
 use serde_json::{Value, json};
 
-use super::super::{Component, Owners, Renderer};
-use super::World;
+use super::{
+    super::{Component, Owners, Renderer},
+    World,
+};
 use crate::{
     api::SriovOperatorConfigSpec,
     cluster::daemon_nodes::linux_workers,

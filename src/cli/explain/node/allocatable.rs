@@ -6,8 +6,7 @@ use serde_json::Value;
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
-    api::PLUGIN_ENABLED,
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, WAIT_FOR_CONFIG},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodeState, WAIT_FOR_CONFIG},
     cli::explain::{
         devices::devices,
         explanation::{Evidence, Explanation},
@@ -15,8 +14,7 @@ use crate::{
     cluster::vf_range::VfRange,
     field_error::annotation_path,
     k8s::pod::why_not_running,
-    render::DEVICE_PLUGIN,
-    render::DEVICE_PLUGIN_CONFIG,
+    render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
     settings::DEFAULT_RESOURCE_PREFIX,
 };
 

@@ -13,9 +13,7 @@ use crate::{
         readable::Readable,
     },
     k8s::pod::find_pod,
-    render::CONFIG_DAEMON,
-    render::DEVICE_PLUGIN,
-    render::DEVICE_PLUGIN_CONFIG,
+    render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
 };
 
 impl NodeFacts {

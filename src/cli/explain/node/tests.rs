@@ -9,8 +9,7 @@ use crate::{
     api::DEVICE_PLUGIN_LABEL,
     cli::readable::Readable,
     drain::{CURRENT_STATE, DESIRED_STATE},
-    render::CONFIG_DAEMON,
-    render::DEVICE_PLUGIN,
+    render::{CONFIG_DAEMON, DEVICE_PLUGIN},
 };
 
 const WORKER: &str = "node-role.kubernetes.io/worker";

@@ -3,8 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::facts::PodNetwork;
-use super::*;
+use super::{facts::PodNetwork, *};
 use crate::{
     cli::readable::Readable,
     inject::{NETWORKS, Nad},

@@ -16,9 +16,7 @@ use super::{
 };
 use crate::{
     certs::webhook_call::{WebhookCallError, call_webhook},
-    render::Component,
-    render::INJECTOR_PATH,
-    render::VALIDATING_PATH,
+    render::{Component, INJECTOR_PATH, VALIDATING_PATH},
 };
 
 /// How long the operator tries to call a webhook. Then it registers the webhook anyway, because the Service may be unreachable

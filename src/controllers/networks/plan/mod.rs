@@ -4,8 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::objects::StoredNetwork;
 use crate::{
-    k8s::apply::FinalizerChange,
-    k8s::cache::Cached,
+    k8s::{apply::FinalizerChange, cache::Cached},
     network_definition::{NetworkRef, NetworkSettings, WantedNad},
     stores::{NadOwner, NamespaceSummary, StoredNad},
 };
