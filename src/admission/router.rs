@@ -217,7 +217,11 @@ impl WebhookRoute {
         let task = tokio::spawn(async move {
             let answer = pin!(route.answer_review(&body, started));
             turns
-                .run(client, run_beside_other_tasks(is_large, answer))
+                .run(
+                    client,
+                    body.bytes.len(),
+                    run_beside_other_tasks(is_large, answer),
+                )
                 .await
         });
         let answer = AbortOnDropHandle::new(task).await;

@@ -1,8 +1,8 @@
 //! Runs large or expensive reviews one at a time, and divides the time between the client addresses.
 //!
 //! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
-//! API server, a probe and the Lease would wait for all of them. The next turn goes to the address that has used the least time
-//! (start-time fair queuing). So during a flood, the short reviews of an API server do not wait for a long review of each other address.
+//! API server, a probe and the Lease would wait for all of them. The next turn goes to the address that will have used the least
+//! time after its next review (fair queuing). So the short reviews of an API server do not wait for a long review of each other address.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -25,6 +25,9 @@ use tokio::{
 /// The number of addresses above which the used time of idle addresses is forgotten.
 const MAX_CLIENTS: usize = 4096;
 
+/// The expected time of a review for each byte. It only decides the order, because an address is charged the time that it has used.
+const TIME_PER_BYTE: Duration = Duration::from_nanos(100);
+
 /// The turns of reviews. Clones share the turns.
 #[derive(Clone, Default)]
 pub(super) struct ReviewTurns(Arc<Mutex<WaitingReviews>>);
@@ -35,7 +38,7 @@ struct WaitingReviews {
     is_taken: bool,
     /// The addresses that wait, or that have used more than `least_used`.
     clients: HashMap<IpAddr, ClientReviews>,
-    /// The used time of the address that got the last turn. An address begins with this time, so that it cannot save time while
+    /// The least used time of the waiting addresses at the last turn. An address begins with this time, so that it cannot save time while
     /// it is idle.
     least_used: Duration,
     /// The number of the last review.
@@ -44,8 +47,8 @@ struct WaitingReviews {
 
 struct ClientReviews {
     used: Duration,
-    /// The waiting reviews by number.
-    waiting: BTreeMap<u64, oneshot::Sender<ReviewTurn>>,
+    /// The waiting reviews by number, each with its expected time.
+    waiting: BTreeMap<u64, (Duration, oneshot::Sender<ReviewTurn>)>,
 }
 
 /// A waiting review, which leaves the queue when this is dropped. An untrusted client can cancel thousands of reviews in a second. If
@@ -61,10 +64,10 @@ struct ReviewTurn(Option<ReviewTurns>);
 
 impl ReviewTurns {
     /// Waits for a turn.
-    async fn next(&self, client: IpAddr) -> ReviewTurn {
+    async fn next(&self, client: IpAddr, bytes: usize) -> ReviewTurn {
         let (number, turn, was_taken) = {
             let mut waiting = self.0.lock();
-            let (number, turn) = waiting.add(client);
+            let (number, turn) = waiting.add(client, bytes);
             (number, turn, mem::replace(&mut waiting.is_taken, true))
         };
         let _queued = QueuedReview {
@@ -79,12 +82,17 @@ impl ReviewTurns {
         turn.await.unwrap_or(ReviewTurn(None))
     }
 
-    /// Runs `work`. It has a turn only while it computes, and not while it waits, for example for the API server.
+    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits, for example for the API server.
     /// Each call needs its own task, because it takes a turn whenever the task wakes up.
-    pub(super) async fn run<T>(&self, client: IpAddr, work: impl Future<Output = T>) -> T {
+    pub(super) async fn run<T>(
+        &self,
+        client: IpAddr,
+        bytes: usize,
+        work: impl Future<Output = T>,
+    ) -> T {
         let mut work = pin!(work);
         loop {
-            let turn = self.next(client).await;
+            let turn = self.next(client, bytes).await;
             // Meanwhile, other tasks run, and the other reviews that are ready to run enter the queue.
             yield_now().await;
             let started = Instant::now();
@@ -142,20 +150,24 @@ impl WaitingReviews {
     }
 
     /// Adds a review, and returns its number.
-    fn add(&mut self, client: IpAddr) -> (u64, oneshot::Receiver<ReviewTurn>) {
+    fn add(&mut self, client: IpAddr, bytes: usize) -> (u64, oneshot::Receiver<ReviewTurn>) {
         let (sender, receiver) = oneshot::channel();
         self.last += 1;
         let number = self.last;
-        self.client(client).waiting.insert(number, sender);
+        let expected = TIME_PER_BYTE.saturating_mul(u32::try_from(bytes).unwrap_or(u32::MAX));
+        self.client(client)
+            .waiting
+            .insert(number, (expected, sender));
         (number, receiver)
     }
 
     /// Removes a review. Returns `None` if the review has its turn already.
     fn remove(&mut self, client: IpAddr, number: u64) -> Option<oneshot::Sender<ReviewTurn>> {
-        self.clients.get_mut(&client)?.waiting.remove(&number)
+        let (_, sender) = self.clients.get_mut(&client)?.waiting.remove(&number)?;
+        Some(sender)
     }
 
-    /// Removes the first review of the address that has used the least time.
+    /// Removes the first review of the address that will have used the least time afterwards.
     fn take(&mut self) -> Option<oneshot::Sender<ReviewTurn>> {
         let (least_used, is_full) = (self.least_used, self.clients.len() > MAX_CLIENTS);
         self.clients.retain(|_, client| {
@@ -163,14 +175,17 @@ impl WaitingReviews {
         });
         let waiting = self
             .clients
-            .values_mut()
+            .values()
             .filter(|client| !client.waiting.is_empty());
-        let next =
-            waiting.min_by_key(|client| (client.used, client.waiting.keys().next().copied()));
-        self.is_taken = next.is_some();
-        let next = next?;
-        self.least_used = next.used;
-        next.waiting.pop_first().map(|(_, sender)| sender)
+        let least_used = waiting.map(|client| client.used).min();
+        self.is_taken = least_used.is_some();
+        self.least_used = least_used?;
+        let waiting = self.clients.values_mut().filter_map(|client| {
+            let (number, (expected, _)) = client.waiting.first_key_value()?;
+            Some(((client.used + *expected, *number), client))
+        });
+        let (_, next) = waiting.min_by_key(|(order, _)| *order)?;
+        next.waiting.pop_first().map(|(_, (_, sender))| sender)
     }
 }
 
@@ -209,10 +224,10 @@ mod tests {
     #[tokio::test]
     async fn the_address_that_has_used_the_least_time_is_next() {
         let turns = ReviewTurns::default();
-        let first = turns.next(client(1)).await;
-        let mut flood: Vec<_> = (0..3).map(|_| Box::pin(turns.next(client(1)))).collect();
+        let first = turns.next(client(1), 0).await;
+        let mut flood: Vec<_> = (0..3).map(|_| Box::pin(turns.next(client(1), 0))).collect();
         assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        let mut other = Box::pin(turns.next(client(2)));
+        let mut other = Box::pin(turns.next(client(2), 0));
         assert!((&mut other).now_or_never().is_none());
         use_time(&turns, 1, 100);
         drop(first);
@@ -223,21 +238,34 @@ mod tests {
         drop(second);
         drop((&mut flood[0]).now_or_never().unwrap());
         drop((&mut flood[1]).now_or_never().unwrap());
-        assert!(turns.next(client(3)).now_or_never().is_some());
+        assert!(turns.next(client(3), 0).now_or_never().is_some());
     }
 
     #[tokio::test]
     async fn a_short_review_does_not_wait_for_a_long_review_of_each_address() {
         let turns = ReviewTurns::default();
         for last in 1..=32 {
-            let _turn = turns.next(client(last)).await;
+            let _turn = turns.next(client(last), 0).await;
             use_time(&turns, last, 100);
         }
-        let running = turns.next(client(33)).await;
-        let flood = (1..=32).map(|last| Box::pin(turns.next(client(last))));
+        let running = turns.next(client(33), 0).await;
+        let flood = (1..=32).map(|last| Box::pin(turns.next(client(last), 0)));
         let mut flood: Vec<_> = flood.collect();
         assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        let mut api_server = Box::pin(turns.next(client(100)));
+        let mut api_server = Box::pin(turns.next(client(100), 0));
+        assert!((&mut api_server).now_or_never().is_none());
+        drop(running);
+        assert!(api_server.now_or_never().is_some());
+    }
+
+    #[tokio::test]
+    async fn a_small_review_does_not_wait_for_the_first_large_review_of_each_address() {
+        let turns = ReviewTurns::default();
+        let running = turns.next(client(33), 0).await;
+        let flood = (1..=32).map(|last| Box::pin(turns.next(client(last), 100_000)));
+        let mut flood: Vec<_> = flood.collect();
+        assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
+        let mut api_server = Box::pin(turns.next(client(100), 3_000));
         assert!((&mut api_server).now_or_never().is_none());
         drop(running);
         assert!(api_server.now_or_never().is_some());
@@ -248,7 +276,7 @@ mod tests {
         let turns = ReviewTurns::default();
         for _ in 0..3 {
             let work = async { std::thread::sleep(Duration::from_millis(10)) };
-            turns.run(client(1), work).await;
+            turns.run(client(1), 0, work).await;
         }
         assert!(turns.0.lock().client(client(2)).used >= Duration::from_millis(20));
     }
@@ -256,11 +284,11 @@ mod tests {
     #[tokio::test]
     async fn a_review_that_gives_up_leaves_the_queue() {
         let turns = ReviewTurns::default();
-        let running = turns.next(client(1)).await;
-        let mut waiting = Box::pin(turns.next(client(1)));
+        let running = turns.next(client(1), 0).await;
+        let mut waiting = Box::pin(turns.next(client(1), 0));
         assert!((&mut waiting).now_or_never().is_none());
         for last in [1, 2, 2] {
-            assert!(turns.next(client(last)).now_or_never().is_none());
+            assert!(turns.next(client(last), 0).now_or_never().is_none());
         }
         let count = || {
             let waiting = turns.0.lock();
@@ -291,12 +319,14 @@ mod tests {
         let turns = ReviewTurns::default();
         let begun = Instant::now();
         let wait = |turns: ReviewTurns| {
-            tokio::spawn(async move { turns.run(client(1), sleep(Duration::from_secs(1))).await })
+            tokio::spawn(
+                async move { turns.run(client(1), 0, sleep(Duration::from_secs(1))).await },
+            )
         };
         for task in [(); 3].map(|()| wait(turns.clone())) {
             task.await.unwrap();
         }
         assert_eq!(begun.elapsed(), Duration::from_secs(1));
-        assert!(turns.next(client(1)).now_or_never().is_some());
+        assert!(turns.next(client(1), 0).now_or_never().is_some());
     }
 }
