@@ -16,7 +16,8 @@ operator:
     - key: node-role.kubernetes.io/control-plane
       operator: Exists
       effect: NoSchedule
-  # -- Node selector of the operator's pods.
+  # -- Node selector of the operator's pods. Empty: the nodes of the control plane if Helm finds at least two, because a node has
+  # the token of its pods. To allow all nodes, set `kubernetes.io/os: linux`.
   nodeSelector: {}
   # -- Affinity of the operator's pods. By default, they prefer nodes of the control plane, and each replica prefers its
   # own node.

@@ -44,7 +44,7 @@ spec:
       {{- with include "sriov-operator.pullSecrets" . }}
       {{- . | nindent 6 }}
       {{- end }}
-      {{- with .Values.operator.nodeSelector }}
+      {{- with include "sriov-operator.nodeSelector" . | fromYaml }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}

@@ -1,0 +1,42 @@
+{{/*
+The node selector of the operator's pods. A node has the token of its pods, and a compromised node can make the scheduler prefer it.
+So the default requires the control plane. It needs two such nodes, because the PodDisruptionBudget would block the drain of a single one.
+With "helm template", the lookup finds nothing.
+*/}}
+{{- define "sriov-operator.nodeSelector" -}}
+{{- $selector := .Values.operator.nodeSelector | default dict -}}
+{{- $required := dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" nil (.Values.operator.affinity | default dict) -}}
+{{- if not (or $selector $required) -}}
+{{- $label := "node-role.kubernetes.io/control-plane" -}}
+{{- $values := list -}}
+{{- range (lookup "v1" "Node" "" "").items -}}
+{{- $labels := .metadata.labels | default dict -}}
+{{- if hasKey $labels $label -}}
+{{- if not (include "sriov-operator.untoleratedTaints" (list $ .)) -}}
+{{- /* Some distributions give the label the value "true". */ -}}
+{{- $value := get $labels $label -}}
+{{- if has $value $values -}}
+{{- $selector = dict $label $value -}}
+{{- end -}}
+{{- $values = append $values $value -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $selector -}}
+{{- end -}}
+
+{{/* The keys of the taints that keep the operator's pods from a node, without the temporary taints of Kubernetes. Takes the context and the node. */}}
+{{- define "sriov-operator.untoleratedTaints" -}}
+{{- $tolerations := (first .).Values.operator.tolerations -}}
+{{- range $taint := dig "spec" "taints" list (last .) -}}
+{{- $isHarmless := or (eq $taint.effect "PreferNoSchedule") (hasPrefix "node.kubernetes.io/" $taint.key) -}}
+{{- range $tolerations -}}
+{{- $hasKey := has (get . "key") (list "" $taint.key) -}}
+{{- $hasEffect := has (get . "effect") (list "" $taint.effect) -}}
+{{- $hasValue := or (eq (get . "operator") "Exists") (eq (get . "value") (get $taint "value")) -}}
+{{- $isHarmless = or $isHarmless (and $hasKey $hasEffect $hasValue) -}}
+{{- end -}}
+{{- if not $isHarmless }}{{ $taint.key }} {{ end -}}
+{{- end -}}
+{{- end -}}
