@@ -1,12 +1,9 @@
 //! Slow, silent, invalid and too many clients do not block others.
 
-use std::{
-    collections::VecDeque,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use rustls::ClientConfig;
-use tokio::{net::TcpStream, time::timeout};
+use tokio::{io::AsyncReadExt, net::TcpStream, task::JoinSet, time::timeout};
 
 use super::support::*;
 use crate::{server::ServerOptions, settings::ClientCa};
@@ -277,32 +274,35 @@ async fn thousands_of_idle_connections_do_not_block_an_api_server() {
     server.has_ended("evicted", 1000).await;
 }
 
-/// Opens connections in a loop, and keeps the last ones open.
-async fn open_connections_forever(server: std::net::SocketAddr, kept: usize) {
-    let mut held = VecDeque::new();
-    loop {
-        held.push_back(TcpStream::connect(server).await.unwrap());
-        if held.len() > kept {
-            held.pop_front();
-        }
+/// Holds silent connections, and replaces each one that the server closes. The flood ends when the result is dropped.
+///
+/// Only the server closes a connection. Otherwise, a fast client would close its connections before they count as evicted.
+fn start_flood(server: std::net::SocketAddr, connections: usize) -> JoinSet<()> {
+    let mut flood = JoinSet::new();
+    for _ in 0..connections {
+        flood.spawn(async move {
+            loop {
+                let mut stream = TcpStream::connect(server).await.unwrap();
+                // The result is the end of the stream or a reset.
+                let _ = stream.read_u8().await;
+            }
+        });
     }
+    flood
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
     let (server, metrics) = start_without_tls(ServerOptions::for_probes());
-    let attack = tokio::spawn(open_connections_forever(server, 1000));
-    while metrics.closed_count("evicted") < 1000 {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    let mut flood = start_flood(server, 1000);
+    has_ended(&metrics, "evicted", 1000).await;
     for _ in 0..100 {
         let mut probe = connect_from(1, server).await.unwrap();
         let answer = timeout(Duration::from_secs(1), probe.post("/echo", "x")).await;
         assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
     }
-    assert!(!attack.is_finished());
-    attack.abort();
+    assert!(flood.try_join_next().is_none());
 }
 
 /// All clients have the same address, as behind a NAT. One of them replaces each connection that it loses.
@@ -312,15 +312,14 @@ async fn an_api_server_is_answered_during_a_connection_flood_from_the_same_addre
     let server = start(at_most(2000));
     let mut kept = server.connect().await;
     assert_eq!(kept.post("/echo", "x").await.unwrap(), ok("x"));
-    let attack = tokio::spawn(open_connections_forever(server.address, 2000));
+    let mut flood = start_flood(server.address, 2000);
     server.has_ended("evicted", 1000).await;
     for _ in 0..100 {
         let mut new = server.connect().await;
         assert_eq!(new.post("/echo", "x").await.unwrap(), ok("x"));
         assert_eq!(kept.post("/echo", "y").await.unwrap(), ok("y"));
     }
-    assert!(!attack.is_finished());
-    attack.abort();
+    assert!(flood.try_join_next().is_none());
 }
 
 #[tokio::test]

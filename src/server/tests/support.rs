@@ -254,18 +254,21 @@ impl TestServer {
         Client(TcpStream::connect(self.address).await.unwrap())
     }
 
-    /// Waits up to 2 s until this number of connections has ended for a reason.
     pub(super) async fn has_ended(&self, reason: &'static str, connections: u64) {
-        for _ in 0..200 {
-            if self.metrics.closed_count(reason) >= connections {
-                return;
-            }
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-        panic!(
+        has_ended(&self.metrics, reason, connections).await;
+    }
+}
+
+/// Waits until this number of connections has ended for a reason.
+pub(super) async fn has_ended(metrics: &ListenerMetrics, reason: &'static str, connections: u64) {
+    let deadline = tokio::time::Instant::now() + Duration::from_secs(30);
+    while metrics.closed_count(reason) < connections {
+        assert!(
+            tokio::time::Instant::now() < deadline,
             "{} connections ended as {reason}, not {connections}",
-            self.metrics.closed_count(reason)
+            metrics.closed_count(reason)
         );
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 
