@@ -7,6 +7,7 @@ mod installation;
 mod matrix;
 mod object_rights;
 mod objects;
+mod placement;
 mod rights;
 
 use anyhow::Result;
