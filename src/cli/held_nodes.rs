@@ -17,7 +17,7 @@ use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
-    controllers::policies::plugin_map::PluginEdit,
+    controllers::policies::plugin_map::{PluginEdit, PluginMap},
     k8s::call::call_within,
     node_state::hash_spec,
     rollout_hold::{
@@ -124,7 +124,7 @@ fn pending_change(
     let stored = state.node_state_spec(name).unwrap_or(&empty);
     if hash_spec(stored) == hash_spec(&plan.spec) {
         // Only the configuration of the device plugin can differ.
-        let configured = state.plugins.as_ref()?.get(name)?;
+        let configured = PluginMap(state.plugins.as_ref()?).get(name)?;
         let edit = PluginEdit::of_resources(name, &plan.resources?, Some(configured), false);
         return edit.map(|_| PendingChange {
             has_new_spec: false,

@@ -9,8 +9,8 @@ use super::{
     namespaces::NamespaceSummary,
     node_states::NodeStateSummary,
     nodes::NodeSummary,
-    openshift::{ApiServerConfig, Infrastructure, MachineConfigSummary, MachinePool},
-    policies::{ConfigMapData, StoredPolicy, SupportedNics},
+    openshift::{ApiServerConfig, Infrastructure, MachinePool},
+    policies::{StoredPolicy, SupportedNics},
     pools::StoredPool,
     stored_nad::{self, StoredNad},
 };
@@ -20,16 +20,15 @@ use crate::{
         SriovOperatorConfig,
     },
     cluster::{nics::NicPool, supported_nics},
-    inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
     k8s::{
         apply::{Kind, LiveObject},
-        cache::{Cache, CacheStatus, Cached, from_json},
+        cache::{Cache, CacheStatus, Cached},
         call::CallError,
         collection::Collection,
         reflectors::Reflectors,
     },
     network_definition::RESOURCE_ANNOTATION,
-    render::SWITCHES,
+    render::{DEVICE_PLUGIN_CONFIG, SWITCHES},
 };
 
 impl Cache<SriovOperatorConfig> {
@@ -120,7 +119,8 @@ impl Caches {
 
     /// The `ConfigMap` with the supported NICs.
     pub fn supported_nics(&self) -> Cache<SupportedNics> {
-        self.config_map(supported_nics::CONFIG_MAP)
+        let config_maps = Collection::of::<ConfigMap>(Some(&self.namespace)).required();
+        self.get(config_maps.named(supported_nics::CONFIG_MAP))
     }
 
     /// The `NetworkAttachmentDefinition`s of all namespaces.
@@ -130,31 +130,18 @@ impl Caches {
         self.reflectors.cache_with(stored_nad::collection(), decode)
     }
 
-    /// The `ConfigMap` `nri-control-switches`. `start_up` has the values that the ConfigMap does not set.
-    pub fn switches(&self, start_up: ControlSwitches) -> Cache<LoadedControlSwitches> {
-        let config_map = Collection::of::<ConfigMap>(Some(&self.namespace))
-            .required()
-            .named(SWITCHES.name);
-        self.reflectors.cache_with(config_map, move |text| {
-            let ConfigMapData { data } = from_json(text)?;
-            let text = data.as_ref().and_then(|data| data.get(CONFIG_KEY));
-            Ok(LoadedControlSwitches::parse(
-                text.map(String::as_str),
-                &start_up,
-            ))
-        })
+    /// The `ConfigMap` `nri-control-switches`.
+    pub fn switches(&self) -> Cache<LiveObject> {
+        self.deployed_config_map(SWITCHES.name)
     }
 
-    /// One `ConfigMap` of the operator's namespace.
-    pub fn config_map<T>(&self, name: &str) -> Cache<T>
-    where
-        T: DeserializeOwned + Send + Sync + 'static,
-    {
-        self.get(
-            Collection::of::<ConfigMap>(Some(&self.namespace))
-                .required()
-                .named(name),
-        )
+    /// The `ConfigMap` `device-plugin-config`.
+    pub fn plugin_config(&self) -> Cache<LiveObject> {
+        self.deployed_config_map(DEVICE_PLUGIN_CONFIG.name)
+    }
+
+    fn deployed_config_map(&self, name: &str) -> Cache<LiveObject> {
+        LiveObject::watch_named(&self.reflectors, &Kind::CONFIG_MAP, &self.namespace, name)
     }
 
     /// One Secret of the operator's namespace.
@@ -192,9 +179,8 @@ impl Caches {
     }
 
     /// OpenShift: the metadata of the MachineConfigs. Rendered MachineConfigs have megabytes.
-    pub fn machine_configs(&self) -> Cache<MachineConfigSummary> {
-        let configs = Collection::new(Kind::MACHINE_CONFIG.path(""));
-        self.get(configs.metadata_only())
+    pub fn machine_configs(&self) -> Cache<LiveObject> {
+        LiveObject::watch_all(&self.reflectors, &Kind::MACHINE_CONFIG, "")
     }
 
     /// Any other collection.
@@ -246,12 +232,23 @@ mod tests {
         let webhooks = &Kind::MUTATING_WEBHOOK_CONFIGURATION;
         caches.daemon_sets();
         caches.services();
+        caches.machine_configs();
+        caches.switches();
+        caches.plugin_config();
         LiveObject::watch_named(&reflectors, webhooks, "", "a");
-        let objects = [&Kind::DAEMON_SET, &Kind::SERVICE, webhooks].map(|kind| ObjectRef {
+        let objects = [
+            (&Kind::DAEMON_SET, "a"),
+            (&Kind::SERVICE, "a"),
+            (&Kind::MACHINE_CONFIG, "a"),
+            (&Kind::CONFIG_MAP, SWITCHES.name),
+            (&Kind::CONFIG_MAP, DEVICE_PLUGIN_CONFIG.name),
+            (webhooks, "a"),
+        ];
+        let objects = objects.map(|(kind, name)| ObjectRef {
             kind,
-            name: "a".into(),
+            name: name.into(),
         });
         let _applier = Applier::watching(client, "sriov", &reflectors, &objects, || {});
-        assert_eq!(caches.status().len(), 3);
+        assert_eq!(caches.status().len(), objects.len());
     }
 }

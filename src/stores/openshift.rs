@@ -3,13 +3,12 @@
 use crate::{
     api::pool_config::LabelSelector,
     drain::pause::PoolView,
-    k8s::{apply::is_managed, cache::Cache},
+    k8s::cache::Cache,
     settings::{
         tls::{TlsOptions, TlsWarning},
         tls_profile::cluster_profile,
     },
 };
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -120,64 +119,5 @@ impl MachinePool {
     /// Selects the nodes of the pool.
     pub fn node_selector(&self) -> Option<&LabelSelector> {
         self.spec.node_selector.as_ref()
-    }
-}
-
-/// A MachineConfig, of which only the owner matters.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "MachineConfigBody")]
-pub struct MachineConfigSummary {
-    /// The operator manages it, or the upstream operator did.
-    pub is_managed: bool,
-}
-
-#[derive(Deserialize)]
-struct MachineConfigBody {
-    metadata: ObjectMeta,
-}
-
-impl From<MachineConfigBody> for MachineConfigSummary {
-    fn from(config: MachineConfigBody) -> Self {
-        Self {
-            is_managed: is_managed(&config.metadata),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_machine_config_of_either_operator_is_managed() {
-        for (metadata, is_managed) in [
-            (
-                json!({"labels": {"app.kubernetes.io/managed-by": "sriov-operator"}}),
-                true,
-            ),
-            (
-                json!({"labels": {"app.kubernetes.io/managed-by": "helm"}}),
-                false,
-            ),
-            (
-                json!({"managedFields": [{"manager": "kubectl"}, {"manager": "sriov-network-operator"}]}),
-                true,
-            ),
-            (
-                json!({"managedFields": [{"manager": "sriov-operator"}]}),
-                true,
-            ),
-            (json!({"managedFields": [{"manager": "kubectl"}]}), false),
-            (
-                json!({"managedFields": [{"manager": "sriov-operator", "subresource": "status"}]}),
-                false,
-            ),
-        ] {
-            let config: MachineConfigSummary =
-                serde_json::from_value(json!({ "metadata": metadata })).unwrap();
-            assert_eq!(config.is_managed, is_managed, "{metadata}");
-        }
     }
 }

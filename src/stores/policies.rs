@@ -31,8 +31,8 @@ impl From<SriovNetworkNodePolicy> for StoredPolicy {
 
 /// The part of a `ConfigMap` that is used.
 #[derive(Deserialize)]
-pub(super) struct ConfigMapData {
-    pub(super) data: Option<BTreeMap<String, String>>,
+struct ConfigMapData {
+    data: Option<BTreeMap<String, String>>,
 }
 
 /// The `ConfigMap` with the supported NICs.

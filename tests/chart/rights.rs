@@ -238,6 +238,7 @@ async fn the_operators_token_cannot_get_more_rights() -> Result<()> {
     for (verb, group, resource) in [
         ("*", "*", "*"),
         ("get", "", "secrets"),
+        ("list", "", "configmaps"),
         ("create", "", "pods"),
         ("create", "", "serviceaccounts/token"),
         ("impersonate", "", "serviceaccounts"),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
@@ -17,7 +18,6 @@ use crate::{
         process::default_control_switches,
     },
     cluster::{Cluster, ReportedState, pool::Pool},
-    controllers::policies::plugin_map::PluginMap,
     inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
     render::{CONFIG_DAEMON, DEVICE_PLUGIN_CONFIG, SWITCHES},
     rollout_plan::ReportedNode,
@@ -42,7 +42,7 @@ pub(crate) struct ClusterState {
     /// The node selector of the deployed config daemon.
     pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
     /// The ConfigMap of the device plugin.
-    pub(crate) plugins: Option<PluginMap>,
+    pub(crate) plugins: Option<ConfigMap>,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
     pub(crate) switches: ControlSwitches,
@@ -144,7 +144,7 @@ impl ClusterState {
                     .extend(loaded.ignored.iter().map(ToString::to_string));
             }
             "ConfigMap" if namespace == self.namespace && name == DEVICE_PLUGIN_CONFIG.name => {
-                self.plugins = PluginMap::deserialize(object).ok();
+                self.plugins = ConfigMap::deserialize(object).ok();
             }
             "DaemonSet" if namespace == self.namespace && name == CONFIG_DAEMON => {
                 let selector = &object["spec"]["template"]["spec"]["nodeSelector"];

@@ -22,7 +22,7 @@ use crate::{
         placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
     },
     render::DEVICE_PLUGIN_CONFIG,
-    stores::{Cached, NodeStateSummary, WrittenState},
+    stores::{NodeStateSummary, WrittenState},
     text::ShortList,
 };
 
@@ -37,10 +37,10 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
     let pools = cluster.state.pools();
     let deployed = cluster.state.daemon_selector.as_ref();
     let live: Option<ConfigMap> = cluster.get(DEVICE_PLUGIN_CONFIG.name).await?;
-    let plugins: Option<Cached<PluginMap>> = live.as_ref().map(Cached::read).transpose()?;
-    let plugins_of = |node: &str| plugins.as_ref().and_then(|map| map.get(node));
+    let plugins = live.as_ref().map(PluginMap);
+    let plugins_of = |node: &str| plugins.and_then(|map| map.get(node));
 
-    let configured = changed_nodes(plugins.as_ref().map(|map| &map.body), None);
+    let configured = changed_nodes(plugins, None);
     let mut names: BTreeSet<&str> = configured.iter().map(AsRef::as_ref).collect();
     names.extend(cluster.state.cluster.nodes().names());
     names.extend(cluster.all_live(NODE_STATE).map(|(_, name, _)| name));
@@ -87,19 +87,13 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         }
     }
     if let Some(config) = &config {
-        let patch = PluginPatch::new(plugins.as_ref().map(|map| &map.body), &edits);
+        let patch = PluginPatch::new(plugins, &edits);
         for node in &patch.left_out {
             let name = DEVICE_PLUGIN_CONFIG.name;
             let warning = format!("the ConfigMap {name} is too large to add node {node}");
             report.warnings.push(warning);
         }
-        report.add(configured_plugins(
-            cluster,
-            config,
-            live.as_ref(),
-            plugins.as_ref(),
-            &patch,
-        ));
+        report.add(configured_plugins(cluster, config, plugins, &patch));
     }
     Ok(())
 }
@@ -154,12 +148,11 @@ fn with_spec(
 fn configured_plugins(
     cluster: &DiffCluster,
     config: &SriovOperatorConfig,
-    live: Option<&ConfigMap>,
-    plugins: Option<&Cached<PluginMap>>,
+    plugins: Option<PluginMap<'_>>,
     patch: &PluginPatch,
 ) -> Preview {
     let owner = config.metadata.uid.as_deref().unwrap_or_default();
-    let before = live.and_then(|live| serde_json::to_value(live).ok());
+    let before = plugins.and_then(|live| serde_json::to_value(live.0).ok());
     let mut after = before.clone();
     if !patch.is_empty() {
         let name = json!({"name": DEVICE_PLUGIN_CONFIG.name, "namespace": cluster.namespace});

@@ -176,11 +176,10 @@ impl Controller for PolicyController {
                 }
             }
         });
-        let plugin_map = caches.config_map::<PluginMap>(plugin_config::NAME);
-        let plugin_map = inputs.watch(plugin_map, |change, queue| {
+        let plugin_map = inputs.watch(caches.plugin_config(), |change, queue| {
             for node in plugin_map::changed_nodes(
-                change.before.map(|map| &map.body),
-                change.after.map(|map| &map.body),
+                change.before.and_then(|live| PluginMap::from_live(live)),
+                change.after.and_then(|live| PluginMap::from_live(live)),
             ) {
                 queue.add(PolicyKey::Node(node));
             }

@@ -9,7 +9,7 @@
 use std::{sync::Arc, time::Duration};
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::{Api, Client, api::Patch, core::Request};
+use kube::{Api, Client, ResourceExt, api::Patch, core::Request};
 use parking_lot::Mutex;
 use tokio::{
     sync::oneshot,
@@ -24,7 +24,7 @@ use super::{
 use crate::{
     controllers::{Error, calls::undecodable},
     k8s::{
-        apply::{patch_params, post_params},
+        apply::{LiveObject, patch_params, post_params},
         call::{CallSlots, with_uid},
     },
     render::DEVICE_PLUGIN_CONFIG,
@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// The name of the `ConfigMap`.
-pub(crate) const NAME: &str = DEVICE_PLUGIN_CONFIG.name;
+const NAME: &str = DEVICE_PLUGIN_CONFIG.name;
 /// How many nodes a patch can contain. This limits the size of the annotation.
 const MAX_EDITS: usize = 500;
 /// The pause between two writes.
@@ -47,7 +47,7 @@ const OBJECT: &str = "ConfigMap device-plugin-config";
 pub(crate) struct PluginConfig {
     api: Api<ConfigMap>,
     slots: CallSlots,
-    cache: Cache<PluginMap>,
+    cache: Cache<LiveObject>,
     namespace: String,
     waiting: Mutex<Vec<WaitingEdit>>,
     /// Locked during a write. Contains the time when the last write ended.
@@ -59,7 +59,7 @@ impl PluginConfig {
         client: &Client,
         slots: &CallSlots,
         namespace: &str,
-        cache: Cache<PluginMap>,
+        cache: Cache<LiveObject>,
     ) -> Self {
         Self {
             api: Api::namespaced(client.clone(), namespace),
@@ -73,18 +73,24 @@ impl PluginConfig {
 
     /// Returns the configuration of a node.
     pub(crate) fn get(&self, node: &str) -> Option<String> {
-        self.current()?.get(node).map(str::to_owned)
+        let live = self.current()?;
+        PluginMap::from_live(&live)?.get(node).map(str::to_owned)
     }
 
     /// Returns the nodes that have a key, and those whose device plugin has to restart.
     pub(crate) fn nodes(&self) -> Vec<Box<str>> {
-        changed_nodes(self.current().as_ref().map(|map| &map.body), None)
+        let live = self.current();
+        changed_nodes(
+            live.as_ref().and_then(|live| PluginMap::from_live(live)),
+            None,
+        )
     }
 
     /// Returns whether the device plugin of the node has to restart.
     pub(crate) fn is_restart_due(&self, node: &str) -> bool {
-        self.current()
-            .is_some_and(|map| map.restarts().contains(node))
+        let live = self.current();
+        let map = live.as_ref().and_then(|live| PluginMap::from_live(live));
+        map.is_some_and(|map| map.restarts().contains(node))
     }
 
     /// Writes the change of a node, together with the changes of other nodes that wait. `owner` is the uid of the config.
@@ -103,20 +109,18 @@ impl PluginConfig {
 
     /// Deletes the `ConfigMap` if a config owned it.
     pub(crate) async fn remove(&self) -> Result<(), NodeWriteError> {
-        let Some(map) = self.current() else {
+        let Some(live) = self.current() else {
             return Ok(());
         };
-        let owners = &map.metadata.owner_references;
-        if !owners
-            .iter()
-            .any(|owner| owner["kind"] == "SriovOperatorConfig")
-        {
+        let map = live.as_config_map();
+        let mut owners = map.into_iter().flat_map(ResourceExt::owner_references);
+        if !owners.any(|owner| owner.kind == "SriovOperatorConfig") {
             return Ok(());
         }
         info!(
             "deleting the ConfigMap device-plugin-config, because there is no SriovOperatorConfig"
         );
-        let params = with_uid(&map.uid);
+        let params = with_uid(&live.uid);
         match self
             .slots
             .call("delete", OBJECT, self.api.delete(NAME, &params))
@@ -144,13 +148,14 @@ impl PluginConfig {
     }
 
     async fn write_batch(&self, batch: Vec<WaitingEdit>, owner: &str) {
-        let current = self.current();
+        let live = self.current();
+        let current = live.as_ref().and_then(|live| PluginMap::from_live(live));
         let (edits, answers): (Vec<PluginEdit>, Vec<_>) = batch.into_iter().unzip();
-        let patch = PluginPatch::new(current.as_ref().map(|map| &map.body), &edits);
+        let patch = PluginPatch::new(current, &edits);
         let outcome = if patch.is_empty() {
             Ok(())
         } else {
-            self.send(current.as_deref(), &patch, owner).await
+            self.send(current, &patch, owner).await
         };
         let error = outcome.err();
         for (edit, answer) in edits.into_iter().zip(answers) {
@@ -166,7 +171,7 @@ impl PluginConfig {
 
     async fn send(
         &self,
-        current: Option<&Cached<PluginMap>>,
+        current: Option<PluginMap<'_>>,
         change: &PluginPatch,
         owner: &str,
     ) -> Result<(), Error> {
@@ -197,7 +202,7 @@ impl PluginConfig {
         Ok(())
     }
 
-    fn current(&self) -> Option<Arc<Cached<PluginMap>>> {
+    fn current(&self) -> Option<Arc<Cached<LiveObject>>> {
         self.cache.get(&self.namespace, NAME)
     }
 }
@@ -217,7 +222,7 @@ mod tests {
     use tower::service_fn;
 
     use super::*;
-    use crate::k8s::{collection::Collection, reflectors::Reflectors};
+    use crate::{k8s::reflectors::Reflectors, stores::Caches};
 
     #[tokio::test(start_paused = true)]
     async fn changes_soon_after_a_write_share_the_next_write() {
@@ -234,7 +239,7 @@ mod tests {
         });
         let client = Client::new(api, "ns");
         let (reflectors, _) = Reflectors::new(client.clone());
-        let cache = reflectors.cache(Collection::new("/path"));
+        let cache = Caches::new(reflectors, "ns").plugin_config();
         let config = PluginConfig::new(&client, &CallSlots::default(), "ns", cache);
         let edit = async |node: &str, after: u64| {
             sleep(Duration::from_millis(after)).await;

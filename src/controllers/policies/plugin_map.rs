@@ -4,17 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt;
 use serde_json::{Value, json};
 
 use crate::{
     api::operator_config::owner_reference,
+    k8s::apply::LiveObject,
     node_state::{
         Resource, is_same_plugin_config,
         plugin::{PluginFormat, text},
     },
     render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
-    stores::Cached,
 };
 
 /// The annotation with the nodes whose device plugin has to restart, separated by commas.
@@ -27,37 +28,28 @@ const MAX_NODE_BYTES: usize = 50_000;
 /// From this size on, new values contain no fields with default values.
 const TERSE_FROM: usize = 500_000;
 
-/// The `ConfigMap`, cut down to the parts that are used.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct PluginMap {
-    pub(crate) metadata: PluginMapMetadata,
-    data: Option<BTreeMap<Box<str>, Box<str>>>,
-}
+/// Reads the `ConfigMap`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PluginMap<'a>(pub(crate) &'a ConfigMap);
 
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub(crate) struct PluginMapMetadata {
-    annotations: BTreeMap<Box<str>, Box<str>>,
-    pub(crate) owner_references: Vec<Value>,
-}
+impl<'a> PluginMap<'a> {
+    pub(crate) fn from_live(live: &'a LiveObject) -> Option<Self> {
+        live.as_config_map().map(Self)
+    }
 
-impl PluginMap {
-    fn data(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.data
-            .iter()
-            .flatten()
-            .map(|(key, value)| (key.as_ref(), value.as_ref()))
+    fn data(self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let data = self.0.data.iter().flatten();
+        data.map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
     /// Returns the configuration of a node.
-    pub(crate) fn get(&self, node: &str) -> Option<&str> {
-        self.data.as_ref()?.get(node).map(AsRef::as_ref)
+    pub(crate) fn get(self, node: &str) -> Option<&'a str> {
+        self.0.data.as_ref()?.get(node).map(String::as_str)
     }
 
     /// Returns the nodes whose device plugin has to restart.
-    pub(crate) fn restarts(&self) -> BTreeSet<&str> {
-        let list = self.metadata.annotations.get(RESTARTS);
+    pub(crate) fn restarts(self) -> BTreeSet<&'a str> {
+        let list = self.0.annotations().get(RESTARTS);
         list.into_iter()
             .flat_map(|list| list.split(','))
             .filter(|node| !node.is_empty())
@@ -67,11 +59,11 @@ impl PluginMap {
 
 /// Returns the nodes whose key or restart differs between two versions.
 pub(crate) fn changed_nodes(
-    before: Option<&PluginMap>,
-    after: Option<&PluginMap>,
+    before: Option<PluginMap<'_>>,
+    after: Option<PluginMap<'_>>,
 ) -> Vec<Box<str>> {
     type Of<'a> = BTreeMap<&'a str, (Option<&'a str>, bool)>;
-    fn of(map: Option<&PluginMap>) -> Of<'_> {
+    fn of(map: Option<PluginMap<'_>>) -> Of<'_> {
         let mut nodes = Of::new();
         if let Some(map) = map {
             for (node, text) in map.data() {
@@ -170,7 +162,7 @@ pub(crate) struct PluginPatch {
 }
 
 impl PluginPatch {
-    pub(crate) fn new(current: Option<&PluginMap>, edits: &[PluginEdit]) -> Self {
+    pub(crate) fn new(current: Option<PluginMap<'_>>, edits: &[PluginEdit]) -> Self {
         let mut change = Self::default();
         let before = current.map(PluginMap::restarts).unwrap_or_default();
         let mut restarts: BTreeSet<&str> = before.clone();
@@ -226,11 +218,12 @@ impl PluginPatch {
     }
 
     /// Returns the merge patch for the existing `ConfigMap`. `owner` is the uid of the config.
-    pub(crate) fn merge_patch(&self, map: &Cached<PluginMap>, owner: &str) -> Value {
-        let mut metadata = json!({ "uid": map.uid, "annotations": { RESTARTS: self.restarts } });
-        let owners = [owner_reference(owner)];
-        if map.metadata.owner_references.as_slice() != owners {
-            metadata["ownerReferences"] = json!(owners);
+    pub(crate) fn merge_patch(&self, map: PluginMap<'_>, owner: &str) -> Value {
+        let mut metadata =
+            json!({ "uid": map.0.metadata.uid, "annotations": { RESTARTS: self.restarts } });
+        let owners = json!([owner_reference(owner)]);
+        if json!(map.0.owner_references()) != owners {
+            metadata["ownerReferences"] = owners;
         }
         json!({ "metadata": metadata, "data": self.data })
     }
@@ -252,7 +245,7 @@ impl PluginPatch {
 mod tests {
     use super::*;
 
-    fn map(data: &[(&str, &str)], restarts: &str) -> PluginMap {
+    fn map(data: &[(&str, &str)], restarts: &str) -> ConfigMap {
         let data: BTreeMap<&str, &str> = data.iter().copied().collect();
         serde_json::from_value(json!({
             "metadata": {"uid": "u", "resourceVersion": "1", "annotations": {RESTARTS: restarts}},
@@ -269,7 +262,7 @@ mod tests {
     fn edits_share_a_patch() {
         let current = map(&[("a", "1"), ("b", "1")], "b");
         let change = PluginPatch::new(
-            Some(&current),
+            Some(PluginMap(&current)),
             &[
                 put("a", "2", true),
                 PluginEdit::remove("b"),
@@ -279,22 +272,34 @@ mod tests {
         );
         assert_eq!(json!(change.data), json!({"a": "2", "b": null, "d": "1"}));
         assert_eq!(change.restarts.as_deref(), Some("a"));
-        let done = PluginPatch::new(Some(&map(&[], "a,b")), &[PluginEdit::restarted("a")]);
+        let done = PluginPatch::new(
+            Some(PluginMap(&map(&[], "a,b"))),
+            &[PluginEdit::restarted("a")],
+        );
         assert_eq!(done.restarts.as_deref(), Some("b"));
         assert!(!done.is_empty());
-        assert!(PluginPatch::new(Some(&map(&[], "b")), &[PluginEdit::restarted("a")]).is_empty());
+        assert!(
+            PluginPatch::new(
+                Some(PluginMap(&map(&[], "b"))),
+                &[PluginEdit::restarted("a")]
+            )
+            .is_empty()
+        );
         assert!(PluginPatch::new(None, &[PluginEdit::remove("a")]).is_empty());
     }
 
     #[test]
     fn a_large_map_has_short_values_and_a_full_one_omits_nodes() {
         let half = "x".repeat(TERSE_FROM);
-        let change = PluginPatch::new(Some(&map(&[("a", &half)], "")), &[put("b", "full", false)]);
+        let change = PluginPatch::new(
+            Some(PluginMap(&map(&[("a", &half)], ""))),
+            &[put("b", "full", false)],
+        );
         assert_eq!(json!(change.data), json!({"b": "t"}));
         let full = "x".repeat(MAX_BYTES);
         let current = map(&[("a", &full)], "");
         let edits = [put("b", "full", true), put("a", "less", false)];
-        let change = PluginPatch::new(Some(&current), &edits);
+        let change = PluginPatch::new(Some(PluginMap(&current)), &edits);
         assert_eq!(json!(change.left_out), json!(["b"]));
         assert_eq!(json!(change.data), json!({"a": "t"}));
         assert_eq!(change.restarts, None);
@@ -343,12 +348,11 @@ mod tests {
 
     #[test]
     fn the_nodes_that_differ_are_returned() {
-        let map = |data: &[(&str, &str)], restarts: &str| Some(map(data, restarts));
         let before = map(&[("a", "1"), ("b", "1"), ("c", "1")], "c");
         let after = map(&[("a", "1"), ("b", "2"), ("d", "1")], "");
-        let changed = changed_nodes(before.as_ref(), after.as_ref());
-        assert_eq!(changed, ["b", "c", "d"].map(Box::from));
-        assert_eq!(changed_nodes(before.as_ref(), None).len(), 3);
-        assert!(changed_nodes(before.as_ref(), before.as_ref()).is_empty());
+        let (before, after) = (Some(PluginMap(&before)), Some(PluginMap(&after)));
+        assert_eq!(changed_nodes(before, after), ["b", "c", "d"].map(Box::from));
+        assert_eq!(changed_nodes(before, None).len(), 3);
+        assert!(changed_nodes(before, before).is_empty());
     }
 }

@@ -29,16 +29,14 @@ use super::{
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig},
     k8s::{
-        apply::{FieldManagerConflict, FinalizerChange, RepairReason},
+        apply::{FieldManagerConflict, FinalizerChange, LiveObject, RepairReason},
         events::{Events, Reason},
     },
     machine_config::{
         ExistingObjects, MachineConfigPlan, OffloadPool, machine_config_name, machine_pool_of, plan,
     },
     settings::ClusterType,
-    stores::{
-        Cache, Cached, Caches, Infrastructure, MachineConfigSummary, MachinePool, StoredPool,
-    },
+    stores::{Cache, Cached, Caches, Infrastructure, MachinePool, StoredPool},
 };
 
 /// The pools of the operator's namespace by name.
@@ -74,7 +72,7 @@ struct OffloadProblem {
 struct OpenShift {
     infrastructure: Cache<Infrastructure>,
     machine_pools: Cache<MachinePool>,
-    machine_configs: Cache<MachineConfigSummary>,
+    machine_configs: Cache<LiveObject>,
 }
 
 impl OpenShift {

@@ -25,7 +25,7 @@ pub struct Kind {
 /// How the operator watches the objects of a kind. This decides which rights it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KindWatch {
-    /// All objects of the namespace, because the operator also reads those of the upstream operator, which lack the label.
+    /// All objects of the namespace or the cluster, because the operator also reads those of the upstream operator, which lack the label.
     All,
     /// All objects with the operator's label.
     ByLabel,
@@ -151,8 +151,8 @@ impl Kind {
     pub fn watch(&self) -> KindWatch {
         match (self.kind, self.group) {
             ("Role" | "ClusterRole", _) => KindWatch::Never,
-            ("DaemonSet" | "Service", _) => KindWatch::All,
-            (_, ADMISSION | MACHINE_CONFIG_GROUP) => KindWatch::ByName,
+            ("DaemonSet" | "Service" | "MachineConfig", _) => KindWatch::All,
+            ("ConfigMap", _) | (_, ADMISSION) => KindWatch::ByName,
             _ => KindWatch::ByLabel,
         }
     }

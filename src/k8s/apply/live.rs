@@ -7,13 +7,21 @@ use std::{
 };
 
 use k8s_openapi::{
-    api::{apps::v1::DaemonSet, core::v1::Service},
+    api::{
+        apps::v1::DaemonSet,
+        core::v1::{ConfigMap, Service},
+    },
     apimachinery::pkg::apis::meta::v1::ObjectMeta,
 };
 use kube::api::DynamicObject;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Kind, ownership::applied_entry, webhook_configuration::LiveWebhookConfiguration};
+use super::{
+    Kind,
+    ownership::{applied_entry, is_managed},
+    webhook_configuration::LiveWebhookConfiguration,
+};
 use crate::{
     k8s::{
         cache::{Cache, from_json},
@@ -27,12 +35,15 @@ use crate::{
 #[derive(Debug)]
 pub struct LiveObject {
     pub(super) metadata: AppliedMetadata,
+    /// The operator manages the object, or the upstream operator did.
+    pub is_managed: bool,
     content: Option<LiveContent>,
 }
 
 /// The content of an object, for the kinds whose content has a reader.
 #[derive(Debug)]
 enum LiveContent {
+    ConfigMap(Box<ConfigMap>),
     DaemonSet(Box<DaemonSet>),
     Service(Box<Service>),
     WebhookConfiguration(Arc<LiveWebhookConfiguration>),
@@ -78,24 +89,45 @@ impl LiveObject {
             | Kind::SERVICE
             | Kind::MUTATING_WEBHOOK_CONFIGURATION
             | Kind::VALIDATING_WEBHOOK_CONFIGURATION => collection,
+            Kind::CONFIG_MAP => collection.required(),
             _ => collection.metadata_only(),
         };
         reflectors.cache_with(collection, |text| Self::decode(kind, text))
     }
 
     fn decode(kind: &Kind, text: &str) -> Result<Self, String> {
-        let object: DynamicObject = from_json(text)?;
-        let metadata = AppliedMetadata::from(&object.metadata);
+        #[derive(Deserialize)]
+        struct MetadataOnly {
+            metadata: ObjectMeta,
+        }
+        let MetadataOnly { metadata } = from_json(text)?;
         // An error in the content must not hide the object from the applier, which would repair it without end.
         let content = match *kind {
+            Kind::CONFIG_MAP => from_json(text).ok().map(|mut map: Box<ConfigMap>| {
+                // These entries repeat each key of the data.
+                map.metadata.managed_fields = None;
+                LiveContent::ConfigMap(map)
+            }),
             Kind::DAEMON_SET => from_json(text).ok().map(LiveContent::DaemonSet),
             Kind::SERVICE => from_json(text).ok().map(LiveContent::Service),
             Kind::MUTATING_WEBHOOK_CONFIGURATION | Kind::VALIDATING_WEBHOOK_CONFIGURATION => {
+                let object: DynamicObject = from_json(text)?;
                 Some(LiveContent::WebhookConfiguration(Arc::new(object.into())))
             }
             _ => None,
         };
-        Ok(Self { metadata, content })
+        Ok(Self {
+            metadata: AppliedMetadata::from(&metadata),
+            is_managed: is_managed(&metadata),
+            content,
+        })
+    }
+
+    pub fn as_config_map(&self) -> Option<&ConfigMap> {
+        match &self.content {
+            Some(LiveContent::ConfigMap(config_map)) => Some(config_map),
+            _ => None,
+        }
     }
 
     pub fn as_daemon_set(&self) -> Option<&DaemonSet> {
@@ -213,6 +245,37 @@ mod tests {
             let after = metadata(edit);
             assert_eq!(after.entry, before.entry);
             assert_ne!(after.owner, before.owner);
+        }
+    }
+
+    #[test]
+    fn a_machine_config_of_either_operator_is_managed() {
+        for (metadata, is_managed) in [
+            (
+                json!({"labels": {"app.kubernetes.io/managed-by": "sriov-operator"}}),
+                true,
+            ),
+            (
+                json!({"labels": {"app.kubernetes.io/managed-by": "helm"}}),
+                false,
+            ),
+            (
+                json!({"managedFields": [{"manager": "kubectl"}, {"manager": "sriov-network-operator"}]}),
+                true,
+            ),
+            (
+                json!({"managedFields": [{"manager": "sriov-operator"}]}),
+                true,
+            ),
+            (json!({"managedFields": [{"manager": "kubectl"}]}), false),
+            (
+                json!({"managedFields": [{"manager": "sriov-operator", "subresource": "status"}]}),
+                false,
+            ),
+        ] {
+            let text = json!({ "metadata": metadata }).to_string();
+            let config = LiveObject::decode(&Kind::MACHINE_CONFIG, &text).unwrap();
+            assert_eq!(config.is_managed, is_managed, "{metadata}");
         }
     }
 }

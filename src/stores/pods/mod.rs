@@ -14,14 +14,17 @@ use super::{
 };
 use crate::{
     field_error::join_errors,
-    inject::{ControlSwitches, LoadedControlSwitches, Nads},
-    k8s::cache::{Cache, Subscription},
+    inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads},
+    k8s::{
+        apply::LiveObject,
+        cache::{Cache, Subscription},
+    },
 };
 
 /// The networks and settings that the injector uses.
 pub struct PodStores {
     cache: Cache<StoredNad>,
-    config_map: Cache<LoadedControlSwitches>,
+    config_map: Cache<LiveObject>,
     /// An index of the cache, because a review looks up each network of its pod.
     nads: Arc<RwLock<Nads>>,
     lister: NadLister,
@@ -48,14 +51,20 @@ impl PodStores {
             }
         });
 
-        let defaults = Arc::new(LoadedControlSwitches::parse(None, start_up));
-        let (sender, switches) = watch::channel(Arc::clone(&defaults));
-        let config_map = caches.switches(start_up.clone());
+        let (sender, switches) =
+            watch::channel(Arc::new(LoadedControlSwitches::parse(None, start_up)));
+        let config_map = caches.switches();
         let follow_switches = config_map.subscribe({
-            let cache = config_map.clone();
+            let (cache, start_up) = (config_map.clone(), start_up.clone());
             move |change| {
-                let loaded = change.after.map(|loaded| loaded.body.clone());
-                let loaded = loaded.map_or_else(|| Arc::clone(&defaults), Arc::new);
+                let data = change
+                    .after
+                    .and_then(|live| live.as_config_map()?.data.as_ref());
+                let text = data.and_then(|data| data.get(CONFIG_KEY));
+                let loaded = Arc::new(LoadedControlSwitches::parse(
+                    text.map(String::as_str),
+                    &start_up,
+                ));
                 if !loaded.ignored.is_empty() {
                     cache.report_ignored(change.key, &join_errors(&loaded.ignored, 0));
                 }

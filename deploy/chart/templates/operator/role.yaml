@@ -42,9 +42,10 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
-  # The ConfigMaps with settings. The watch for changes covers several objects, so it cannot have names.
+  # The ConfigMaps with settings.
   - apiGroups: [""]
     resources: [configmaps]
+    resourceNames: [supported-nic-ids, nri-control-switches, device-plugin-config]
     verbs: [list, watch]
   # `sriov-operator status` in a pod of the operator.
   - apiGroups: [apps]
