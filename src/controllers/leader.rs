@@ -10,19 +10,59 @@ use futures::{
     future::{self, Either},
     stream::FuturesUnordered,
 };
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use super::{
-    controller::Controller,
+    controller::{Controller, Error},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
-use crate::{k8s::lease::Leadership, metrics::Metrics};
+use crate::{
+    k8s::lease::Leadership,
+    metrics::Metrics,
+    stores::{Cache, NodeStateSummary},
+};
 
-/// A new leader starts no drain and releases no held node for this time. After it, the caches show all writes of the previous leader.
+/// A new leader starts no drain and releases no held node for this time, in which the last writes of the previous leader end.
 pub(super) const LEADER_SETTLE: Duration = Duration::from_secs(3);
+
+/// The drains and canaries that the previous leader has begun. A new leader must know them before it begins others.
+pub(super) struct PreviousLeader {
+    ended: Instant,
+    states: Cache<NodeStateSummary>,
+    listed: OnceCell<()>,
+}
+
+impl PreviousLeader {
+    /// Call this when the leadership begins.
+    pub(super) fn new(states: &Cache<NodeStateSummary>) -> Self {
+        Self {
+            ended: Instant::now(),
+            states: states.clone(),
+            listed: OnceCell::new(),
+        }
+    }
+
+    /// Returns the time until `settle` has passed since the leadership began, or `None` if it has passed.
+    pub(super) fn settles_in(&self, settle: Duration) -> Option<Duration> {
+        Some(settle.saturating_sub(self.ended.elapsed())).filter(|left| !left.is_zero())
+    }
+
+    /// Returns the time to wait, or `None` if the caller has seen all writes of the previous leader. Lists the node states once, because
+    /// a watch that hangs is noticed only after more than a minute.
+    pub(super) async fn wait_for_writes(&self) -> Result<Option<Duration>, Error> {
+        let left = self.settles_in(LEADER_SETTLE);
+        if left.is_some() || self.listed.initialized() {
+            return Ok(left);
+        }
+        let list = || self.states.health().refresh();
+        self.listed.get_or_try_init(list).await?;
+        // The caller has read the cache before the list.
+        Ok(Some(Duration::ZERO))
+    }
+}
 
 /// Runs a controller while this replica is the leader, until `shutdown`.
 pub async fn run<C: Controller>(

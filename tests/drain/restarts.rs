@@ -8,7 +8,7 @@ use serde_json::json;
 use super::daemons::Daemons;
 use super::*;
 use crate::support::gateway::Trouble;
-use crate::support::kinds::{CONFIG, POOL};
+use crate::support::kinds::{CONFIG, LEASE, POOL};
 use crate::support::world;
 
 const NODES: usize = 20;
@@ -186,4 +186,32 @@ async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
     scene.operator.start()?;
     scene.operator.ready().await?;
     throughout(A_WHILE * 3, "the condition", is_blocked).await
+}
+
+#[tokio::test]
+async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
+    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let gateway = scene.cluster.gateway(21).await?;
+    scene.operator.reach(&gateway.url())?;
+    let admin = scene.admin().clone();
+    let lease = json!({ "apiVersion": LEASE.api_version, "kind": LEASE.name,
+        "metadata": { "name": "sriov-operator", "namespace": NAMESPACE },
+        "spec": { "holderIdentity": "previous", "leaseDurationSeconds": 3600 } });
+    admin.create(&lease).await?;
+    for node in ["a", "b"] {
+        join(&admin, node, &json!({})).await?;
+    }
+    ask(&admin, "a", DRAIN).await?;
+    scene.operator.start()?;
+    scene.operator.ready().await?;
+
+    // The previous leader drains the other node, and ends.
+    gateway.make(Trouble::StaleWatch("sriovnetworknodestates"));
+    ask(&admin, "b", DRAIN).await?;
+    let drained = json!({ "metadata": { "annotations": { CURRENT: COMPLETE } } });
+    admin.merge(NODE_STATE, "b", &drained).await?;
+    admin.delete(LEASE, "sriov-operator").await?;
+
+    has_event(&admin, "a", "Normal", "DrainWaiting", "").await?;
+    is(&admin, "a", IDLE, false).await
 }

@@ -37,6 +37,8 @@ pub(crate) enum Trouble {
     Silence,
     /// The next write, except of an Event, is passed on without a response. After that, requests get no response.
     LastWrite,
+    /// The watches of the resource with this plural stay open and get no events. Other requests are passed on.
+    StaleWatch(&'static str),
     /// Responds with 500.
     Broken,
 }
@@ -97,8 +99,8 @@ impl Gateway {
         format!("http://{}", self.address)
     }
 
-    /// Changes the handling of requests. Open watches end, except with `None` and `Silence`. With `Silence`, they stay open and
-    /// get no events.
+    /// Changes the handling of requests. Open watches end, except with `None`, `Silence` and `StaleWatch`. With `Silence`, they stay
+    /// open and get no events.
     pub(crate) fn make(&self, trouble: Trouble) {
         self.trouble.send_replace(trouble);
     }
@@ -165,7 +167,7 @@ impl Handler {
             ),
             Trouble::Broken => status(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", None),
             Trouble::Gone if is_watch => status(StatusCode::GONE, "Expired", None),
-            Trouble::Gone | Trouble::None | Trouble::LastWrite => {
+            Trouble::Gone | Trouble::None | Trouble::LastWrite | Trouble::StaleWatch(_) => {
                 self.pass_on(request, is_watch).await
             }
         }
@@ -180,6 +182,7 @@ impl Handler {
     async fn pass_on(self, request: Request<Incoming>, is_watch: bool) -> Response<Body> {
         let (mut head, body) = request.into_parts();
         head.headers.remove(header::HOST);
+        let path = head.uri.path().to_owned();
         let Ok(body) = body.collect().await else {
             return status(StatusCode::BAD_REQUEST, "BadRequest", None);
         };
@@ -196,34 +199,39 @@ impl Handler {
             let body = Full::new(body.unwrap_or_default()).map_err(|never| match never {});
             return Response::from_parts(head, body.boxed_unsync());
         }
-        Response::from_parts(head, watched(body, self.trouble).boxed_unsync())
+        Response::from_parts(head, watched(body, path, self.trouble).boxed_unsync())
     }
 }
 
 /// Passes the events of a watch on while there is no failure.
 fn watched(
     body: impl http_body::Body<Data = Bytes, Error = kube::Error> + Send + Unpin + 'static,
+    path: String,
     trouble: watch::Receiver<Trouble>,
 ) -> impl http_body::Body<Data = Bytes, Error = Box<dyn std::error::Error + Send + Sync>> + Send {
-    let frames = futures::stream::unfold((body, trouble), async |(mut body, mut trouble)| {
-        let frame = loop {
-            let now = *trouble.borrow_and_update();
-            match now {
-                Trouble::None | Trouble::LastWrite => {}
-                Trouble::Silence => {
-                    trouble.changed().await.ok()?;
-                    continue;
+    let frames = futures::stream::unfold(
+        (body, path, trouble),
+        async |(mut body, path, mut trouble)| {
+            let frame = loop {
+                let now = *trouble.borrow_and_update();
+                match now {
+                    Trouble::None | Trouble::LastWrite => {}
+                    Trouble::StaleWatch(plural) if !path.ends_with(plural) => {}
+                    Trouble::Silence | Trouble::StaleWatch(_) => {
+                        trouble.changed().await.ok()?;
+                        continue;
+                    }
+                    // The stream ends like a broken connection.
+                    _ => return None,
                 }
-                // The stream ends like a broken connection.
-                _ => return None,
-            }
-            tokio::select! {
-                frame = body.frame() => break frame?,
-                changed = trouble.changed() => changed.ok()?,
-            }
-        };
-        Some((frame.map_err(Into::into), (body, trouble)))
-    });
+                tokio::select! {
+                    frame = body.frame() => break frame?,
+                    changed = trouble.changed() => changed.ok()?,
+                }
+            };
+            Some((frame.map_err(Into::into), (body, path, trouble)))
+        },
+    );
     http_body_util::StreamBody::new(frames)
 }
 

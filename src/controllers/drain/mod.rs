@@ -30,7 +30,6 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use jiff::Timestamp;
 use kube::Client;
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
 pub use self::key::DrainKey;
 use self::{
@@ -46,7 +45,7 @@ use self::{
 use super::{
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
-    leader::LEADER_SETTLE,
+    leader::{LEADER_SETTLE, PreviousLeader},
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -76,7 +75,7 @@ pub struct DrainController {
     stalled_nodes: StalledNodeFinder,
     delays: NodeDelays,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
-    started: Instant,
+    previous_leader: PreviousLeader,
 }
 
 impl Controller for DrainController {
@@ -105,7 +104,7 @@ impl Controller for DrainController {
             stalled_nodes: StalledNodeFinder::new(context, &slots, &caches),
             delays: context.delays.clone(),
             evictions: Mutex::default(),
-            started: Instant::now(),
+            previous_leader: PreviousLeader::new(&caches.states),
             caches,
             writer,
         }
@@ -226,8 +225,7 @@ impl DrainController {
         request: DrainRequest,
     ) -> Result<ReconcileOutcome, Error> {
         self.evictions.lock().remove(name);
-        let left = LEADER_SETTLE.saturating_sub(self.started.elapsed());
-        if !left.is_zero() {
+        if let Some(left) = self.previous_leader.wait_for_writes().await? {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         if let Some(left) = self.retry_in(name, state) {
@@ -404,8 +402,7 @@ impl DrainController {
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
     async fn reconcile_conditions(&self) -> Result<ReconcileOutcome, Error> {
         // A new leader needs this time to find the nodes that cannot drain.
-        let left = (LEADER_SETTLE + BATCH_DELAY).saturating_sub(self.started.elapsed());
-        if !left.is_zero() {
+        if let Some(left) = self.previous_leader.settles_in(LEADER_SETTLE + BATCH_DELAY) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let now = Timestamp::now();

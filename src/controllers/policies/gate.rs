@@ -9,7 +9,6 @@ use std::{
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
 use crate::{
     controllers::NodeDelays,
@@ -19,7 +18,6 @@ use crate::{
 
 /// The changes of nodes that an administrator may hold.
 pub(crate) struct RolloutGate {
-    pub(crate) started: Instant,
     delays: NodeDelays,
     metrics: Arc<Metrics>,
     nodes: Mutex<GateNodes>,
@@ -74,7 +72,6 @@ impl Drop for RolloutGate {
 impl RolloutGate {
     pub(crate) fn new(delays: &NodeDelays, metrics: &Arc<Metrics>) -> Self {
         Self {
-            started: Instant::now(),
             delays: delays.clone(),
             metrics: Arc::clone(metrics),
             nodes: Mutex::default(),

@@ -48,6 +48,7 @@ use super::{
     controller::{Controller, ControllerContext, Error},
     drift::Drift,
     inputs::ControllerInputs,
+    leader::PreviousLeader,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -102,6 +103,7 @@ pub struct PolicyController {
     plugin: PluginConfig,
     writer: NodeWriter,
     gate: RolloutGate,
+    previous_leader: PreviousLeader,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
     holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
@@ -203,6 +205,7 @@ impl Controller for PolicyController {
         let slots = CallSlots::default();
         Self {
             cluster: Arc::clone(&context.cluster),
+            previous_leader: PreviousLeader::new(&states),
             config,
             nodes,
             states,

@@ -52,10 +52,6 @@ impl PolicyController {
 
     /// Decides about all nodes.
     pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
-        let left = LEADER_SETTLE.saturating_sub(self.gate.started.elapsed());
-        if !left.is_zero() {
-            return Ok(ReconcileOutcome::RequeueAfter(left));
-        }
         let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let can_hold = config.can_hold() || pools.iter().any(|pool| pool.rollout().can_hold());
@@ -63,6 +59,9 @@ impl PolicyController {
         let names = self.relevant_nodes(can_hold);
         if names.is_empty() && !self.gate.has_nodes() {
             return Ok(ReconcileOutcome::Done);
+        }
+        if let Some(left) = self.previous_leader.wait_for_writes().await? {
+            return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
         let is_complete = self.gate.is_complete();
