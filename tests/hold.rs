@@ -550,3 +550,22 @@ async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> R
     );
     Ok(())
 }
+
+#[tokio::test]
+async fn a_paused_pool_with_an_invalid_selector_keeps_holding_its_nodes() -> Result<()> {
+    let mut rollout = Rollout::start().await?;
+    rollout.annotate(&json!({ PAUSED: "true" })).await?;
+    let selector = |expressions: Value| json!({ "spec": { "nodeSelector": { "matchExpressions": expressions } } });
+    let invalid = selector(json!([{ "key": WORKER, "operator": "exists" }]));
+    rollout.admin.merge(POOL, "workers", &invalid).await?;
+    rollout.change(8).await?;
+    rollout
+        .is_shown(&NODES, "Paused", "correct the selector of")
+        .await?;
+    rollout.keeps(&[4; 5]).await?;
+
+    let valid = selector(Value::Null);
+    rollout.admin.merge(POOL, "workers", &valid).await?;
+    rollout.annotate(&json!({ PAUSED: null })).await?;
+    rollout.until(&[8; 5]).await
+}

@@ -32,8 +32,8 @@ struct CurrentHold {
 
 impl<'a> CurrentHolds<'a> {
     pub fn new(pools: &'a [Pool], config: &RolloutSettings, now: Timestamp) -> Self {
-        let settings = pools.iter().map(|pool| &**pool.rollout()).chain([config]);
-        let holds = settings.map(|settings| CurrentHold::new(settings, now));
+        let holds = pools.iter().map(|pool| CurrentHold::of_pool(pool, now));
+        let holds = holds.chain([CurrentHold::new(config, now)]);
         Self {
             pools,
             holds: holds.collect(),
@@ -49,8 +49,16 @@ impl<'a> CurrentHolds<'a> {
     /// it holds all nodes.
     pub fn hold(&self, pools: &[usize], needs_drain: bool) -> Option<(&Hold, Option<&Arc<str>>)> {
         let config = self.holds.last();
-        let pools = pools.iter().filter_map(|index| self.holds.get(*index));
-        let mut holds = config.into_iter().chain(pools);
+        let of_pools = pools.iter().filter_map(|index| self.holds.get(*index));
+        let is_without_pool = pools.is_empty();
+        let unselecting = self
+            .pools
+            .iter()
+            .zip(&self.holds)
+            .filter_map(|(pool, hold)| {
+                (is_without_pool && pool.selector_error().is_some()).then_some(hold)
+            });
+        let mut holds = config.into_iter().chain(of_pools).chain(unselecting);
         holds.find_map(|current| {
             let hold = current.hold.as_ref();
             let hold = hold.filter(|_| needs_drain || !current.is_for_drains)?;
@@ -65,28 +73,39 @@ impl<'a> CurrentHolds<'a> {
 }
 
 impl CurrentHold {
+    /// The nodes of a pool with an invalid selector count as nodes without a pool. They must not lose its pause, window or canaries.
+    fn of_pool(pool: &Pool, now: Timestamp) -> Self {
+        let settings = pool.rollout();
+        let Some(error) = pool.selector_error().filter(|_| settings.can_hold()) else {
+            return Self::new(settings, now);
+        };
+        let owner = settings.owner();
+        let text = format!("the rollout waits until you correct the selector of {owner}: {error}");
+        Self {
+            hold: Some(Hold::paused(text)),
+            pool: settings.pool.clone(),
+            ..Self::default()
+        }
+    }
+
     fn new(settings: &RolloutSettings, now: Timestamp) -> Self {
         let owner = settings.owner();
         let current = Self {
             pool: settings.pool.clone(),
             ..Self::default()
         };
-        let paused = |text: String| Hold {
-            reason: HoldReason::Paused,
-            text: text.into(),
-        };
         if let Some(error) = settings.errors.first() {
             let text =
                 format!("the rollout waits until you correct an annotation of {owner}: {error}");
             return Self {
-                hold: Some(paused(text)),
+                hold: Some(Hold::paused(text)),
                 ..current
             };
         }
         if settings.is_paused {
             let text = format!("the annotation {PAUSED} of {owner} pauses the rollout");
             return Self {
-                hold: Some(paused(text)),
+                hold: Some(Hold::paused(text)),
                 ..current
             };
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 /// Why the change of a node waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HoldReason {
-    /// An annotation of the pool or of the config pauses the rollout.
+    /// An annotation of the pool or of the config pauses the rollout, or an object is invalid.
     Paused,
     /// The first nodes of the pool must be ready for some time.
     WaitingForCanary,
@@ -39,4 +39,14 @@ pub struct Hold {
     pub reason: HoldReason,
     /// The reason for users, with the object and the annotation.
     pub text: Arc<str>,
+}
+
+impl Hold {
+    /// Creates a hold that only a change by the administrator ends.
+    pub(super) fn paused(text: String) -> Self {
+        Self {
+            reason: HoldReason::Paused,
+            text: text.into(),
+        }
+    }
 }

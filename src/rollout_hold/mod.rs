@@ -12,7 +12,8 @@
 //!
 //! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both. The canaries of the
 //!   config are those of the nodes without a pool.
-//! - An invalid annotation holds everything that its object can hold.
+//! - An invalid annotation holds everything that its object can hold. A pool with these annotations and an invalid selector holds the
+//!   nodes without a pool, because its nodes are among them.
 //! - A closed maintenance window holds changes that need a drain, or all changes.
 //! - With canaries, the first nodes of the pool change, and the others wait until those are ready for some time. The node states of the
 //!   canaries have annotations, so that another leader continues the rollout. When no node of the pool has a pending change, the rollout

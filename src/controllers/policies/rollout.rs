@@ -44,6 +44,9 @@ impl PolicyController {
         }
         let mut pools = self.pools.node_pools();
         pools.retain(|pool| pool.rollout().can_hold());
+        if pools.iter().any(|pool| pool.selector_error().is_some()) {
+            return true;
+        }
         self.cluster.read(|cluster| {
             let node = cluster.nodes().get(node);
             node.is_some_and(|node| pools.iter().any(|pool| pool.selects(|key| node.label(key))))
