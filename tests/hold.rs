@@ -569,3 +569,31 @@ async fn a_paused_pool_with_an_invalid_selector_keeps_holding_its_nodes() -> Res
     rollout.annotate(&json!({ PAUSED: null })).await?;
     rollout.until(&[8; 5]).await
 }
+
+#[tokio::test]
+async fn a_mistake_in_a_policy_does_not_remove_its_virtual_functions() -> Result<()> {
+    let mut rollout = Rollout::start().await?;
+    let mistake = json!({ "spec": { "nicSelector": { "pfNames": ["ens1f0#3-1"] } } });
+    rollout.admin.merge(POLICY, "fast", &mistake).await?;
+    let says = "correct or delete SriovNetworkNodePolicy fast: spec.nicSelector.pfNames";
+    rollout.is_shown(&NODES, "Paused", says).await?;
+
+    // A new leader has never seen the valid policy.
+    rollout.scene.operator.stop().await?;
+    rollout.scene.operator.start()?;
+    rollout.scene.operator.ready().await?;
+    rollout.is_shown(&NODES, "Paused", says).await?;
+    rollout.keeps(&[4; 5]).await?;
+
+    rollout.admin.apply(&policy(8)).await?;
+    rollout.until(&[8; 5]).await?;
+
+    rollout.admin.merge(POLICY, "fast", &mistake).await?;
+    rollout.is_shown(&NODES, "Paused", says).await?;
+    rollout.admin.delete(POLICY, "fast").await?;
+    rollout
+        .run_until("the specs must be empty", async |rollout| {
+            Ok(rollout.specs().await? == [0; 5])
+        })
+        .await
+}

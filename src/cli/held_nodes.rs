@@ -15,8 +15,10 @@ use super::{
 };
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
+        SriovNetworkPoolConfig, SriovOperatorConfig,
     },
+    cluster::ParsedPolicy,
     controllers::policies::plugin_map::{PluginEdit, PluginMap},
     k8s::call::call_within,
     node_state::hash_spec,
@@ -48,7 +50,7 @@ impl HeldGroup {
     }
 }
 
-/// Reads the cluster, and returns the nodes that wait. Reads the nodes only if an annotation can hold them.
+/// Reads the cluster, and returns the nodes that wait. Reads the nodes only if an annotation or an invalid policy can hold them.
 pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
     let (client, namespace) = (&cluster.client, &cluster.namespace);
     let configs: Api<SriovOperatorConfig> = Api::namespaced(client.clone(), namespace);
@@ -57,8 +59,14 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
     let config = call_within(READ_TIMEOUT, "read", "the SriovOperatorConfig", config).await?;
     let params = ListParams::default();
     let pools = call_within(READ_TIMEOUT, "list", "the pools", pools.list(&params)).await?;
+    let policies: Api<SriovNetworkNodePolicy> = Api::namespaced(client.clone(), namespace);
+    let policies = policies.list(&params);
+    let policies = call_within(READ_TIMEOUT, "list", "the policies", policies).await?;
     let mut pools = pools.items.into_iter().map(StoredPool::from);
     let can_hold = rollout_settings(config.as_ref()).can_hold()
+        || policies
+            .iter()
+            .any(|policy| ParsedPolicy::new(policy).is_err())
         || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.rollout().can_hold()));
     if !can_hold {
         return Ok(Vec::new());
@@ -155,6 +163,7 @@ fn rollout_node<'a>(
     let mut node = daemon
         .summary
         .rollout_node(name, state.nodes.get(name), timeout, now);
+    node.policy_hold = daemon.summary.written.policies.find_hold(&state.cluster);
     // The operator remembers a failure while the config daemon tries again.
     if let Some(error) = &daemon.error {
         node.progress = CanaryProgress::of_error(error);

@@ -38,7 +38,7 @@ pub use self::{
     node_policy::ParsedPolicy,
     nodes::{Node, NodeSelection, Nodes},
 };
-use crate::api::SriovNetworkNodePolicy;
+use crate::{api::SriovNetworkNodePolicy, field_error::FieldError};
 
 /// The `syncStatus` of a node that the config daemon configures.
 const IN_PROGRESS: &str = "InProgress";
@@ -69,6 +69,7 @@ pub struct Cluster {
     states: BTreeMap<Box<str>, Arc<[Nic]>>,
     in_progress: BTreeSet<Box<str>>,
     policies: BTreeMap<Box<str>, Arc<ParsedPolicy>>,
+    invalid_policies: BTreeMap<Box<str>, FieldError>,
     pools: BTreeMap<Box<str>, Pool>,
     nic_ids: NicIds,
     daemon_settings: DaemonSettings,
@@ -122,20 +123,28 @@ impl Cluster {
             name: name.into(),
             reason: error.to_string(),
         });
-        self.set_policy(name, parsed.ok());
+        self.set_policy(name, parsed);
         result
     }
 
-    /// Adds or replaces a parsed policy. An invalid policy is `None`, because it has no effect.
-    pub(crate) fn set_policy(&mut self, name: &str, policy: Option<Arc<ParsedPolicy>>) {
+    /// Adds or replaces a parsed policy, or the error of an invalid one.
+    pub(crate) fn set_policy(&mut self, name: &str, policy: Result<Arc<ParsedPolicy>, FieldError>) {
+        self.remove_policy(name);
         match policy {
-            Some(policy) => drop(self.policies.insert(name.into(), policy)),
-            None => self.remove_policy(name),
+            Ok(policy) => drop(self.policies.insert(name.into(), policy)),
+            Err(error) => drop(self.invalid_policies.insert(name.into(), error)),
         }
     }
 
     pub fn remove_policy(&mut self, name: &str) {
         self.policies.remove(name);
+        self.invalid_policies.remove(name);
+    }
+
+    /// Returns the names of the policies that cannot be parsed, with their errors.
+    pub fn invalid_policies(&self) -> impl Iterator<Item = (&str, &FieldError)> {
+        let policies = self.invalid_policies.iter();
+        policies.map(|(name, error)| (&**name, error))
     }
 
     #[cfg(test)]

@@ -49,6 +49,8 @@ pub struct RolloutNode<'a> {
     /// The pools that select the node, see [`CurrentHolds::pools_of`](super::CurrentHolds::pools_of).
     pub pools: Vec<usize>,
     pub change: Option<PendingChange>,
+    /// The hold by an invalid policy, see [`UsedPolicies::find_hold`](super::UsedPolicies::find_hold).
+    pub policy_hold: Option<Hold>,
     /// True if the config daemon asks for a drain that has not begun.
     pub waits_for_drain: bool,
     /// True if the node is draining or drained.
@@ -65,7 +67,7 @@ pub enum HoldDecision {
     /// The node keeps its settings, or does not drain.
     Hold {
         hold: Hold,
-        /// The pool whose annotations hold the node, or `None` for the config.
+        /// The pool whose annotations hold the node, or `None` for the config and for a policy.
         pool: Option<Arc<str>>,
     },
 }

@@ -14,6 +14,7 @@
 //!   config are those of the nodes without a pool.
 //! - An invalid annotation holds everything that its object can hold. A pool with these annotations and an invalid selector holds the
 //!   nodes without a pool, because its nodes are among them.
+//! - An invalid policy holds the changes of the nodes that have its virtual functions.
 //! - A closed maintenance window holds changes that need a drain, or all changes.
 //! - With canaries, the first nodes of the pool change, and the others wait until those are ready for some time. The node states of the
 //!   canaries have annotations, so that another leader continues the rollout. When no node of the pool has a pending change, the rollout
@@ -26,6 +27,7 @@ mod current;
 mod decision;
 mod effect;
 mod hold;
+mod used_policies;
 
 use std::collections::BTreeMap;
 
@@ -41,6 +43,7 @@ pub use decision::{
 };
 pub use effect::needs_drain;
 pub use hold::{Hold, HoldReason};
+pub use used_policies::UsedPolicies;
 
 /// Returns the annotations of the config that hold all nodes.
 pub fn rollout_settings(config: Option<&SriovOperatorConfig>) -> RolloutSettings {
@@ -85,6 +88,11 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
             decisions
                 .nodes
                 .insert(node.name, HoldDecision::Hold { hold, pool });
+        } else if let (Some(hold), Some(_)) = (&node.policy_hold, &node.change) {
+            let hold = hold.clone();
+            decisions
+                .nodes
+                .insert(node.name, HoldDecision::Hold { hold, pool: None });
         } else if let Some(change) = &node.change {
             if change.has_new_spec && (!node.is_draining_or_drained || node.canary.is_some()) {
                 group.free.push(node);

@@ -17,7 +17,7 @@ use crate::{
     },
     json_scan,
     node_state::hash_spec,
-    rollout_hold::CanaryMark,
+    rollout_hold::{CanaryMark, UsedPolicies},
     rollout_status::{DaemonReport, OwnedFields, StoredConditions, last_change},
 };
 
@@ -60,6 +60,8 @@ pub struct WrittenState {
     pub spec_hash: u64,
     /// Its spec lists an interface.
     pub configures: bool,
+    /// The policies in its spec.
+    pub policies: UsedPolicies,
     /// The RDMA mode of its spec.
     pub rdma_mode: Option<Box<str>>,
     /// The uid of the config, if the config is the only owner, with the right fields.
@@ -126,6 +128,7 @@ impl WrittenState {
         Self {
             spec_hash,
             configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
+            policies: UsedPolicies::new(spec),
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             owner,
             keep_until: None,

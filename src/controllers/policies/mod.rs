@@ -177,6 +177,9 @@ impl Controller for PolicyController {
                     queue.add(PolicyKey::Node(node));
                 }
             }
+            if change.has_changed(|policy| policy.parsed.as_ref().err()) {
+                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
+            }
         });
         let plugin_map = inputs.watch(caches.plugin_config(), |change, queue| {
             for node in plugin_map::changed_nodes(

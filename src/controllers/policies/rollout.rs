@@ -36,8 +36,13 @@ const MARK_RETRY: Duration = Duration::from_secs(10);
 const MAX_SINGLE_READS: usize = 10;
 
 impl PolicyController {
-    /// Returns whether annotations can hold a node.
+    /// Returns whether annotations or an invalid policy can hold a node.
     pub(super) fn can_be_held(&self, node: &str) -> bool {
+        let state = self.states.get(&self.namespace, node);
+        let state = state.or_else(|| self.deleted_states.get(node));
+        if state.is_some_and(|state| self.find_policy_hold(&state).is_some()) {
+            return true;
+        }
         let config = self.config();
         if rollout_settings(config.as_ref().map(|config| &config.body)).can_hold() {
             return true;
@@ -51,6 +56,11 @@ impl PolicyController {
             let node = cluster.nodes().get(node);
             node.is_some_and(|node| pools.iter().any(|pool| pool.selects(|key| node.label(key))))
         })
+    }
+
+    fn find_policy_hold(&self, state: &NodeStateSummary) -> Option<Hold> {
+        let policies = &state.written.policies;
+        self.cluster.read(|cluster| policies.find_hold(cluster))
     }
 
     /// Decides about all nodes.
@@ -181,6 +191,7 @@ impl PolicyController {
             Some(RolloutNode {
                 pools,
                 change,
+                policy_hold: self.find_policy_hold(&state),
                 canary: mark.or_else(|| is_canary.then(CanaryMark::default)),
                 ..view
             })

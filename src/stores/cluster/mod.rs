@@ -213,8 +213,7 @@ fn follow_policies(
             cluster.write().remove_policy(name);
             return;
         };
-        let parsed = policy.parsed.as_ref().ok().cloned();
-        cluster.write().set_policy(name, parsed);
+        cluster.write().set_policy(name, policy.parsed.clone());
         match &policy.parsed {
             Ok(policy) => recent.forget_if_cached(policy),
             // The operator itself changes the status of the policy.
