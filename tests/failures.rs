@@ -729,3 +729,34 @@ async fn pods_that_do_not_start_are_named_with_the_reason() -> Result<()> {
     scene.is_quiet("with healthy pods").await?;
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn a_daemon_set_whose_pods_are_denied_is_named_with_the_reason() -> Result<()> {
+    let mut scene = Scene::registered().await?;
+    let admin = scene.admin().clone();
+    let status = json!({ "desiredNumberScheduled": 3, "currentNumberScheduled": 0 });
+    admin
+        .merge_status(DAEMON_SET, CONFIG_DAEMON, &status)
+        .await?;
+    let denial =
+        "Error creating: pods \"x\" is forbidden: violates PodSecurity \"baseline:latest\"";
+    let event = json!({
+        "apiVersion": EVENT.api_version, "kind": EVENT.name,
+        "metadata": { "name": "denied", "namespace": NAMESPACE },
+        "involvedObject": { "kind": "DaemonSet", "name": CONFIG_DAEMON, "namespace": NAMESPACE },
+        "type": "Warning", "reason": "FailedCreate", "message": denial, "lastTimestamp": "2026-01-01T00:00:00Z",
+    });
+    admin.create(&event).await?;
+    let said = format!("config-daemon: DaemonSet {CONFIG_DAEMON} has no pods: {denial}");
+    scene
+        .is_not_ready("OperatorConfigSyncFailed", &[&said])
+        .await?;
+
+    let status = json!({ "currentNumberScheduled": 3 });
+    admin
+        .merge_status(DAEMON_SET, CONFIG_DAEMON, &status)
+        .await?;
+    scene.is_ready().await?;
+    scene.is_quiet("with pods").await?;
+    scene.was_allowed_everything()
+}

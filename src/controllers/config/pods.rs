@@ -1,7 +1,8 @@
 //! Why pods of the components are not ready, for the condition `Ready`.
 //!
 //! A cache shows the pods of the components. If a pod does not say why it does not start, for example because a Secret is missing,
-//! the operator reads the Events of that pod. For healthy pods, it sends no request.
+//! the operator reads the Events of that pod. If a DaemonSet has no pod, for example because of Pod Security, the operator reads the Events
+//! of the DaemonSet. For healthy pods, it sends no request.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -17,6 +18,7 @@ use crate::{
     api::WAIT_FOR_CONFIG,
     controllers::Queue,
     k8s::{
+        apply::LiveObject,
         cache::Subscription,
         call::call,
         collection::{Collection, SMALL_PAGE},
@@ -220,6 +222,17 @@ fn find_failing<'a>(
     (found, changes_at)
 }
 
+/// Returns whether a DaemonSet of the operator has nodes, but no pod.
+fn lacks_all_pods(live: &LiveObject) -> bool {
+    let status = live.as_daemon_set().and_then(|live| live.status.as_ref());
+    live.is_managed
+        && status.is_some_and(|status| {
+            status.desired_number_scheduled > 0
+                && status.current_number_scheduled == 0
+                && status.number_ready == 0
+        })
+}
+
 /// The problems of the components' pods.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct PodFindings {
@@ -232,10 +245,12 @@ pub(crate) struct PodFindings {
 /// The pods of the components.
 pub(crate) struct ComponentPods {
     cache: Cache<ComponentPod>,
+    daemon_sets: Cache<LiveObject>,
+    namespace: String,
     events: Api<Event>,
     /// The causes that the condition shows.
     causes: Mutex<BTreeMap<Component, PodCause>>,
-    _subscription: Subscription,
+    _subscriptions: [Subscription; 2],
 }
 
 impl ComponentPods {
@@ -249,13 +264,25 @@ impl ComponentPods {
         let pods = Collection::of::<Pod>(Some(namespace));
         let cache: Cache<ComponentPod> =
             caches.get(pods.selected_by(format!("app in ({})", apps.join(","))));
-        Self {
-            _subscription: cache.subscribe(move |change| {
-                if change.has_changed(|pod| pod) {
+        let daemon_sets = caches.daemon_sets();
+        let follow_daemon_sets = daemon_sets.subscribe({
+            let queue = queue.clone();
+            move |change| {
+                if change.has_changed(lacks_all_pods) {
                     queue.add_after(ConfigKey::Status, BATCH_DELAY);
                 }
-            }),
+            }
+        });
+        let follow_pods = cache.subscribe(move |change| {
+            if change.has_changed(|pod| pod) {
+                queue.add_after(ConfigKey::Status, BATCH_DELAY);
+            }
+        });
+        Self {
+            _subscriptions: [follow_daemon_sets, follow_pods],
             cache,
+            daemon_sets,
+            namespace: namespace.to_owned(),
             events: Api::namespaced(client.clone(), namespace),
             causes: Mutex::default(),
         }
@@ -274,7 +301,7 @@ impl ComponentPods {
     /// Returns which components have pods that are not ready. If the condition `Ready` is True for this generation of the config,
     /// each pod has some time to become ready.
     pub(crate) async fn check(&self, was_ready: bool, now: Timestamp) -> PodFindings {
-        let (failing, mut changes_at) = self.cache.read(|pods| {
+        let (failing, changes_at) = self.cache.read(|pods| {
             let pods = pods.iter();
             let pods = pods.filter_map(|(key, pod)| Some((&*key.name, pod.0.as_ref()?)));
             find_failing(&pods, was_ready, now)
@@ -282,32 +309,55 @@ impl ComponentPods {
         let before = std::mem::take(&mut *self.causes.lock());
         let mut findings = PodFindings::default();
         let mut causes = BTreeMap::new();
+        let mut is_unexplained = false;
         for mut pods in failing {
             pods.keep_message(before.get(&pods.component));
             if pods.cause.message.is_empty() {
-                if let Some(warning) = self.last_warning(&pods.name).await {
+                if let Some(warning) = self.last_warning("Pod", &pods.name).await {
                     pods.cause.message = warning;
                 } else {
-                    let again = after(now, EXPLAIN_AGAIN);
-                    changes_at = changes_at.into_iter().chain([again]).min();
+                    is_unexplained = true;
                 }
             }
             findings.failing.push((pods.component, pods.text()));
             causes.insert(pods.component, pods.cause);
         }
         *self.causes.lock() = causes;
+        for (component, name) in self.without_pods() {
+            // Without a warning, Kubernetes is about to create the pods.
+            if let Some(warning) = self.last_warning("DaemonSet", name).await {
+                let warning = one_line(&warning);
+                let warning = shorten(&warning, MAX_CAUSE_BYTES);
+                let text = format!("DaemonSet {name} has no pods: {warning}");
+                findings.failing.push((component, text));
+            } else {
+                is_unexplained = true;
+            }
+        }
+        let again = is_unexplained.then(|| after(now, EXPLAIN_AGAIN));
+        let changes_at = changes_at.into_iter().chain(again).min();
         findings.changes_in = changes_at.map(|at| at.duration_since(now).unsigned_abs());
         findings
     }
 
-    /// Returns the message of the last Event that warns about a pod.
-    async fn last_warning(&self, pod: &str) -> Option<String> {
-        let selector = format!("involvedObject.kind=Pod,involvedObject.name={pod},type=Warning");
+    /// Returns the components whose DaemonSet needs pods and has none, with the name of the DaemonSet.
+    fn without_pods(&self) -> Vec<(Component, &'static str)> {
+        let components = Component::ALL.into_iter().filter_map(|component| {
+            let name = component.daemon_set()?;
+            let live = self.daemon_sets.get(&self.namespace, name)?;
+            lacks_all_pods(&live).then_some((component, name))
+        });
+        components.collect()
+    }
+
+    /// Returns the message of the last Event that warns about an object.
+    async fn last_warning(&self, kind: &str, name: &str) -> Option<String> {
+        let selector =
+            format!("involvedObject.kind={kind},involvedObject.name={name},type=Warning");
         // A pod has few different warnings, but its node can create many large ones.
         let params = ListParams::default().fields(&selector).limit(SMALL_PAGE);
-        let warnings = call("list the Events of", pod, self.events.list(&params)).await;
-        let warnings =
-            warnings.inspect_err(|error| debug!(%error, "failed to list the Events of a pod"));
+        let warnings = call("list the Events of", name, self.events.list(&params)).await;
+        let warnings = warnings.inspect_err(|error| debug!(%error, "failed to list Events"));
         let last = warnings.ok()?.items.into_iter().max_by_key(|event| {
             let last = event.last_timestamp.as_ref().map(|at| at.0);
             last.or(event.event_time.as_ref().map(|at| at.0))

@@ -38,7 +38,7 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, delete]
-  # The Events of a pod say why it does not start, for the condition Ready.
+  # The Events of a pod or a DaemonSet say why pods do not start, for the condition Ready.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
