@@ -93,9 +93,10 @@ impl ReviewTurns {
         let mut work = pin!(work);
         loop {
             let turn = self.next(client, bytes).await;
+            // The address pays for the whole turn. Otherwise, tiny reviews would get many turns for free.
+            let started = Instant::now();
             // Meanwhile, other tasks run, and the other reviews that are ready to run enter the queue.
             yield_now().await;
-            let started = Instant::now();
             let polled = poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await;
             self.0.lock().client(client).used += started.elapsed();
             drop(turn);
@@ -279,6 +280,15 @@ mod tests {
             turns.run(client(1), 0, work).await;
         }
         assert!(turns.0.lock().client(client(2)).used >= Duration::from_millis(20));
+    }
+
+    #[tokio::test]
+    async fn an_address_pays_for_the_whole_turn() {
+        let turns = ReviewTurns::default();
+        let other_task = Duration::from_millis(20);
+        tokio::spawn(async move { std::thread::sleep(other_task) });
+        turns.run(client(1), 0, async {}).await;
+        assert!(turns.0.lock().client(client(1)).used >= other_task);
     }
 
     #[tokio::test]
