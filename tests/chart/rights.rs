@@ -618,6 +618,8 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
         ("name", "sriov-network-operator"),
         ("app", "operator-webhook"),
         ("app", "network-resources-injector"),
+        ("app", "sriov-network-config-daemon"),
+        ("app", "sriov-device-plugin"),
     ] {
         // The policy applies a moment after the installation.
         eventually(PATIENCE, "the denial", async || {

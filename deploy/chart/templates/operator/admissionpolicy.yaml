@@ -95,7 +95,8 @@ spec:
   validationActions: [Deny]
 ---
 # A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
-# Services of the webhooks, where the calls of the API server would fail, or answer `kubectl exec` for the Deployment.
+# Services of the webhooks, where the calls of the API server would fail, answer `kubectl exec` for the Deployment, or add pods to
+# those that the operator reads.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -121,8 +122,9 @@ spec:
     - expression: >-
         object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
         object.metadata.?labels['name'].orValue('') != 'sriov-network-operator' &&
+        !object.metadata.?labels['app'].orValue('').startsWith('sriov-') &&
         !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
-      message: a node cannot create pods with the labels of the webhook servers
+      message: a node cannot create pods with the labels of the webhook servers or of other components
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
