@@ -1,6 +1,6 @@
 //! The nodes on which the chart lets the operator run.
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::helm::{Helm, Objects, RELEASE, chart, path, values_file};
@@ -27,7 +27,15 @@ fn node_selector(cluster: &Cluster, operator: &Value) -> Result<Value> {
             "--kubeconfig",
             &path(&cluster.admin_kubeconfig()),
         ])?;
-        selectors.push(Objects::parse(&output)?.pod()?["spec"]["nodeSelector"].clone());
+        let objects = Objects::parse(&output)?;
+        let pod = &objects.pod()?["spec"];
+        // The Job of the uninstallation has the rights of the operator.
+        let job = objects.of("Job").next().context("no Job")?;
+        let job = &job["spec"]["template"]["spec"];
+        for field in ["/nodeSelector", "/affinity/nodeAffinity", "/tolerations"] {
+            ensure!(job.pointer(field) == pod.pointer(field), "{field}: {job}");
+        }
+        selectors.push(pod["nodeSelector"].clone());
     }
     ensure!(selectors[0] == selectors[1], "{selectors:?}");
     Ok(selectors.remove(0))

@@ -40,3 +40,20 @@ With "helm template", the lookup finds nothing.
 {{- if not $isHarmless }}{{ $taint.key }} {{ end -}}
 {{- end -}}
 {{- end -}}
+
+{{/* The nodes of the Jobs. A Job has the rights of the operator or reads its keys, so it runs on the same nodes. */}}
+{{- define "sriov-operator.jobPlacement" -}}
+{{- with include "sriov-operator.nodeSelector" . | fromYaml }}
+nodeSelector:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with get (.Values.operator.affinity | default dict) "nodeAffinity" }}
+affinity:
+  nodeAffinity:
+    {{- toYaml . | nindent 4 }}
+{{- end }}
+{{- with .Values.operator.tolerations }}
+tolerations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}

@@ -52,14 +52,7 @@ spec:
       {{- with include "sriov-operator.pullSecrets" $ }}
       {{- . | nindent 6 }}
       {{- end }}
-      {{- with $.Values.operator.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $.Values.operator.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "sriov-operator.jobPlacement" $ | trim | nindent 6 }}
       containers:
         - name: cleanup
           image: {{ include "sriov-operator.image" $ | quote }}
