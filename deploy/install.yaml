@@ -540,13 +540,14 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, delete]
-  # The Events of a pod say why it does not start, for the condition Ready.
+  # The Events of a pod or a DaemonSet say why pods do not start, for the condition Ready.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
-  # The ConfigMaps with settings. The watch for changes covers several objects, so it cannot have names.
+  # The ConfigMaps with settings.
   - apiGroups: [""]
     resources: [configmaps]
+    resourceNames: [supported-nic-ids, nri-control-switches, device-plugin-config]
     verbs: [list, watch]
   # `sriov-operator status` in a pod of the operator.
   - apiGroups: [apps]
@@ -1226,7 +1227,8 @@ spec:
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
-# Services of the webhooks, where the calls of the API server would fail, or answer `kubectl exec` for the Deployment.
+# Services of the webhooks, where the calls of the API server would fail, answer `kubectl exec` for the Deployment, or add pods to
+# those that the operator reads.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1254,8 +1256,9 @@ spec:
     - expression: >-
         object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
         object.metadata.?labels['name'].orValue('') != 'sriov-network-operator' &&
+        !object.metadata.?labels['app'].orValue('').startsWith('sriov-') &&
         !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
-      message: a node cannot create pods with the labels of the webhook servers
+      message: a node cannot create pods with the labels of the webhook servers or of other components
       reason: Forbidden
 
 ---
