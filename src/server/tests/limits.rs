@@ -132,11 +132,19 @@ async fn invalid_data_does_not_affect_other_clients() {
     assert_eq!(good.post("/echo", "x").await.unwrap(), ok("x"));
 }
 
+/// Returns options with which only an eviction closes a silent connection, however slow the machine is.
+fn long_timeouts() -> ServerOptions {
+    ServerOptions {
+        handshake_timeout: Duration::from_secs(600),
+        ..ServerOptions::default()
+    }
+}
+
 fn at_most(connections: usize) -> ServerOptions {
     ServerOptions {
         new_connections: connections,
         served_connections: connections,
-        ..ServerOptions::default()
+        ..long_timeouts()
     }
 }
 
@@ -259,7 +267,7 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn thousands_of_idle_connections_do_not_block_an_api_server() {
     raise_descriptor_limit();
-    let server = start(ServerOptions::default());
+    let server = start(long_timeouts());
     let mut kept = server.connect().await;
     assert_eq!(kept.post("/echo", "x").await.unwrap(), ok("x"));
     let mut crowd = Vec::new();
