@@ -22,45 +22,53 @@ use super::{
 use crate::{
     k8s::lease::Leadership,
     metrics::Metrics,
-    stores::{Cache, NodeStateSummary},
+    stores::{Cache, Caches, NodeStateSummary, NodeSummary},
 };
 
 /// A new leader starts no drain and releases no held node for this time, in which the last writes of the previous leader end.
 pub(super) const LEADER_SETTLE: Duration = Duration::from_secs(3);
 
-/// The drains and canaries that the previous leader has begun. A new leader must know them before it begins others.
-pub(super) struct PreviousLeader {
-    ended: Instant,
+/// Makes a new leader wait until it knows the drains and canaries that the previous leader has begun.
+pub(super) struct NewLeader {
+    since: Instant,
+    nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
     listed: OnceCell<()>,
 }
 
-impl PreviousLeader {
+impl NewLeader {
     /// Call this when the leadership begins.
-    pub(super) fn new(states: &Cache<NodeStateSummary>) -> Self {
+    pub(super) fn new(caches: &Caches) -> Self {
         Self {
-            ended: Instant::now(),
-            states: states.clone(),
+            since: Instant::now(),
+            nodes: caches.nodes(),
+            states: caches.node_states(),
             listed: OnceCell::new(),
         }
     }
 
-    /// Returns the time until `settle` has passed since the leadership began, or `None` if it has passed.
-    pub(super) fn settles_in(&self, settle: Duration) -> Option<Duration> {
-        Some(settle.saturating_sub(self.ended.elapsed())).filter(|left| !left.is_zero())
+    /// Returns the rest of `time`, counted from the start of the leadership, or `None` if it has passed.
+    pub(super) fn time_left(&self, time: Duration) -> Option<Duration> {
+        Some(time.saturating_sub(self.since.elapsed())).filter(|left| !left.is_zero())
     }
 
-    /// Returns the time to wait, or `None` if the caller has seen all writes of the previous leader. Lists the node states once, because
-    /// a watch that hangs is noticed only after more than a minute.
-    pub(super) async fn wait_for_writes(&self) -> Result<Option<Duration>, Error> {
-        let left = self.settles_in(LEADER_SETTLE);
-        if left.is_some() || self.listed.initialized() {
-            return Ok(left);
+    /// Returns when to reconcile again, or `None` if the caller has seen all writes of the previous leader. Lists the objects once,
+    /// because a watch that hangs is noticed only after more than a minute.
+    pub(super) async fn catch_up(&self) -> Result<Option<ReconcileOutcome>, Error> {
+        if let Some(left) = self.time_left(LEADER_SETTLE) {
+            return Ok(Some(ReconcileOutcome::RequeueAfter(left)));
         }
-        let list = || self.states.health().refresh();
+        if self.listed.initialized() {
+            return Ok(None);
+        }
+        // The Nodes come first, because a drain ends if its node state is newer than the request on its Node.
+        let list = async || {
+            self.nodes.health().refresh().await?;
+            self.states.health().refresh().await
+        };
         self.listed.get_or_try_init(list).await?;
-        // The caller has read the cache before the list.
-        Ok(Some(Duration::ZERO))
+        // The caller has read the caches before the lists.
+        Ok(Some(ReconcileOutcome::RequeueAfter(Duration::ZERO)))
     }
 }
 

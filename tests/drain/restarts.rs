@@ -206,12 +206,13 @@ async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
     scene.operator.ready().await?;
 
     // The previous leader drains the other node, and ends.
-    gateway.make(Trouble::StaleWatch("sriovnetworknodestates"));
+    gateway.make(Trouble::StaleWatch(&["nodes", "sriovnetworknodestates"]));
     ask(&admin, "b", DRAIN).await?;
     let drained = json!({ "metadata": { "annotations": { CURRENT: COMPLETE } } });
     admin.merge(NODE_STATE, "b", &drained).await?;
     admin.delete(LEASE, "sriov-operator").await?;
 
     has_event(&admin, "a", "Normal", "DrainWaiting", "").await?;
+    ensure!(current(&admin, "b").await? == COMPLETE);
     is(&admin, "a", IDLE, false).await
 }

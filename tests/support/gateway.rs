@@ -37,8 +37,8 @@ pub(crate) enum Trouble {
     Silence,
     /// The next write, except of an Event, is passed on without a response. After that, requests get no response.
     LastWrite,
-    /// The watches of the resource with this plural stay open and get no events. Other requests are passed on.
-    StaleWatch(&'static str),
+    /// The watches of the resources with these plurals stay open and get no events. Other requests are passed on.
+    StaleWatch(&'static [&'static str]),
     /// Responds with 500.
     Broken,
 }
@@ -216,7 +216,8 @@ fn watched(
                 let now = *trouble.borrow_and_update();
                 match now {
                     Trouble::None | Trouble::LastWrite => {}
-                    Trouble::StaleWatch(plural) if !path.ends_with(plural) => {}
+                    Trouble::StaleWatch(plurals)
+                        if !plurals.iter().any(|it| path.ends_with(it)) => {}
                     Trouble::Silence | Trouble::StaleWatch(_) => {
                         trouble.changed().await.ok()?;
                         continue;

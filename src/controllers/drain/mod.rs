@@ -45,7 +45,7 @@ use self::{
 use super::{
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
-    leader::{LEADER_SETTLE, PreviousLeader},
+    leader::{LEADER_SETTLE, NewLeader},
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -75,7 +75,7 @@ pub struct DrainController {
     stalled_nodes: StalledNodeFinder,
     delays: NodeDelays,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
-    previous_leader: PreviousLeader,
+    new_leader: NewLeader,
 }
 
 impl Controller for DrainController {
@@ -104,7 +104,7 @@ impl Controller for DrainController {
             stalled_nodes: StalledNodeFinder::new(context, &slots, &caches),
             delays: context.delays.clone(),
             evictions: Mutex::default(),
-            previous_leader: PreviousLeader::new(&caches.states),
+            new_leader: NewLeader::new(&context.caches),
             caches,
             writer,
         }
@@ -225,8 +225,8 @@ impl DrainController {
         request: DrainRequest,
     ) -> Result<ReconcileOutcome, Error> {
         self.evictions.lock().remove(name);
-        if let Some(left) = self.previous_leader.wait_for_writes().await? {
-            return Ok(ReconcileOutcome::RequeueAfter(left));
+        if let Some(requeue) = self.new_leader.catch_up().await? {
+            return Ok(requeue);
         }
         if let Some(left) = self.retry_in(name, state) {
             self.caches.release_slot(name);
@@ -402,7 +402,7 @@ impl DrainController {
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
     async fn reconcile_conditions(&self) -> Result<ReconcileOutcome, Error> {
         // A new leader needs this time to find the nodes that cannot drain.
-        if let Some(left) = self.previous_leader.settles_in(LEADER_SETTLE + BATCH_DELAY) {
+        if let Some(left) = self.new_leader.time_left(LEADER_SETTLE + BATCH_DELAY) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let now = Timestamp::now();

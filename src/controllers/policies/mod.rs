@@ -48,7 +48,7 @@ use super::{
     controller::{Controller, ControllerContext, Error},
     drift::Drift,
     inputs::ControllerInputs,
-    leader::PreviousLeader,
+    leader::NewLeader,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -103,7 +103,7 @@ pub struct PolicyController {
     plugin: PluginConfig,
     writer: NodeWriter,
     gate: RolloutGate,
-    previous_leader: PreviousLeader,
+    new_leader: NewLeader,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
     holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
@@ -208,7 +208,7 @@ impl Controller for PolicyController {
         let slots = CallSlots::default();
         Self {
             cluster: Arc::clone(&context.cluster),
-            previous_leader: PreviousLeader::new(&states),
+            new_leader: NewLeader::new(&context.caches),
             config,
             nodes,
             states,

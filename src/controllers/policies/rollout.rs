@@ -73,8 +73,8 @@ impl PolicyController {
         if names.is_empty() && !self.gate.has_nodes() {
             return Ok(ReconcileOutcome::Done);
         }
-        if let Some(left) = self.previous_leader.wait_for_writes().await? {
-            return Ok(ReconcileOutcome::RequeueAfter(left));
+        if let Some(requeue) = self.new_leader.catch_up().await? {
+            return Ok(requeue);
         }
         let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
         let is_complete = self.gate.is_complete();

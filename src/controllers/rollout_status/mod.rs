@@ -29,7 +29,7 @@ use super::{
     calls::NODE_STATE,
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
-    leader::LEADER_SETTLE,
+    leader::{LEADER_SETTLE, NewLeader},
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -66,7 +66,7 @@ pub struct RolloutStatusController {
     pending_since: Mutex<PendingSince>,
     writer: RolloutStatusWriter,
     queue: Queue<StatusKey>,
-    started: Instant,
+    new_leader: NewLeader,
 }
 
 impl Controller for RolloutStatusController {
@@ -133,7 +133,7 @@ impl Controller for RolloutStatusController {
             pending_since: Mutex::default(),
             writer: RolloutStatusWriter::new(context),
             queue: inputs.queue().clone(),
-            started: Instant::now(),
+            new_leader: NewLeader::new(&context.caches),
         }
     }
 
@@ -200,8 +200,9 @@ impl RolloutStatusController {
 
     /// Returns how long an object keeps its conditions, because this replica is a new leader.
     fn settles_in(&self, stored: &StoredConditions) -> Option<Duration> {
-        let left = SETTLE.saturating_sub(self.started.elapsed());
-        (!left.is_zero() && !stored.is_empty()).then_some(left)
+        self.new_leader
+            .time_left(SETTLE)
+            .filter(|_| !stored.is_empty())
     }
 
     fn object(&self, name: &str) -> ObjectKey {

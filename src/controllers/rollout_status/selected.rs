@@ -37,7 +37,7 @@ struct StatusSelection {
 impl RolloutStatusController {
     /// Returns true while the operator compares all nodes, because this replica is a new leader.
     pub(super) fn is_starting(&self) -> bool {
-        self.started.elapsed() < START_LIMIT
+        self.new_leader.time_left(START_LIMIT).is_some()
     }
 
     pub(super) async fn reconcile_policy(
