@@ -88,7 +88,7 @@ metrics! {
 
     stalled_nodes: Gauge[], "sriov_operator_stalled_nodes", "Nodes whose config daemon has made no progress for the time of --node-progress-timeout";
     nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled", "Nodes that cannot drain because they wait for a stalled node";
-    held_nodes: Gauge[reason], "sriov_operator_held_nodes", "Nodes whose change or drain waits because of a pause, a canary or a maintenance window, by reason";
+    held_nodes: Gauge[reason], "sriov_operator_held_nodes", "Nodes whose change or drain waits because of a pause, a canary, a maintenance window or an invalid object, by reason";
 
     connections: Gauge[listener], "sriov_operator_connections", "Open connections";
     connections_ended: Counter[listener, reason], "sriov_operator_connections_ended", "Connections that ended, by reason";

@@ -67,7 +67,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
         || policies
             .iter()
             .any(|policy| ParsedPolicy::new(policy).is_err())
-        || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.rollout().can_hold()));
+        || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.can_hold()));
     if !can_hold {
         return Ok(Vec::new());
     }

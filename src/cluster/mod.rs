@@ -114,7 +114,7 @@ impl Cluster {
         self.in_progress.remove(name);
     }
 
-    /// Adds or replaces a policy of the operator's namespace. An invalid policy has no effect, and neither has its older version.
+    /// Adds or replaces a policy of the operator's namespace. An invalid policy also replaces its older version.
     pub fn insert_policy(&mut self, policy: &SriovNetworkNodePolicy) -> Result<(), IgnoredObject> {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let parsed = ParsedPolicy::new(policy).map(Arc::new);

@@ -12,6 +12,9 @@ use crate::{
     text::non_empty,
 };
 
+/// What the operator does about a stored policy that cannot be parsed.
+pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual functions keep their settings until you correct or delete it";
+
 /// A policy whose selectors and ranges are parsed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ParsedPolicy {

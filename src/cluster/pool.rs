@@ -92,6 +92,12 @@ impl Pool {
         self.rdma_mode.as_deref()
     }
 
+    /// Returns true if the pool can hold the changes of nodes. With an invalid selector, it cannot prevent their drains in another way.
+    pub fn can_hold(&self) -> bool {
+        let allows_no_drain = || self.drain_limit(|| 100).is_ok_and(|limit| limit == 0);
+        self.rollout.can_hold() || (self.selector.is_err() && allows_no_drain())
+    }
+
     /// Returns the annotations that hold the rollout.
     pub fn rollout(&self) -> &Arc<RolloutSettings> {
         &self.rollout

@@ -124,7 +124,7 @@ reasons! {
     OffloadBlocked: Warning ConfigureOffload,
     /// The config daemon of a node makes no progress.
     NodeStalled: Warning ConfigureNode,
-    /// Annotations of a pool or of the config hold changes of nodes.
+    /// Annotations or an invalid object hold changes of nodes.
     RolloutHeld: Normal Rollout,
     /// The held nodes may change.
     RolloutContinued: Normal Rollout,

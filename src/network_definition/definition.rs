@@ -1,10 +1,5 @@
 //! The `NetworkAttachmentDefinition` that a network needs.
 
-use std::{
-    hash::{BuildHasher, Hash, RandomState},
-    sync::LazyLock,
-};
-
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -12,6 +7,7 @@ use super::{NetworkKind, NetworkRef, NetworkSpec, PassedMetadata};
 use crate::{
     api::{API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     field_error::{FieldError, decode_spec},
+    fingerprint::fingerprint,
     json_scan::{MAX_VALUES, has_more_values},
     names::{check_dns_label, check_network_resource_name},
     settings::Settings,
@@ -24,9 +20,6 @@ pub const OWNER_ANNOTATION: &str = "sriovnetwork.openshift.io/owner-ref";
 /// Annotation of a network: the namespace of its `NetworkAttachmentDefinition`.
 pub const LAST_NAMESPACE_ANNOTATION: &str =
     "operator.sriovnetwork.openshift.io/last-network-namespace";
-
-/// The hasher for fingerprints. Its key is random in each process, so that nobody can search for two texts with the same fingerprint.
-static FINGERPRINTS: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// The settings that apply to all networks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -167,11 +160,6 @@ impl WantedNad {
             "spec": { "config": self.config },
         })
     }
-}
-
-/// Returns a hash of a value, so that the caller can drop the value. The hash is valid only in this process.
-pub fn fingerprint(value: impl Hash) -> u64 {
-    FINGERPRINTS.hash_one(value)
 }
 
 /// Returns the fingerprint of a CNI configuration. It is the same for the same JSON in another layout.

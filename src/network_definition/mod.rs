@@ -16,7 +16,7 @@ use std::fmt;
 pub use config::{CommonFields, NetworkSpec};
 pub use definition::{
     LAST_NAMESPACE_ANNOTATION, NetworkSettings, OWNER_ANNOTATION, RESOURCE_ANNOTATION, WantedNad,
-    check_spec, config_fingerprint, fingerprint,
+    check_spec, config_fingerprint,
 };
 pub use passed_metadata::PassedMetadata;
 

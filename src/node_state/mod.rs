@@ -24,7 +24,7 @@
 //! - A resource contains the groups with its name. A policy without a group on a node therefore offers nothing on that node.
 //! - An externally managed NIC has only the virtual functions that exist. Without any, the node state does not contain the NIC.
 //! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that still select it.
-//! - An invalid policy has no effect, and does not affect other policies.
+//! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual functions.
 
 mod bridges;
 mod comparison;

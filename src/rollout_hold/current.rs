@@ -76,7 +76,7 @@ impl CurrentHold {
     /// The nodes of a pool with an invalid selector count as nodes without a pool. They must not lose its pause, window or canaries.
     fn of_pool(pool: &Pool, now: Timestamp) -> Self {
         let settings = pool.rollout();
-        let Some(error) = pool.selector_error().filter(|_| settings.can_hold()) else {
+        let Some(error) = pool.selector_error().filter(|_| pool.can_hold()) else {
             return Self::new(settings, now);
         };
         let owner = settings.owner();

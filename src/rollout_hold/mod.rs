@@ -1,4 +1,5 @@
-//! Decides which nodes may change now, because an administrator can hold a rollout with annotations of a pool or the config.
+//! Decides which nodes may change now, because an administrator can hold a rollout with annotations of a pool or the config. A mistake
+//! in a policy or a pool also holds nodes.
 //!
 //! ```text
 //! annotations -> cluster::RolloutSettings -> current: paused? window open? --+
@@ -12,9 +13,9 @@
 //!
 //! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both. The canaries of the
 //!   config are those of the nodes without a pool.
-//! - An invalid annotation holds everything that its object can hold. A pool with these annotations and an invalid selector holds the
-//!   nodes without a pool, because its nodes are among them.
-//! - An invalid policy holds the changes of the nodes that have its virtual functions.
+//! - An invalid annotation holds everything that its object can hold. A pool with an invalid selector holds the nodes without a pool if
+//!   it has these annotations or allows no drain, because its nodes are among them.
+//! - A policy that cannot be parsed holds the changes of the nodes that have its virtual functions.
 //! - A closed maintenance window holds changes that need a drain, or all changes.
 //! - With canaries, the first nodes of the pool change, and the others wait until those are ready for some time. The node states of the
 //!   canaries have annotations, so that another leader continues the rollout. When no node of the pool has a pending change, the rollout
@@ -67,6 +68,15 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
     let mut decisions = RolloutDecisions::default();
     let mut groups: BTreeMap<Option<usize>, CanaryGroup<'a>> = BTreeMap::new();
     for node in state.nodes {
+        if let (Some(hold), Some(_)) = (&node.policy_hold, &node.change) {
+            // The node can wait for days, so it takes no part in the rollouts of other policies.
+            let (hold, removal) = (hold.clone(), (node.name, MarkChange::Remove));
+            decisions
+                .nodes
+                .insert(node.name, HoldDecision::Hold { hold, pool: None });
+            decisions.marks.extend(node.canary.map(|_| removal));
+            continue;
+        }
         let group = groups.entry(canary_pool(node, state.pools)).or_default();
         if node.canary.is_some() {
             group.canaries.push(node);
@@ -88,11 +98,6 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
             decisions
                 .nodes
                 .insert(node.name, HoldDecision::Hold { hold, pool });
-        } else if let (Some(hold), Some(_)) = (&node.policy_hold, &node.change) {
-            let hold = hold.clone();
-            decisions
-                .nodes
-                .insert(node.name, HoldDecision::Hold { hold, pool: None });
         } else if let Some(change) = &node.change {
             if change.has_new_spec && (!node.is_draining_or_drained || node.canary.is_some()) {
                 group.free.push(node);

@@ -394,3 +394,46 @@ fn a_change_of_virtual_functions_in_use_needs_a_drain() {
     let has_no_pods = !needs_drain(&reported(0), &spec(0), &spec(8), settings);
     assert!(has_no_pods, "nobody uses a NIC without virtual functions");
 }
+
+#[test]
+fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
+    let pool = pool(&[(CANARY_NODES, "1")]);
+    let held = |node| RolloutNode {
+        change: changed("").change,
+        policy_hold: Some(Hold::paused("invalid".to_owned())),
+        ..node
+    };
+    let ready = |name| canary(name, "2026-12-19T11:00:00Z", CanaryProgress::Ready);
+    // The earlier rollout ends, so that the next one has its own canaries.
+    let nodes = [held(changed("a")), ready("b")];
+    assert_eq!(
+        decide_at(&pool, &nodes, NOW),
+        json!(["a Paused", "b Remove", null])
+    );
+    let nodes = [held(ready("a")), changed("b"), changed("c")];
+    let expected = json!(["a Paused, b canary, c WaitingForCanary", "a Remove", null]);
+    assert_eq!(decide_at(&pool, &nodes, NOW), expected);
+}
+
+#[test]
+fn a_pool_with_an_invalid_selector_holds_the_nodes_without_a_pool_if_it_held_its_own() {
+    let selector = json!({ "matchExpressions": [{ "key": "a", "operator": "exists" }] });
+    let nodes = [RolloutNode {
+        pools: Vec::new(),
+        ..changed("a")
+    }];
+    for (limit, paused, expected) in [
+        (1, "false", "a release"),
+        (1, "true", "a Paused"),
+        (0, "false", "a Paused"),
+    ] {
+        let spec = json!({ "nodeSelector": selector, "maxUnavailable": limit });
+        let pool = Pool::new("bm", &serde_json::from_value(spec).unwrap()).unwrap();
+        let pool = pool.with_annotations(&[(PAUSED.into(), paused.into())].into());
+        assert_eq!(
+            decide_at(&pool, &nodes, NOW)[0],
+            expected,
+            "{limit} {paused}"
+        );
+    }
+}

@@ -13,11 +13,12 @@ use serde::{Deserialize, de::IgnoredAny};
 
 use crate::{
     api::{API_VERSION, UPSTREAM_FIELD_MANAGER},
+    fingerprint::fingerprint,
     inject::Nad,
     k8s::{apply::FIELD_MANAGER, cache::from_json, collection::Collection},
     network_definition::{
         NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION, WantedNad,
-        config_fingerprint, fingerprint,
+        config_fingerprint,
     },
     text::shorten,
 };

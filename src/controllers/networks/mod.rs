@@ -36,12 +36,13 @@ use super::{
 };
 use crate::{
     api::{Condition, condition::READY},
+    fingerprint::fingerprint,
     k8s::{
         apply::{FinalizerChange, RepairReason},
         cache::Cached,
         events::{Events, Reason},
     },
-    network_definition::{NetworkRef, NetworkSettings, WantedNad, fingerprint},
+    network_definition::{NetworkRef, NetworkSettings, WantedNad},
 };
 
 /// The label of the metrics about `NetworkAttachmentDefinition`s.

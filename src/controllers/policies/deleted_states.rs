@@ -7,7 +7,10 @@ use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
-use crate::stores::{CacheChange, Cached, NodeStateSummary, WrittenState};
+use crate::{
+    rollout_hold::UsedPolicies,
+    stores::{CacheChange, Cached, NodeStateSummary, WrittenState},
+};
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 
@@ -47,7 +50,10 @@ pub(super) fn unknown_state() -> Arc<Cached<NodeStateSummary>> {
     Arc::new(Cached {
         uid: Box::default(),
         version: 0,
-        body: NodeStateSummary::created(WrittenState::default()),
+        body: NodeStateSummary::created(WrittenState {
+            policies: UsedPolicies::unknown(),
+            ..WrittenState::default()
+        }),
     })
 }
 

@@ -54,6 +54,7 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
+    cluster::node_policy::EFFECT_OF_INVALID,
     k8s::{
         apply::LiveObject,
         call::CallSlots,
@@ -351,7 +352,7 @@ impl PolicyController {
                 let errors = node_state::policy_problems(policy, has_bridges);
                 errors.iter().map(ToString::to_string).collect()
             }
-            Err(error) => vec![format!("{error}: the policy has no effect")],
+            Err(error) => vec![format!("{error}; {EFFECT_OF_INVALID}")],
         };
         self.events
             .publish_current(&about, Reason::InvalidPolicy, &errors);

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
-    cluster::Cluster,
+    cluster::{Cluster, pool::Pool},
     controllers::{
         calls::{POOL, ResourceRef},
         leader::LEADER_SETTLE,
@@ -40,7 +40,10 @@ impl PolicyController {
     pub(super) fn can_be_held(&self, node: &str) -> bool {
         let state = self.states.get(&self.namespace, node);
         let state = state.or_else(|| self.deleted_states.get(node));
-        if state.is_some_and(|state| self.find_policy_hold(&state).is_some()) {
+        if self
+            .find_policy_hold(&state.unwrap_or_else(unknown_state))
+            .is_some()
+        {
             return true;
         }
         let config = self.config();
@@ -48,7 +51,7 @@ impl PolicyController {
             return true;
         }
         let mut pools = self.pools.node_pools();
-        pools.retain(|pool| pool.rollout().can_hold());
+        pools.retain(Pool::can_hold);
         if pools.iter().any(|pool| pool.selector_error().is_some()) {
             return true;
         }
@@ -67,7 +70,7 @@ impl PolicyController {
     pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
-        let can_hold = config.can_hold() || pools.iter().any(|pool| pool.rollout().can_hold());
+        let can_hold = config.can_hold() || pools.iter().any(Pool::can_hold);
         let now = Timestamp::now();
         let names = self.relevant_nodes(can_hold);
         if names.is_empty() && !self.gate.has_nodes() {

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
+    cluster::node_policy::EFFECT_OF_INVALID,
     cluster::{Cluster, Node, ParsedPolicy},
     controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
@@ -55,7 +56,7 @@ impl RolloutStatusController {
         policies.wait_for_subscribers();
         let selection = match &policy.parsed {
             Err(invalid) => StatusSelection {
-                invalid: Some(format!("{invalid}; the policy has no effect")),
+                invalid: Some(format!("{invalid}; {EFFECT_OF_INVALID}")),
                 ..StatusSelection::default()
             },
             Ok(parsed) => self

@@ -1,10 +1,7 @@
 //! The caches of the kinds that the operator deploys. The applier and all other readers share them, so that they see the same version
 //! of an object.
 
-use std::{
-    hash::{DefaultHasher, Hash, Hasher},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use k8s_openapi::{
     api::{
@@ -15,7 +12,7 @@ use k8s_openapi::{
 };
 use kube::api::DynamicObject;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
     Kind,
@@ -23,6 +20,7 @@ use super::{
     webhook_configuration::LiveWebhookConfiguration,
 };
 use crate::{
+    fingerprint::fingerprint,
     k8s::{
         cache::{Cache, from_json},
         collection::Collection,
@@ -173,8 +171,8 @@ impl From<&ObjectMeta> for AppliedMetadata {
             .collect();
         Self {
             uid: metadata.uid.clone(),
-            entry: entry.map(|entry| fingerprint(&json!([entry.fields_v1, entry.time]))),
-            owner: fingerprint(&json!([
+            entry: entry.map(|entry| fingerprint(json!([entry.fields_v1, entry.time]))),
+            owner: fingerprint(json!([
                 metadata.generation,
                 metadata.labels,
                 metadata.annotations,
@@ -185,14 +183,10 @@ impl From<&ObjectMeta> for AppliedMetadata {
     }
 }
 
-fn fingerprint(value: &Value) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::*;
 
     type Edit = fn(&mut Value);

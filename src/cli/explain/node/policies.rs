@@ -24,7 +24,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             Ok(parsed) if is_selected(facts, &parsed) => selecting.push(parsed),
             Ok(_) => {}
             Err(error) => explanations.push(Explanation::problem(
-                &format!("The policy {name} is invalid, so it has no effect."),
+                &format!("The policy {name} is invalid, so it is not applied."),
                 vec![Evidence::new(
                     &format!("SriovNetworkNodePolicy {name}"),
                     "spec",
