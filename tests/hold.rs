@@ -578,6 +578,13 @@ async fn a_mistake_in_a_policy_does_not_remove_its_virtual_functions() -> Result
     let says = "correct or delete SriovNetworkNodePolicy fast: spec.nicSelector.pfNames";
     rollout.is_shown(&NODES, "Paused", says).await?;
 
+    let status = cli::run(&rollout.scene.cluster.admin_kubeconfig(), &["status"]).await?;
+    let screen = status.succeeded()?;
+    ensure!(
+        screen.contains("edit sriovnetworknodepolicy fast"),
+        "{screen}"
+    );
+
     // A new leader has never seen the valid policy.
     rollout.scene.operator.stop().await?;
     rollout.scene.operator.start()?;

@@ -8,9 +8,12 @@ use super::{
     report::{ConfigStatus, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
-use crate::cli::{
-    config_daemon::{known_errors, log::DaemonLog},
-    readable::{Readable, UNKNOWN_KIND},
+use crate::{
+    cli::{
+        config_daemon::{known_errors, log::DaemonLog},
+        readable::{Readable, UNKNOWN_KIND},
+    },
+    cluster::node_policy::EFFECT_OF_INVALID,
 };
 
 /// Returns the problems that a report shows.
@@ -39,6 +42,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         problems.check_certificate(certificate);
     }
     problems.check_components();
+    problems.check_policies();
     problems.check_networks();
     problems.check_nodes();
     problems.found
@@ -289,6 +293,20 @@ impl Problems<'_> {
                     }
                 }
                 self.add(what, format!("{} describe {object}", self.kubectl));
+            }
+        }
+    }
+
+    fn check_policies(&mut self) {
+        for policy in self.report.policies.read().into_iter().flatten() {
+            if let Some(error) = &policy.error {
+                let (name, kubectl) = (&policy.name, &self.kubectl);
+                self.add(
+                    format!(
+                        "SriovNetworkNodePolicy {name} is invalid: {error}; {EFFECT_OF_INVALID}"
+                    ),
+                    format!("{kubectl} edit sriovnetworknodepolicy {name}"),
+                );
             }
         }
     }

@@ -18,6 +18,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
+    cluster::ParsedPolicy,
     k8s::lease::current_holder,
     rollout_hold::rollout_settings,
 };
@@ -184,6 +185,9 @@ pub(crate) struct PolicyStatus {
     pub(crate) nics: String,
     /// The selector of the nodes.
     pub(crate) nodes: String,
+    /// The reason why the policy cannot be parsed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) error: Option<String>,
 }
 
 impl PolicyStatus {
@@ -226,6 +230,9 @@ impl PolicyStatus {
             num_vfs: spec.num_vfs,
             nics: nics.join(" "),
             nodes: nodes.collect::<Vec<_>>().join(","),
+            error: ParsedPolicy::new(policy)
+                .err()
+                .map(|error| error.to_string()),
         }
     }
 }
