@@ -123,7 +123,9 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     scene.was_allowed_everything()?;
 
     fits_the_restricted_level(&scene, pod).await?;
-    // The command runs as with `kubectl exec` in a pod of the operator.
+    // The command runs as with `kubectl exec` in a pod of the operator. During a pause, it reads the most objects.
+    let pause = json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": "true" } } });
+    scene.admin().merge(CONFIG, "default", &pause).await?;
     let screen = cli::run(&kubeconfig_of(&scene, RELEASE).await?, &["status"]).await?;
     let screen = screen.succeeded()?;
     ensure!(!screen.contains("no right"), "{screen}");

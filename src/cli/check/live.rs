@@ -61,9 +61,12 @@ pub(crate) async fn read_each(
             ResourceKind::PoolConfig => has(policy) || has(ResourceKind::OperatorConfig.as_str()),
             _ => false,
         };
-        if kind != ResourceKind::NodePolicy && (has(kind.as_str()) || has_effect) {
+        if kind != ResourceKind::NodePolicy && has(kind.as_str()) {
             let path = format!("/apis/{API_VERSION}/{}", plural(kind));
             collections.push((kind.as_str(), Collection::new(path)));
+        } else if has_effect {
+            // A pod of the operator may read only these, and those of other namespaces have no effect.
+            collections.push(own(kind.as_str(), &plural(kind)));
         }
     }
     if has("Pod") {
