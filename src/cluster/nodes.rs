@@ -72,7 +72,7 @@ impl NodeSelection {
 }
 
 impl Nodes {
-    /// The current and the former label of the control plane. A kubelet cannot set them.
+    /// The current and the former label of the control plane. Only on OpenShift, a kubelet can set them.
     pub const CONTROL_PLANE_LABELS: [&str; 2] = [
         "node-role.kubernetes.io/control-plane",
         "node-role.kubernetes.io/master",

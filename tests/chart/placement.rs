@@ -64,9 +64,12 @@ async fn the_replicas_require_the_control_plane_if_two_of_its_nodes_can_run_them
 
     // A drain is temporary, so the node counts.
     let taints = json!([{ "key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule" }]);
-    let drained = json!({ "spec": { "taints": taints } });
+    let drained = json!({ "spec": { "taints": taints, "unschedulable": true } });
     admin.merge(NODE, "second", &drained).await?;
     ensure!(node_selector(&cluster, &defaults)? == labels);
+
+    let three_on_hosts = json!({ "hostNetwork": true, "replicas": 3 });
+    ensure!(node_selector(&cluster, &three_on_hosts)?.is_null());
 
     // The choice of the administrator wins.
     let linux = json!({ "kubernetes.io/os": "linux" });
@@ -75,5 +78,9 @@ async fn the_replicas_require_the_control_plane_if_two_of_its_nodes_can_run_them
     let affinity = json!({ "affinity": { "nodeAffinity": {
         "requiredDuringSchedulingIgnoredDuringExecution": { "nodeSelectorTerms": [term] } } } });
     ensure!(node_selector(&cluster, &affinity)?.is_null());
+
+    // No node of the control plane takes pods.
+    admin.merge(NODE, "first", &drained).await?;
+    ensure!(node_selector(&cluster, &defaults)?.is_null());
     Ok(())
 }

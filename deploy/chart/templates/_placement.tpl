@@ -1,6 +1,7 @@
 {{/*
 The node selector of the operator's pods. A node has the token of its pods, and a compromised node can make the scheduler prefer it.
 So the default requires the control plane. It needs two such nodes, because the PodDisruptionBudget would block the drain of a single one.
+In the host network, each replica needs its own node.
 With "helm template", the lookup finds nothing.
 */}}
 {{- define "sriov-operator.nodeSelector" -}}
@@ -8,17 +9,21 @@ With "helm template", the lookup finds nothing.
 {{- $required := dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" nil (.Values.operator.affinity | default dict) -}}
 {{- if not (or $selector $required) -}}
 {{- $label := "node-role.kubernetes.io/control-plane" -}}
-{{- $values := list -}}
+{{- $needed := max 2 (ternary .Values.operator.replicas 0 .Values.operator.hostNetwork) -}}
+{{- $counts := dict -}}
+{{- $schedulable := dict -}}
 {{- range (lookup "v1" "Node" "" "").items -}}
 {{- $labels := .metadata.labels | default dict -}}
-{{- if hasKey $labels $label -}}
-{{- if not (include "sriov-operator.untoleratedTaints" (list $ .)) -}}
+{{- if and (hasKey $labels $label) (not (include "sriov-operator.untoleratedTaints" (list $ .))) -}}
 {{- /* Some distributions give the label the value "true". */ -}}
 {{- $value := get $labels $label -}}
-{{- if has $value $values -}}
-{{- $selector = dict $label $value -}}
+{{- $_ := set $counts $value (add1 (get $counts $value | default 0)) -}}
+{{- /* One node can be in a drain, but some installers cordon all of them forever. */ -}}
+{{- if not (dig "spec" "unschedulable" false .) -}}
+{{- $_ := set $schedulable $value true -}}
 {{- end -}}
-{{- $values = append $values $value -}}
+{{- if and (ge (get $counts $value) $needed) (hasKey $schedulable $value) -}}
+{{- $selector = dict $label $value -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
