@@ -41,13 +41,19 @@ pub async fn call_within<T>(
 ) -> Result<T, CallError> {
     match timeout(limit, request).await {
         Ok(answer) => answer.map_err(|error| CallError::new(verb, object, error)),
-        Err(_) => Err(CallError {
-            verb,
-            object: object.to_string(),
-            message: format!("no answer within {limit:?}"),
-            status: None,
-        }),
+        Err(_) => Err(CallError::timed_out(verb, object, limit)),
     }
+}
+
+/// Limits the time of several calls together, such as the pages of a list.
+pub async fn limit_time<T>(
+    limit: Duration,
+    verb: &'static str,
+    object: impl Display,
+    calls: impl Future<Output = Result<T, CallError>>,
+) -> Result<T, CallError> {
+    let answer = timeout(limit, calls).await;
+    answer.unwrap_or_else(|_| Err(CallError::timed_out(verb, object, limit)))
 }
 
 /// Limits how many calls run at the same time. Each call needs a connection, here and at the API server.
@@ -104,6 +110,15 @@ impl CallError {
                 message: error_chain(&other),
                 status: None,
             },
+        }
+    }
+
+    fn timed_out(verb: &'static str, object: impl Display, limit: Duration) -> Self {
+        Self {
+            verb,
+            object: object.to_string(),
+            message: format!("no answer within {limit:?}"),
+            status: None,
         }
     }
 

@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use kube::Client;
 use parking_lot::RwLock;
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::sync::Semaphore;
 
 use super::{
     caches::Caches,
@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     inject::Nads,
+    k8s::call::limit_time,
     k8s::{object::RawObject, shared_call::SharedCall},
 };
 
@@ -79,14 +80,11 @@ async fn list(client: &Client, resource_keys: &[String], watched: &RwLock<Nads>)
             }
         }
     });
-    match timeout(LIST_TIMEOUT, listed).await {
-        Ok(Ok(_)) => Ok(Arc::new(unwatched)),
+    match limit_time(LIST_TIMEOUT, "list", "the NADs", listed).await {
+        Ok(_) => Ok(Arc::new(unwatched)),
         // Without Multus, no NAD exists.
-        Ok(Err(error)) if error.is_unknown_kind() => Ok(Arc::default()),
-        Ok(Err(error)) => Err(NadListError::Failed(error.message().to_owned())),
-        Err(_) => Err(NadListError::Failed(format!(
-            "no answer within {LIST_TIMEOUT:?}"
-        ))),
+        Err(error) if error.is_unknown_kind() => Ok(Arc::default()),
+        Err(error) => Err(NadListError::Failed(error.message().to_owned())),
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) struct ApplierCalls {
 impl ApplierCalls {
     /// Reads an object. `None` if it does not exist.
     pub(super) async fn get(&self, object: &ObjectRef) -> Result<Option<DynamicObject>, Error> {
-        call("read", object, self.api(object).get_opt(&object.name)).await
+        call_for_object("read", object, self.api(object).get_opt(&object.name)).await
     }
 
     /// Creates an object that belongs to the users from then on. Succeeds if it exists.
@@ -30,7 +30,7 @@ impl ApplierCalls {
             field_manager: Some(INITIAL_FIELD_MANAGER.into()),
             ..PostParams::default()
         };
-        match call("create", object, self.api(object).create(&params, &body)).await {
+        match call_for_object("create", object, self.api(object).create(&params, &body)).await {
             Err(Error::Call(error)) if error.is_already_exists() => Ok(()),
             created => created.map(drop),
         }
@@ -85,13 +85,13 @@ impl ApplierCalls {
         patch: &Patch<P>,
     ) -> Result<DynamicObject, Error> {
         let api = self.api(object);
-        call(verb, object, api.patch(&object.name, params, patch)).await
+        call_for_object(verb, object, api.patch(&object.name, params, patch)).await
     }
 
     /// Deletes the object with this uid. Returns false if a finalizer delays its end.
     pub(super) async fn delete(&self, object: &ObjectRef, uid: &str) -> Result<bool, Error> {
         let (api, params) = (self.api(object), with_uid(uid));
-        match call("delete", object, api.delete(&object.name, &params)).await {
+        match call_for_object("delete", object, api.delete(&object.name, &params)).await {
             // The API server returns some objects even if they do not exist any more.
             Ok(answer) => Ok(answer.left().is_none_or(|it| it.finalizers().is_empty())),
             Err(Error::Call(error)) if error.is_not_found() => Ok(true),
@@ -104,7 +104,7 @@ impl ApplierCalls {
     }
 }
 
-async fn call<T>(
+async fn call_for_object<T>(
     verb: &'static str,
     object: &ObjectRef,
     request: impl Future<Output = Result<T, kube::Error>>,

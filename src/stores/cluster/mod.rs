@@ -5,7 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::RwLock;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tracing::{Instrument as _, debug_span};
 
 use super::{
@@ -21,6 +21,7 @@ use crate::{
     cluster::{
         Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, supported_nics::NicIds,
     },
+    k8s::call::limit_time,
     k8s::{
         cache::{Cache, Subscription},
         shared_call::SharedCall,
@@ -73,10 +74,9 @@ impl ClusterStores {
         let policy_list = SharedCall::new(move || {
             let policies = listed.clone();
             async move {
-                match timeout(LIST_TIMEOUT, policies.health().refresh()).await {
-                    Ok(list) => list.map_err(|error| error.to_string()),
-                    Err(_) => Err(format!("no answer within {LIST_TIMEOUT:?}")),
-                }
+                let list = policies.health().refresh();
+                let list = limit_time(LIST_TIMEOUT, "list", "the policies", list).await;
+                list.map_err(|error| error.to_string())
             }
         });
         Arc::new(Self {

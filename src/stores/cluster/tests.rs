@@ -1,6 +1,6 @@
 use http::StatusCode;
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::k8s::{fake_api::FakeApi, reflectors::Reflectors, shared_call};
