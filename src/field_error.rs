@@ -173,13 +173,22 @@ pub fn join_errors(errors: &[FieldError], unlisted: usize) -> String {
 
 /// Decodes a spec. The error names the field and its value.
 pub(crate) fn decode_spec<'a, T: Deserialize<'a>>(spec: &'a Value) -> Result<T, FieldError> {
-    serde_path_to_error::deserialize(spec).map_err(|error| {
-        let field = match error.path().to_string().as_str() {
-            "." => "spec".to_owned(),
-            path => format!("spec.{path}"),
+    decode_field("spec", spec)
+}
+
+/// Decodes the value of a field, or a whole object if `field` is empty. The error names the field and its value.
+pub(crate) fn decode_field<'a, T: Deserialize<'a>>(
+    field: &str,
+    value: &'a Value,
+) -> Result<T, FieldError> {
+    serde_path_to_error::deserialize(value).map_err(|error| {
+        let field = match (field, error.path().to_string().as_str()) {
+            ("", path) => path.to_owned(),
+            (_, ".") => field.to_owned(),
+            (_, path) => format!("{field}.{path}"),
         };
         let mut segments = error.path().iter();
-        let value = segments.try_fold(spec, |value, segment| match segment {
+        let value = segments.try_fold(value, |value, segment| match segment {
             Segment::Seq { index } => value.get(index),
             Segment::Map { key } => value.get(key),
             _ => None,

@@ -12,7 +12,10 @@ use super::{
     pool::Pool,
     supported_nics::{CONFIG_MAP, NicIds},
 };
-use crate::api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfigSpec, SriovOperatorConfigSpec};
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfigSpec, SriovOperatorConfigSpec},
+    field_error::decode_field,
+};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -83,9 +86,9 @@ fn decode<T: DeserializeOwned>(
     name: &str,
     object: &Value,
 ) -> Result<T, IgnoredObject> {
-    serde_path_to_error::deserialize(object).map_err(|error| IgnoredObject {
+    decode_field("", object).map_err(|error| IgnoredObject {
         kind,
         name: name.to_owned(),
-        reason: error.to_string(),
+        error,
     })
 }

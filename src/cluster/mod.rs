@@ -121,7 +121,7 @@ impl Cluster {
         let result = parsed.as_ref().map(|_| ()).map_err(|error| IgnoredObject {
             kind: "SriovNetworkNodePolicy",
             name: name.into(),
-            reason: error.to_string(),
+            error: error.clone(),
         });
         self.set_policy(name, parsed);
         result

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ignored_object::IgnoredObject;
-use crate::text::quote;
+use crate::field_error::{FieldError, entry_path};
 
 /// The name of the ConfigMap, in the operator's namespace.
 pub const CONFIG_MAP: &str = "supported-nic-ids";
@@ -36,7 +36,7 @@ impl NicIds {
                 Err(reason) => ignored.push(IgnoredObject {
                     kind: "ConfigMap",
                     name: CONFIG_MAP.into(),
-                    reason: format!("key {}: line {} {reason}", quote(key), quote(line)),
+                    error: FieldError::invalid(entry_path("data", key), line, reason),
                 }),
             }
         }
@@ -186,7 +186,7 @@ mod tests {
             let [only] = &ignored[..] else {
                 panic!("{bad}: {ignored:?}")
             };
-            assert!(only.reason.contains("NIC_1"), "{bad}: {only:?}");
+            assert!(only.error.field().contains("NIC_1"), "{bad}: {only:?}");
         }
     }
 }

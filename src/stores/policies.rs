@@ -47,7 +47,10 @@ pub struct SupportedNics {
 impl From<ConfigMapData> for SupportedNics {
     fn from(ConfigMapData { data }: ConfigMapData) -> Self {
         let (ids, ignored) = NicIds::parse(&data.unwrap_or_default());
-        let ignored = ignored.into_iter().map(|line| line.reason).collect();
+        let ignored = ignored
+            .into_iter()
+            .map(|line| line.error.to_string())
+            .collect();
         Self { ids, ignored }
     }
 }
