@@ -5,6 +5,7 @@ pub mod cache;
 pub mod call;
 pub mod client;
 pub mod collection;
+pub(crate) mod event_time;
 pub(crate) mod events;
 #[cfg(test)]
 pub mod fake_api;

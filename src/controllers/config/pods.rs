@@ -22,6 +22,7 @@ use crate::{
         cache::Subscription,
         call::call,
         collection::{Collection, SMALL_PAGE},
+        event_time::last_seen,
         pod::waiting_cause,
     },
     render::Component,
@@ -358,10 +359,7 @@ impl ComponentPods {
         let params = ListParams::default().fields(&selector).limit(SMALL_PAGE);
         let warnings = call("list the Events of", name, self.events.list(&params)).await;
         let warnings = warnings.inspect_err(|error| debug!(%error, "failed to list Events"));
-        let last = warnings.ok()?.items.into_iter().max_by_key(|event| {
-            let last = event.last_timestamp.as_ref().map(|at| at.0);
-            last.or(event.event_time.as_ref().map(|at| at.0))
-        });
+        let last = warnings.ok()?.items.into_iter().max_by_key(last_seen);
         last?.message
     }
 }
