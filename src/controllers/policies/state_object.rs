@@ -70,9 +70,15 @@ pub(crate) fn state_patch(
     }
     let mut patch = json!({ "metadata": metadata });
     if let Some(spec) = spec {
-        let bridges = spec.bridges.as_ref().and_then(|b| b.ovs.as_ref());
-        let mode = spec.system.as_ref().and_then(|s| s.rdma_mode.as_ref());
-        let interfaces = spec.interfaces.as_ref().filter(|i| !i.is_empty());
+        // Without `..`, so that the compiler reports a new field.
+        let SriovNetworkNodeStateSpec {
+            bridges,
+            interfaces,
+            system,
+        } = spec;
+        let bridges = bridges.as_ref().and_then(|b| b.ovs.as_ref());
+        let mode = system.as_ref().and_then(|s| s.rdma_mode.as_ref());
+        let interfaces = interfaces.as_ref().filter(|i| !i.is_empty());
         patch["spec"] = json!({
             "bridges": { "ovs": bridges },
             "interfaces": interfaces,
