@@ -43,7 +43,7 @@ pub(crate) async fn create_upstream_objects(
     owner: &Value,
     ca: &str,
 ) -> Result<Vec<Value>> {
-    let objects = manifests::read_yaml(&manifests::root().join("tests/data/reference.yaml"))?;
+    let objects = manifests::read_yaml(&manifests::root().join("tests/data/upstream.yaml"))?;
     let mut stored = Vec::new();
     for mut object in objects {
         if let Some(webhook) = object.pointer_mut("/webhooks/0/clientConfig") {
@@ -439,7 +439,7 @@ async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
         injector,
         webhook,
     } = to_workloads(&mut scene).await?;
-    let led_to = async |label: &str, value: &str| {
+    let service_selects = async |label: &str, value: &str| {
         let (label, value) = (label.to_owned(), value.to_owned());
         eventually(PATIENCE, "the new selector of the Service", async || {
             let service = scene.admin().must_get(SERVICE, SERVICE_NAME).await?;
@@ -451,7 +451,7 @@ async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
         })
         .await
     };
-    led_to("app", "operator-webhook").await?;
+    service_selects("app", "operator-webhook").await?;
 
     // The change back.
     let mut last = scene.replica(3).await?;
@@ -459,7 +459,7 @@ async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
     last.start()?;
     last.ready().await?;
     next.stop().await?;
-    led_to("app.kubernetes.io/name", "sriov-operator").await?;
+    service_selects("app.kubernetes.io/name", "sriov-operator").await?;
     for name in ["operator-webhook", "network-resources-injector"] {
         scene.is_deleted(DAEMON_SET, name).await?;
     }

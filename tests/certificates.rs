@@ -141,7 +141,7 @@ async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Resu
                 .await?;
         }
     }
-    delays.are_within(AT_ONCE)?;
+    delays.has_one_within(AT_ONCE)?;
 
     let garbage = STANDARD.encode("garbage");
     let mut delays = Delays::default();
@@ -152,12 +152,12 @@ async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Resu
             json!({ "tls.crt": null, "tls.key": null }),
         ] {
             edit(&scene, name, &data).await.ok();
-            whole(&scene, name, &before[0], &mut delays).await?;
+            has_valid_certificate(&scene, name, &before[0], &mut delays).await?;
         }
         scene.admin().delete(SECRET, name).await?;
-        whole(&scene, name, &before[0], &mut delays).await?;
+        has_valid_certificate(&scene, name, &before[0], &mut delays).await?;
     }
-    delays.are_within(AT_ONCE)?;
+    delays.has_one_within(AT_ONCE)?;
     for (index, (kind, name)) in CONFIGURATIONS.into_iter().enumerate() {
         let now = &scene.admin().must_get(kind, name).await?["webhooks"];
         ensure!(*now == before[index], "{name} has changed to {now}");
@@ -167,7 +167,12 @@ async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Resu
 }
 
 /// Waits until a serving Secret contains a certificate that the bundle in the webhook configurations verifies.
-async fn whole(scene: &Scene, name: &str, webhooks: &Value, delays: &mut Delays) -> Result<()> {
+async fn has_valid_certificate(
+    scene: &Scene,
+    name: &str,
+    webhooks: &Value,
+    delays: &mut Delays,
+) -> Result<()> {
     let what = format!("Secret {name} to be whole");
     let is_whole = async || {
         let data = scene.admin().must_get(SECRET, name).await?["data"].clone();
@@ -221,7 +226,7 @@ async fn a_lost_ca_is_replaced_without_a_failed_call() -> Result<()> {
         })
         .await?;
     }
-    delays.are_within(AT_ONCE)?;
+    delays.has_one_within(AT_ONCE)?;
     both_answer(&scene).await?;
     scene.was_allowed_everything()
 }
@@ -460,7 +465,7 @@ async fn secrets_that_cert_manager_has_left_behind_do_not_block_an_installation(
     both_answer(&scene).await?;
     says(&scene, "Ready", &["False", ENDPOINTS[0].1, "delete it"]).await?;
     // After that, the operator issues its own certificates.
-    delete_pairs(&scene).await?;
+    delete_serving_secrets(&scene).await?;
     scene.is_ready().await?;
     both_answer(&scene).await?;
     scene.was_allowed_everything()
@@ -621,7 +626,7 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
             // deletes its own ones.
             if from != Mode::SelfSigned {
                 says(scene, "Ready", &["False", ENDPOINTS[0].1, "delete it"]).await?;
-                delete_pairs(scene).await?;
+                delete_serving_secrets(scene).await?;
             }
         }
         Mode::Provided => {
@@ -642,7 +647,7 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
         Mode::SelfSigned => {
             says(scene, "Ready", &["False", ENDPOINTS[0].1, "delete it"]).await?;
             both_answer(scene).await?;
-            delete_pairs(scene).await?;
+            delete_serving_secrets(scene).await?;
         }
     }
     let expected = (to != Mode::SelfSigned).then_some(bundle);
@@ -668,7 +673,7 @@ async fn answers(scene: &Scene) -> Result<()> {
     answer.object().map(drop)
 }
 
-async fn delete_pairs(scene: &Scene) -> Result<()> {
+async fn delete_serving_secrets(scene: &Scene) -> Result<()> {
     for (_, name) in ENDPOINTS {
         scene.admin().delete(SECRET, name).await?;
     }

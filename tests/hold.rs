@@ -393,7 +393,7 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
 }
 
 #[tokio::test]
-async fn a_node_that_never_finishes_blocks_only_its_own_place() -> Result<()> {
+async fn a_node_that_never_finishes_blocks_only_its_own_slot() -> Result<()> {
     let mut rollout = Rollout::with_nodes(20, &["--node-progress-timeout=5s"]).await?;
     let limit = json!({ "spec": { "maxUnavailable": 2 } });
     rollout.admin.merge(POOL, "workers", &limit).await?;

@@ -82,7 +82,7 @@ pub(crate) async fn upstream_installation() -> Result<Scene> {
         ))
         .await?;
     provisioned_definition(admin, "net").await?;
-    let objects = manifests::read_yaml(&manifests::root().join("tests/data/reference.yaml"))?;
+    let objects = manifests::read_yaml(&manifests::root().join("tests/data/upstream.yaml"))?;
     for mut object in objects {
         if object["kind"] != DAEMON_SET.name
             || !DAEMON_SETS.contains(&text(&object, "/metadata/name"))

@@ -75,11 +75,7 @@ fn owner(kind: Kind, namespace: &str, name: &str) -> String {
 }
 
 /// Waits until a NetworkAttachmentDefinition passes the check.
-async fn has_definition(
-    admin: &User,
-    name: &str,
-    check: impl Fn(&Value) -> Result<()>,
-) -> Result<Value> {
+async fn has_nad(admin: &User, name: &str, check: impl Fn(&Value) -> Result<()>) -> Result<Value> {
     eventually(PATIENCE, &format!("definition {name}"), async || {
         let definition = admin.must_get(NAD, name).await?;
         check(&definition).with_context(|| format!("{definition}"))?;
@@ -89,15 +85,15 @@ async fn has_definition(
 }
 
 /// Waits until a NetworkAttachmentDefinition exists whose annotation names the network.
-async fn has_own_definition(admin: &User, name: &str, owner: &str) -> Result<Value> {
-    has_definition(admin, name, |definition| {
+async fn has_own_nad(admin: &User, name: &str, owner: &str) -> Result<Value> {
+    has_nad(admin, name, |definition| {
         ensure!(definition["metadata"]["annotations"][OWNER] == owner);
         Ok(())
     })
     .await
 }
 
-async fn has_no_definition(admin: &User, name: &str) -> Result<()> {
+async fn has_no_nad(admin: &User, name: &str) -> Result<()> {
     eventually(
         PATIENCE,
         &format!("definition {name} to be deleted"),

@@ -104,7 +104,7 @@ fn node_states_decode_without_unused_fields() {
 }
 
 #[test]
-fn a_policy_that_becomes_invalid_has_no_effect() {
+fn a_policy_that_becomes_invalid_is_not_applied() {
     let mut cluster = Cluster::default();
     let policy = |pf: &str| -> SriovNetworkNodePolicy {
         serde_json::from_value(json!({

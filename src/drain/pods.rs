@@ -24,7 +24,7 @@ pub struct PodView<'a> {
 }
 
 /// Returns whether to evict a pod. `prefix` is the resource prefix without the slash.
-pub fn is_evicted(pod: PodView<'_>, request: DrainRequest, prefix: &str) -> bool {
+pub fn is_to_evict(pod: PodView<'_>, request: DrainRequest, prefix: &str) -> bool {
     let leaves = !pod.is_mirror && (pod.is_finished || !pod.has_daemon_set);
     let uses = |resource: &str| {
         resource
@@ -126,7 +126,7 @@ mod tests {
                 false,
             ),
         ] {
-            let evicted = |request| is_evicted(pod, request, "openshift.io");
+            let evicted = |request| is_to_evict(pod, request, "openshift.io");
             assert_eq!(
                 (evicted(DrainRequest::Drain), evicted(DrainRequest::Reboot)),
                 (drain, reboot),

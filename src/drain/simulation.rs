@@ -84,7 +84,7 @@ impl World {
         for (node, busy) in &self.truth {
             self.budget
                 .set_node(&name(*node), Some(&LabelList::default()));
-            self.budget.set_busy(&name(*node), *busy);
+            self.budget.set_draining(&name(*node), *busy);
         }
         self.queue.clone_from(&self.asking);
     }
@@ -151,7 +151,7 @@ impl World {
 
     fn hear(&mut self, node: usize) {
         let enqueued = match self.news.entry(node).or_default().pop_front() {
-            Some(News::Busy(busy)) => self.budget.set_busy(&name(node), busy),
+            Some(News::Busy(busy)) => self.budget.set_draining(&name(node), busy),
             Some(News::Present(present)) => {
                 let labels = present.then(LabelList::default);
                 self.budget.set_node(&name(node), labels.as_ref())

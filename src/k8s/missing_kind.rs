@@ -46,7 +46,7 @@ impl MissingKind {
 
     /// Waits until it is worth listing the kind again: its CRD exists and is new or changed, or minutes have
     /// passed.
-    pub(super) async fn may_exist(&mut self, health: &WatchHealth) {
+    pub(super) async fn wait_until_kind_may_exist(&mut self, health: &WatchHealth) {
         if self.tries > 0 {
             self.tries -= 1;
             return sleep(TRY_PAUSE).await;

@@ -57,13 +57,13 @@ impl CacheVersions {
     }
 
     /// Returns whether the cache accepts this version of a listed object. A newer write of this process has priority.
-    pub(crate) fn is_listed(&self, key: &ObjectKey, uid: &str, version: u64) -> bool {
+    pub(crate) fn can_accept_listed(&self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.last_write(key);
         !write.is_some_and(|write| write.is_newer_than(uid, version))
     }
 
     /// Returns whether an object that is missing from a list is deleted. A newer write may have created the object.
-    pub(crate) fn is_unlisted(&self, key: &ObjectKey, list: u64) -> bool {
+    pub(crate) fn can_remove_unlisted(&self, key: &ObjectKey, list: u64) -> bool {
         self.last_write(key)
             .is_none_or(|write| write.version <= list)
     }
@@ -77,7 +77,7 @@ impl CacheVersions {
     /// Records that the watch shows this version of an object. Returns whether the cache accepts the version.
     pub(crate) fn record_change(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         self.shown = version;
-        let counts = self.is_listed(key, uid, version);
+        let counts = self.can_accept_listed(key, uid, version);
         if counts {
             self.written.remove(key);
         }
@@ -87,7 +87,7 @@ impl CacheVersions {
     /// Records that the watch shows a deletion at this version. Returns false if a newer write has created the object again.
     pub(crate) fn record_deletion(&mut self, key: &ObjectKey, version: u64) -> bool {
         self.shown = version;
-        let counts = self.is_unlisted(key, version);
+        let counts = self.can_remove_unlisted(key, version);
         if counts {
             self.written.remove(key);
         }
@@ -283,7 +283,7 @@ mod tests {
                 self.answer(number % 2 == 0);
             }
             for (key, (uid, at)) in &listed {
-                if self.versions.is_listed(key, &uid.to_string(), *at) {
+                if self.versions.can_accept_listed(key, &uid.to_string(), *at) {
                     self.show(key, Some((*uid, *at)));
                 }
             }
@@ -294,7 +294,7 @@ mod tests {
                 .cloned()
                 .collect();
             for key in missing {
-                if self.versions.is_unlisted(&key, version) {
+                if self.versions.can_remove_unlisted(&key, version) {
                     self.show(&key, None);
                 }
             }
@@ -382,7 +382,7 @@ mod tests {
         versions.end_list(1000);
         assert!(versions.record_write(&key(1), "u", 1001));
         versions.begin_list();
-        assert!(versions.is_listed(&key(1), "u", 500));
+        assert!(versions.can_accept_listed(&key(1), "u", 500));
         versions.end_list(500);
         assert!(versions.record_change(&key(1), "u", 501));
         assert!(versions.record_write(&key(1), "u", 502));

@@ -130,7 +130,7 @@ impl Reflector {
                         MissingKind::new(&self.client, &self.collection)
                     });
                     tokio::select! {
-                        () = missing.may_exist(health) => {}
+                        () = missing.wait_until_kind_may_exist(health) => {}
                         () = health.wait_for_list_request(turn) => {}
                     }
                     continue;

@@ -242,7 +242,7 @@ fn alerts_and_dashboard_use_existing_metrics() -> Result<()> {
 }
 
 #[test]
-fn every_alert_has_a_description_and_a_runbook() -> Result<()> {
+fn every_alert_has_a_description() -> Result<()> {
     let objects = render(&everything())?;
     let rules = objects.get("PrometheusRule", "sriov-network-operator")?;
     let alerts = rules["spec"]["groups"][0]["rules"]

@@ -4,9 +4,8 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    KINDS, LAST, OWNER, config, has_definition, has_no_definition, has_own_definition, is,
-    is_deleted, is_provisioned, migration::create_as_upstream, namespace, network, owner, resident,
-    scene, stays,
+    KINDS, LAST, OWNER, config, has_nad, has_no_nad, has_own_nad, is, is_deleted, is_provisioned,
+    migration::create_as_upstream, namespace, network, owner, resident, scene, stays,
 };
 use crate::support::NAMESPACE;
 use crate::support::kinds::{IB_NETWORK, NAD, NETWORK, text};
@@ -31,7 +30,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         later["spec"]["resourceName"] = "others".into();
         admin.create(&later).await?;
         is(admin, kind, &there, INVALID, &first).await?;
-        let definition = has_own_definition(admin, &there, &first).await?;
+        let definition = has_own_nad(admin, &there, &first).await?;
         stays(admin, &there, &definition).await?;
 
         // The waiting network is deleted, which changes nothing. It is created again and waits.
@@ -43,7 +42,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
 
         admin.delete(kind, &name).await?;
         is_provisioned(admin, kind, &there).await?;
-        has_own_definition(admin, &there, &second).await?;
+        has_own_nad(admin, &there, &second).await?;
     }
 
     // Two kinds of networks. The waiting one moves to another namespace, and does not change the object of the other.
@@ -70,7 +69,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         admin.create(&network(kind, "race", "late")).await?;
     }
     namespace(admin, "late").await?;
-    has_definition(admin, "late/race", |_| Ok(())).await?;
+    has_nad(admin, "late/race", |_| Ok(())).await?;
     let winner = admin.must_get(NAD, "late/race").await?["metadata"]["annotations"][OWNER].clone();
     let (won, lost) = if winner == owner(NETWORK, NAMESPACE, "race") {
         (NETWORK, IB_NETWORK)
@@ -141,7 +140,7 @@ async fn a_definition_of_a_user_does_not_change() -> Result<()> {
     let mut leftover = plain("leftover", "a");
     leftover["metadata"]["annotations"] = json!({ OWNER: owner(NETWORK, NAMESPACE, "leftover") });
     create_as_upstream(admin, &leftover).await?;
-    has_no_definition(admin, "a/leftover").await?;
+    has_no_nad(admin, "a/leftover").await?;
     scene.was_allowed_everything()
 }
 
@@ -170,7 +169,7 @@ async fn a_network_of_one_namespace_deletes_nothing_in_another() -> Result<()> {
     for (name, definition) in [("shared", copy), ("old", old)] {
         let own = format!("tenant/{name}");
         admin.delete(NETWORK, &own).await?;
-        has_no_definition(admin, &own).await?;
+        has_no_nad(admin, &own).await?;
         stays(admin, &format!("victim/{name}"), &definition).await?;
     }
     scene.was_allowed_everything()
@@ -210,10 +209,10 @@ async fn an_object_that_cannot_be_deleted_does_not_block_a_network() -> Result<(
     create_as_upstream(admin, &forged).await?;
 
     admin.create(&network(NETWORK, "prod", "victim")).await?;
-    has_own_definition(admin, "victim/prod", &mine).await?;
+    has_own_nad(admin, "victim/prod", &mine).await?;
     is_provisioned(admin, NETWORK, "prod").await?;
     admin.delete(NETWORK, "prod").await?;
-    has_no_definition(admin, "victim/prod").await?;
+    has_no_nad(admin, "victim/prod").await?;
     is_deleted(admin, NETWORK, "prod").await?;
     admin.must_get(NAD, "tenant/prod").await.map(drop)
 }

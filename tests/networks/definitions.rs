@@ -6,9 +6,8 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    FINALIZER, KINDS, LAST, OWNER, RESOURCE, config, has_definition, has_no_definition,
-    in_operator_namespace, is_deleted, is_provisioned, network, owner, replace, resident, scene,
-    stays,
+    FINALIZER, KINDS, LAST, OWNER, RESOURCE, config, has_nad, has_no_nad, in_operator_namespace,
+    is_deleted, is_provisioned, network, owner, replace, resident, scene, stays,
 };
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
@@ -53,7 +52,7 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
         object["spec"] = spec.clone();
         admin.create(&object).await?;
         let there = format!("team/{name}");
-        let definition = has_definition(admin, &there, |definition| {
+        let definition = has_nad(admin, &there, |definition| {
             ensure!(config(definition)? == *expected);
             Ok(())
         })
@@ -72,7 +71,7 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
         // The network gets another spec, and loses its annotations.
         let changed = json!({ "resourceName": "others", "networkNamespace": "team", "ipam": "{\"type\":\"dhcp\"}" });
         replace(admin, *kind, &name, &changed).await?;
-        let definition = has_definition(admin, &there, |definition| {
+        let definition = has_nad(admin, &there, |definition| {
             ensure!(config(definition)?["ipam"] == json!({ "type": "dhcp" }));
             ensure!(definition["metadata"]["annotations"][RESOURCE] == "openshift.io/others");
             Ok(())
@@ -110,9 +109,9 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
 
         admin.delete(*kind, &name).await?;
         is_deleted(admin, *kind, &name).await?;
-        has_no_definition(admin, &there).await?;
+        has_no_nad(admin, &there).await?;
     }
-    delays.are_within(AT_ONCE)?;
+    delays.has_one_within(AT_ONCE)?;
     scene.was_allowed_everything()
 }
 
@@ -134,17 +133,17 @@ async fn a_network_of_another_namespace_owns_its_definition() -> Result<()> {
             ensure!(definition["metadata"]["ownerReferences"] == owners);
             Ok(())
         };
-        has_definition(admin, &there, is_owned).await?;
+        has_nad(admin, &there, is_owned).await?;
         let stored = is_provisioned(admin, kind, &there).await?;
         ensure!(stored["metadata"].get("finalizers").is_none());
 
         // The operator restores a removed owner reference.
         let orphaned = json!({ "metadata": { "ownerReferences": null } });
         admin.merge(NAD, &there, &orphaned).await?;
-        has_definition(admin, &there, is_owned).await?;
+        has_nad(admin, &there, is_owned).await?;
 
         admin.delete(kind, &there).await?;
-        has_no_definition(admin, &there).await?;
+        has_no_nad(admin, &there).await?;
     }
     scene.was_allowed_everything()
 }
@@ -245,7 +244,7 @@ async fn unusual_names_and_texts_are_supported() -> Result<()> {
     // A change is a server-side apply, whose body the API server parses as YAML.
     let annotated = json!({ "metadata": { "annotations": { "note": text } } });
     admin.merge(NETWORK, "on", &annotated).await?;
-    has_definition(admin, "123/on", |definition| {
+    has_nad(admin, "123/on", |definition| {
         ensure!(definition["metadata"]["annotations"]["note"] == text);
         Ok(())
     })
@@ -293,7 +292,7 @@ async fn a_definition_loses_its_resource_with_the_network() -> Result<()> {
     is_provisioned(admin, NETWORK, "net").await?;
     let empty = json!({ "spec": { "resourceName": "" } });
     admin.merge(NETWORK, "net", &empty).await?;
-    has_definition(admin, "team/net", |definition| {
+    has_nad(admin, "team/net", |definition| {
         ensure!(definition["metadata"]["annotations"][RESOURCE].is_null());
         Ok(())
     })

@@ -4,8 +4,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    KINDS, has_own_definition, is, is_deleted, is_provisioned, network, owner, resident, scene,
-    stays,
+    KINDS, has_own_nad, is, is_deleted, is_provisioned, network, owner, resident, scene, stays,
 };
 use crate::support::NAMESPACE;
 use crate::support::kinds::{NAD, NETWORK};
@@ -120,6 +119,6 @@ async fn an_invalid_stored_network_changes_nothing_until_it_is_corrected() -> Re
     ensure!(admin.get(NAD, "a/out").await?.is_none());
     admin.delete(NETWORK, "default/out").await?;
     is_deleted(admin, NETWORK, "default/out").await?;
-    has_own_definition(admin, "a/net", &owner(NETWORK, NAMESPACE, "net")).await?;
+    has_own_nad(admin, "a/net", &owner(NETWORK, NAMESPACE, "net")).await?;
     scene.was_allowed_everything()
 }

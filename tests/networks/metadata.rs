@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use serde_json::json;
 
-use super::{KINDS, OWNER, RESOURCE, has_definition, is_provisioned, network, owner, scene, stays};
+use super::{KINDS, OWNER, RESOURCE, has_nad, is_provisioned, network, owner, scene, stays};
 use crate::support::NAMESPACE;
 use crate::support::kinds::NAD;
 
@@ -25,7 +25,7 @@ async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<
         });
         admin.create(&object).await?;
         let own = json!({ RESOURCE: "openshift.io/nics", OWNER: owner(kind, NAMESPACE, &name) });
-        has_definition(admin, &there, |definition| {
+        has_nad(admin, &there, |definition| {
             let metadata = &definition["metadata"];
             let labels =
                 json!({ "team": "a", "site": "north", "app.kubernetes.io/name": "router" });
@@ -45,7 +45,7 @@ async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<
             "labels": { "team": null, "site": "south" }, "annotations": { "description": null },
         } });
         admin.merge(kind, &name, &fewer).await?;
-        let definition = has_definition(admin, &there, |definition| {
+        let definition = has_nad(admin, &there, |definition| {
             let metadata = &definition["metadata"];
             let labels =
                 json!({ "site": "south", "app.kubernetes.io/name": "router", "user": "x" });
@@ -65,7 +65,7 @@ async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<
         // The operator restores a removed label.
         let removed = json!({ "metadata": { "labels": { "site": null } } });
         admin.merge(NAD, &there, &removed).await?;
-        has_definition(admin, &there, |definition| {
+        has_nad(admin, &there, |definition| {
             ensure!(definition["metadata"]["labels"]["site"] == "south");
             Ok(())
         })

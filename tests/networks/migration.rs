@@ -5,8 +5,8 @@ use http::Method;
 use serde_json::{Value, json};
 
 use super::{
-    FINALIZER, LAST, OWNER, RESOURCE, config, has_definition, has_no_definition, installed,
-    is_provisioned, network, owner, stays,
+    FINALIZER, LAST, OWNER, RESOURCE, config, has_nad, has_no_nad, installed, is_provisioned,
+    network, owner, stays,
 };
 use crate::support::NAMESPACE;
 use crate::support::kinds::{Kind, NAD, NETWORK, text};
@@ -14,7 +14,7 @@ use crate::support::scene::Scene;
 use crate::support::user::User;
 
 /// The field manager of the upstream operator.
-const REFERENCE: &str = "sriov-network-operator";
+const UPSTREAM: &str = "sriov-network-operator";
 
 /// Returns the configuration with the layout and the key order of the upstream operator.
 fn written(name: &str, vlan: u16) -> String {
@@ -44,7 +44,7 @@ fn definition(name: &str, annotations: &Value, config: &str) -> Value {
 
 pub(crate) async fn create_as_upstream(admin: &User, object: &Value) -> Result<Value> {
     let collection = Kind::of(object)?.collection(Some(text(object, "/metadata/namespace")));
-    let path = format!("{collection}?fieldManager={REFERENCE}");
+    let path = format!("{collection}?fieldManager={UPSTREAM}");
     admin
         .call(Method::POST, &path, "application/json", Some(object))
         .await?
@@ -123,12 +123,12 @@ async fn equal_definitions_are_not_written_and_others_are_adopted() -> Result<()
     scene.operator.ready().await?;
 
     // An object without the owner annotation gets it. The operator removes fields that only the upstream operator owns.
-    has_definition(&admin, "a/older", |definition| {
+    has_nad(&admin, "a/older", |definition| {
         ensure!(definition["metadata"]["annotations"] == marks("older"));
         Ok(())
     })
     .await?;
-    let taken = has_definition(&admin, "a/changed", |definition| {
+    let taken = has_nad(&admin, "a/changed", |definition| {
         ensure!(config(definition)?["vlan"] == 0);
         ensure!(definition["metadata"]["annotations"] == marks("changed"));
         Ok(())
@@ -141,8 +141,8 @@ async fn equal_definitions_are_not_written_and_others_are_adopted() -> Result<()
         .map(|entry| text(entry, "/manager"))
         .collect();
     ensure!(managers == ["sriov-operator"], "{managers:?}");
-    has_definition(&admin, "b/moved", |_| Ok(())).await?;
-    has_no_definition(&admin, "a/moved").await?;
+    has_nad(&admin, "b/moved", |_| Ok(())).await?;
+    has_no_nad(&admin, "a/moved").await?;
     is_provisioned(&admin, NETWORK, "moved").await?;
 
     stays(&admin, "a/equal", &equal_one).await?;

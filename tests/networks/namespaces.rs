@@ -4,9 +4,9 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use super::{
-    A_WHILE, KINDS, LAST, has_no_definition, has_own_definition, in_operator_namespace, is,
-    is_deleted, is_provisioned, migration::create_as_upstream, namespace, network, owner, replace,
-    resident, scene,
+    A_WHILE, KINDS, LAST, has_no_nad, has_own_nad, in_operator_namespace, is, is_deleted,
+    is_provisioned, migration::create_as_upstream, namespace, network, owner, replace, resident,
+    scene,
 };
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
@@ -35,7 +35,7 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
     namespace(admin, "late").await?;
     for kind in KINDS {
         let name = kind.name.to_lowercase();
-        has_own_definition(
+        has_own_nad(
             admin,
             &format!("late/{name}"),
             &owner(kind, NAMESPACE, &name),
@@ -47,11 +47,11 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
     // The network moves to another namespace, and to one that does not exist yet.
     let mine = owner(NETWORK, NAMESPACE, "net");
     admin.create(&network(NETWORK, "net", "a")).await?;
-    has_own_definition(admin, "a/net", &mine).await?;
+    has_own_nad(admin, "a/net", &mine).await?;
     is_provisioned(admin, NETWORK, "net").await?;
     admin.merge(NETWORK, "net", &to("b")).await?;
-    has_own_definition(admin, "b/net", &mine).await?;
-    has_no_definition(admin, "a/net").await?;
+    has_own_nad(admin, "b/net", &mine).await?;
+    has_no_nad(admin, "a/net").await?;
     let stored = is_provisioned(admin, NETWORK, "net").await?;
     ensure!(stored["metadata"]["annotations"][LAST] == "b");
     admin.merge(NETWORK, "net", &to("c")).await?;
@@ -63,15 +63,15 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
         "namespace c does not exist",
     )
     .await?;
-    has_no_definition(admin, "b/net").await?;
+    has_no_nad(admin, "b/net").await?;
     namespace(admin, "c").await?;
-    has_own_definition(admin, "c/net", &mine).await?;
+    has_own_nad(admin, "c/net", &mine).await?;
 
     // After a typo and its correction, the operator creates the object again. This is no repair.
     admin.merge(NETWORK, "net", &to("typo")).await?;
     is(admin, NETWORK, "net", "NamespaceNotFound", "typo").await?;
     admin.merge(NETWORK, "net", &to("c")).await?;
-    has_own_definition(admin, "c/net", &mine).await?;
+    has_own_nad(admin, "c/net", &mine).await?;
     scene.settled_writes().await?;
     let mut events = admin.list(EVENT).await?;
     events.retain(|event| event["reason"] == "DriftRepaired");
@@ -85,9 +85,9 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
             &json!({ "spec": { "networkNamespace": null } }),
         )
         .await?;
-    let home = has_own_definition(admin, &in_operator_namespace("net"), &mine).await?;
+    let home = has_own_nad(admin, &in_operator_namespace("net"), &mine).await?;
     ensure!(home["metadata"]["ownerReferences"][0]["name"] == "net");
-    has_no_definition(admin, "c/net").await?;
+    has_no_nad(admin, "c/net").await?;
 
     // The network moves and is deleted immediately. No object remains.
     for target in ["a", "b", "nowhere"] {
@@ -95,10 +95,10 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
         admin.delete(NETWORK, "net").await?;
         is_deleted(admin, NETWORK, "net").await?;
         for namespace in ["a", "b", "c", NAMESPACE] {
-            has_no_definition(admin, &format!("{namespace}/net")).await?;
+            has_no_nad(admin, &format!("{namespace}/net")).await?;
         }
         admin.create(&network(NETWORK, "net", "a")).await?;
-        has_own_definition(admin, "a/net", &mine).await?;
+        has_own_nad(admin, "a/net", &mine).await?;
     }
     scene.was_allowed_everything()
 }
@@ -113,7 +113,7 @@ async fn the_annotation_about_the_last_namespace_does_not_affect_objects_of_othe
         object["metadata"]["annotations"] = json!({ LAST: last });
         admin.create(&object).await?;
         let mine = owner(NETWORK, NAMESPACE, name);
-        has_own_definition(admin, &format!("a/{name}"), &mine).await?;
+        has_own_nad(admin, &format!("a/{name}"), &mine).await?;
         let stored = is_provisioned(admin, NETWORK, name).await?;
         ensure!(stored["metadata"]["annotations"][LAST] == "a");
     }
@@ -139,7 +139,7 @@ async fn the_annotation_about_the_last_namespace_does_not_affect_objects_of_othe
     create_as_upstream(admin, &plain).await?;
     admin.merge(NETWORK, "adopted", &to("b")).await?;
     let mine = owner(NETWORK, NAMESPACE, "adopted");
-    has_own_definition(admin, "b/adopted", &mine).await?;
+    has_own_nad(admin, "b/adopted", &mine).await?;
     let stored = is_provisioned(admin, NETWORK, "adopted").await?;
     ensure!(stored["metadata"]["annotations"][LAST] == "b");
     replace(
@@ -149,8 +149,8 @@ async fn the_annotation_about_the_last_namespace_does_not_affect_objects_of_othe
         &network(NETWORK, "adopted", "a")["spec"],
     )
     .await?;
-    has_own_definition(admin, "a/adopted", &mine).await?;
-    has_no_definition(admin, "b/adopted").await?;
+    has_own_nad(admin, "a/adopted", &mine).await?;
+    has_no_nad(admin, "b/adopted").await?;
 
     // A copy of the object with all annotations belongs to the user.
     let mut copy = admin.must_get(NAD, "a/adopted").await?;
@@ -179,7 +179,7 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     is_provisioned(admin, OVS_NETWORK, "team/own").await?;
     admin.delete(NAMESPACES, "team").await?;
     is(admin, NETWORK, "net", "NamespaceNotFound", "").await?;
-    has_no_definition(admin, "team/net").await?;
+    has_no_nad(admin, "team/net").await?;
     throughout(A_WHILE, "no definition", async || {
         ensure!(
             admin.get(NAD, "team/net").await?.is_none(),
@@ -216,5 +216,5 @@ async fn networks_of_users_can_be_turned_off() -> Result<()> {
         "NETWORKS_IN_ALL_NAMESPACES",
     )
     .await?;
-    has_no_definition(admin, "a/of-user").await
+    has_no_nad(admin, "a/of-user").await
 }

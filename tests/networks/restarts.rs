@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use super::{
-    FINALIZER, has_no_definition, has_own_definition, in_operator_namespace, installed, is_deleted,
+    FINALIZER, has_no_nad, has_own_nad, in_operator_namespace, installed, is_deleted,
     is_provisioned, namespace, network, owner, scene,
 };
 use crate::support::kinds::{CONFIG, NAD, NETWORK};
@@ -45,16 +45,16 @@ async fn changes_without_a_running_operator_are_applied_later() -> Result<()> {
     scene.operator.start()?;
 
     is_deleted(&admin, NETWORK, "deleted").await?;
-    has_no_definition(&admin, "a/deleted").await?;
-    has_no_definition(&admin, "a/dropped").await?;
-    has_own_definition(&admin, "b/moved", &owner(NETWORK, NAMESPACE, "moved")).await?;
-    has_no_definition(&admin, "a/moved").await?;
-    super::has_definition(&admin, "a/broken", |definition| {
+    has_no_nad(&admin, "a/deleted").await?;
+    has_no_nad(&admin, "a/dropped").await?;
+    has_own_nad(&admin, "b/moved", &owner(NETWORK, NAMESPACE, "moved")).await?;
+    has_no_nad(&admin, "a/moved").await?;
+    super::has_nad(&admin, "a/broken", |definition| {
         ensure!(super::config(definition)?["type"] == "sriov");
         Ok(())
     })
     .await?;
-    has_own_definition(&admin, "a/stripped", &owner(NETWORK, NAMESPACE, "stripped")).await?;
+    has_own_nad(&admin, "a/stripped", &owner(NETWORK, NAMESPACE, "stripped")).await?;
     eventually(
         Duration::from_secs(10),
         "the finalizer to exist again",
@@ -92,8 +92,8 @@ async fn after_a_kill_at_any_time_the_result_is_correct() -> Result<()> {
         tokio::time::sleep(Duration::from_millis(life / 10)).await;
         scene.operator.kill();
         scene.operator.start()?;
-        has_own_definition(&admin, &format!("b/{name}"), &mine).await?;
-        has_no_definition(&admin, &format!("a/{name}")).await?;
+        has_own_nad(&admin, &format!("b/{name}"), &mine).await?;
+        has_no_nad(&admin, &format!("a/{name}")).await?;
         is_provisioned(&admin, NETWORK, &name).await?;
 
         admin.delete(NETWORK, &name).await?;
@@ -101,7 +101,7 @@ async fn after_a_kill_at_any_time_the_result_is_correct() -> Result<()> {
         scene.operator.kill();
         scene.operator.start()?;
         is_deleted(&admin, NETWORK, &name).await?;
-        has_no_definition(&admin, &format!("b/{name}")).await?;
+        has_no_nad(&admin, &format!("b/{name}")).await?;
     }
     Ok(())
 }
@@ -122,7 +122,7 @@ async fn another_replica_continues_with_many_networks() -> Result<()> {
     for number in 0..60 {
         let name = format!("net-{number}");
         is_provisioned(&admin, NETWORK, &name).await?;
-        has_own_definition(
+        has_own_nad(
             &admin,
             &format!("a/{name}"),
             &owner(NETWORK, NAMESPACE, &name),

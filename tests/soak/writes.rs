@@ -25,7 +25,7 @@ pub(crate) struct Reasons {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Purpose {
     /// The objects of the components.
-    RollOut,
+    Deploy,
     /// The webhook configurations, whose bundles rotate.
     Registration,
     /// The certificates.
@@ -54,13 +54,13 @@ impl Purpose {
         {
             Self::Nodes
         } else {
-            Self::RollOut
+            Self::Deploy
         }
     }
 
     fn name(self) -> &'static str {
         match self {
-            Self::RollOut => "roll-out",
+            Self::Deploy => "deploy",
             Self::Registration => "registration",
             Self::Rotation => "rotation",
             Self::Status => "status",
@@ -81,7 +81,7 @@ impl Purpose {
         let rotation = seconds / 6 + 10;
         match self {
             // A disabled component is deleted, and an enabled one is created.
-            Self::RollOut => config_changes + leaderships,
+            Self::Deploy => config_changes + leaderships,
             Self::Registration => config_changes + leaderships + rotation,
             Self::Rotation => 2 * rotation + leaderships,
             // The conditions Progressing and Ready, and the notes about certificates.

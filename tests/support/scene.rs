@@ -307,11 +307,13 @@ impl Scene {
         .await
     }
 
-    /// Returns the requests of the operator, except watches and requests for Leases and Events.
+    /// Returns the requests of the operator, except watches, requests for Leases, and writes of Events.
     pub(crate) fn requests(&self) -> Result<Vec<Call>> {
         let mut calls = self.cluster.calls()?;
         calls.retain(|call| {
-            call.verb != "watch" && !call.uri.contains("/leases") && !call.uri.contains("/events")
+            call.verb != "watch"
+                && !call.uri.contains("/leases")
+                && !(call.is_write() && call.uri.contains("/events"))
         });
         Ok(calls)
     }
@@ -341,7 +343,7 @@ impl Scene {
     pub(crate) fn mark(&self) -> Result<Mark> {
         Ok(Mark {
             requests: self.requests()?.len(),
-            listed_anew: self.operator.said("the version is too old")?,
+            repeated_lists: self.operator.said("the version is too old")?,
         })
     }
 
@@ -357,7 +359,7 @@ impl Scene {
         tokio::time::sleep(Duration::from_secs(4)).await;
         let mut since = self.requests()?.split_off(mark.requests);
         // An API server that has just started ends older watches with an error.
-        for _ in mark.listed_anew..self.mark()?.listed_anew {
+        for _ in mark.repeated_lists..self.mark()?.repeated_lists {
             let listed = since.iter().position(|call| call.verb == "list");
             listed.map(|listed| since.remove(listed));
         }
@@ -412,7 +414,7 @@ pub(crate) struct Mark {
     /// The number of requests, except watches and requests for Leases and Events.
     requests: usize,
     /// The number of new lists of the caches.
-    listed_anew: usize,
+    repeated_lists: usize,
 }
 
 /// Returns a config that enables both webhooks.

@@ -45,7 +45,7 @@ impl Delays {
     }
 
     /// Fails if every change took longer than the time limit.
-    pub(crate) fn are_within(&self, limit: Duration) -> Result<()> {
+    pub(crate) fn has_one_within(&self, limit: Duration) -> Result<()> {
         let mut delays = self.0.iter();
         ensure!(
             delays.any(|(_, took)| *took <= limit),

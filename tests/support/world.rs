@@ -15,7 +15,7 @@ use super::manifests;
 use super::user::User;
 
 /// The kinds of objects that the operator creates.
-const MADE: [Kind; 12] = [
+const DEPLOYED_KINDS: [Kind; 12] = [
     MUTATING,
     VALIDATING,
     SERVICE,
@@ -91,7 +91,7 @@ pub(crate) fn pod(name: &str, networks: &str) -> Value {
 /// Returns all objects of the operator with their resource versions.
 pub(crate) async fn inventory(admin: &User) -> Result<BTreeMap<String, String>> {
     let mut objects = BTreeMap::new();
-    for kind in MADE {
+    for kind in DEPLOYED_KINDS {
         for object in admin.list(kind).await? {
             let name = format!("{} {}", kind.name, text(&object, "/metadata/name"));
             objects.insert(name, text(&object, "/metadata/resourceVersion").to_owned());

@@ -52,7 +52,7 @@ use crate::{
 };
 
 pub use new_issuer::NewIssuer;
-use object::is_managed;
+use object::is_owned_by;
 use report::ATTEMPTS;
 pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
 
@@ -129,7 +129,7 @@ impl SecretReconciler {
         let SecretInput { now, owner, .. } = input;
         self.refresh().await?;
         let ca = self.secret(CA_SECRET);
-        if ca.as_ref().is_some_and(|ca| !is_managed(ca, owner)) {
+        if ca.as_ref().is_some_and(|ca| !is_owned_by(ca, owner)) {
             return Err(SecretError::CaOfOthers {
                 namespace: self.namespace.clone(),
             });
@@ -290,7 +290,8 @@ impl SecretReconciler {
 
     /// Returns a Secret, if the operator manages it.
     fn managed_secret(&self, name: &str, owner: &OwnerReference) -> Option<StoredSecret> {
-        self.secret(name).filter(|secret| is_managed(secret, owner))
+        self.secret(name)
+            .filter(|secret| is_owned_by(secret, owner))
     }
 
     /// Lists the Secrets again, if the caches may lack a write.
@@ -359,7 +360,7 @@ impl ServingView<'_> {
             Some(secret) if object::is_of_cert_manager(secret) => {
                 Err(SecretError::OfCertManager { namespace, name })
             }
-            Some(secret) if !is_managed(secret, owner) => {
+            Some(secret) if !is_owned_by(secret, owner) => {
                 Err(SecretError::OfOthers { namespace, name })
             }
             _ => Ok(()),

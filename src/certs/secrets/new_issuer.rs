@@ -2,7 +2,7 @@
 
 use super::{
     SecretError, SecretInput, SecretReconciler,
-    object::{self, is_managed},
+    object::{self, is_owned_by},
 };
 use crate::{
     api::CA_SECRET,
@@ -66,7 +66,7 @@ impl SecretReconciler {
         self.refresh().await?;
         match self.secret(&endpoint.secret) {
             Some(secret)
-                if !is_managed(&secret, input.owner) && !object::is_of_service_ca(&secret) =>
+                if !is_owned_by(&secret, input.owner) && !object::is_of_service_ca(&secret) =>
             {
                 Err(SecretError::NotOfServiceCa {
                     namespace: self.namespace.clone(),

@@ -40,7 +40,7 @@ const CERT_MANAGER_CERTIFICATE: &str = "cert-manager.io/certificate-name";
 
 /// Returns whether the operator manages a Secret: it has the label, `owner` is its controller, or the operator wrote its data last.
 /// One of them is enough, so that the operator still finds its Secret if somebody removes the label.
-pub(super) fn is_managed(secret: &Secret, owner: &OwnerReference) -> bool {
+pub(super) fn is_owned_by(secret: &Secret, owner: &OwnerReference) -> bool {
     let metadata = &secret.metadata;
     is_created(metadata) || is_controlled_by(metadata, &owner.uid)
 }

@@ -3,7 +3,7 @@
 use k8s_openapi::{api::core::v1::Secret, apimachinery::pkg::apis::meta::v1::OwnerReference};
 use kube::{Api, api::ObjectMeta};
 
-use super::object::{self, is_managed};
+use super::object::{self, is_owned_by};
 use crate::{
     api::CA_SECRET,
     k8s::call::{CallError, call, found, with_uid},
@@ -19,7 +19,7 @@ pub async fn find_managed(
     owner: &OwnerReference,
 ) -> SecretResults {
     let names = [serving, &[CA_SECRET.to_owned()]].concat();
-    find(api, &names, |secret| is_managed(secret, owner)).await
+    find(api, &names, |secret| is_owned_by(secret, owner)).await
 }
 
 /// Deletes the Secrets that [`find_managed`] returns. Continues after an error.

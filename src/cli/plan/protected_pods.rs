@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::{
     cli::check::live::list,
     controllers::drain::pod::DrainedPod,
-    drain::{DrainRequest, pods::is_evicted},
+    drain::{DrainRequest, pods::is_to_evict},
     k8s::collection::Collection,
 };
 
@@ -84,7 +84,7 @@ async fn pods_of(
         let Ok(pod) = serde_json::from_value::<DrainedPod>(item) else {
             return;
         };
-        if is_evicted(pod.view(pod.daemon_set.is_some()), *request, prefix) {
+        if is_to_evict(pod.view(pod.daemon_set.is_some()), *request, prefix) {
             pods.push(ProtectedPod {
                 node: (*node).to_owned(),
                 namespace: pod.namespace.into(),

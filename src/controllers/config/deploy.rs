@@ -68,7 +68,7 @@ impl ConfigController {
         if let Some(uid) = &config.metadata.uid {
             self.applier.set_config_uid(uid);
         }
-        if !self.is_alone(&mut report).await {
+        if !self.check_only_installation(&mut report).await {
             return Ok(report);
         }
         let before = {
@@ -83,7 +83,7 @@ impl ConfigController {
 
     /// Returns whether no operator in another namespace owns cluster-scoped objects. This is checked once in each leadership, because
     /// a later installation finds the objects of this one and deploys nothing.
-    async fn is_alone(&self, report: &mut KeyReport) -> bool {
+    async fn check_only_installation(&self, report: &mut KeyReport) -> bool {
         if self.progress.lock().is_alone {
             return true;
         }

@@ -224,7 +224,7 @@ fn find_failing<'a>(
 }
 
 /// Returns whether a DaemonSet of the operator has nodes, but no pod.
-fn lacks_all_pods(live: &LiveObject) -> bool {
+fn has_no_pods(live: &LiveObject) -> bool {
     let status = live.as_daemon_set().and_then(|live| live.status.as_ref());
     live.is_managed
         && status.is_some_and(|status| {
@@ -269,7 +269,7 @@ impl ComponentPods {
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();
             move |change| {
-                if change.has_changed(lacks_all_pods) {
+                if change.has_changed(has_no_pods) {
                     queue.add_after(ConfigKey::Status, BATCH_DELAY);
                 }
             }
@@ -324,7 +324,7 @@ impl ComponentPods {
             causes.insert(pods.component, pods.cause);
         }
         *self.causes.lock() = causes;
-        for (component, name) in self.without_pods() {
+        for (component, name) in self.find_components_without_pods() {
             // Without a warning, Kubernetes is about to create the pods.
             if let Some(warning) = self.last_warning("DaemonSet", name).await {
                 let warning = one_line(&warning);
@@ -342,11 +342,11 @@ impl ComponentPods {
     }
 
     /// Returns the components whose DaemonSet needs pods and has none, with the name of the DaemonSet.
-    fn without_pods(&self) -> Vec<(Component, &'static str)> {
+    fn find_components_without_pods(&self) -> Vec<(Component, &'static str)> {
         let components = Component::ALL.into_iter().filter_map(|component| {
             let name = component.daemon_set()?;
             let live = self.daemon_sets.get(&self.namespace, name)?;
-            lacks_all_pods(&live).then_some((component, name))
+            has_no_pods(&live).then_some((component, name))
         });
         components.collect()
     }

@@ -63,7 +63,7 @@ impl ConfigStatusWriter {
             switches,
             ..
         } = &self.context;
-        let unknown_gates = unknown_gates(config);
+        let unknown_gates = config.spec.features().warnings();
         self.events
             .publish_current(config, Reason::UnknownFeatureGate, &unknown_gates);
         let missing_rights = caches.missing_rights();
@@ -138,11 +138,6 @@ fn is_ready(config: &SriovOperatorConfig) -> bool {
 fn stored_conditions(config: &SriovOperatorConfig) -> &[Condition] {
     let status = config.status.as_ref();
     status.map_or(&[], |status| &status.conditions)
-}
-
-/// Returns a warning for each unknown feature gate of the config.
-fn unknown_gates(config: &SriovOperatorConfig) -> Vec<String> {
-    config.spec.features().warnings()
 }
 
 fn conditions(

@@ -202,7 +202,7 @@ fn on_state(
             queue,
             &budget
                 .lock()
-                .set_busy(&change.key.name, is_draining_or_drained),
+                .set_draining(&change.key.name, is_draining_or_drained),
         );
         if change.has_changed(|state| (state.view().external, state.view().is_stale)) {
             queue.add_after(DrainKey::PausedPools, BATCH_DELAY);

@@ -25,7 +25,7 @@ use crate::{
     controllers::{ControllerContext, Error, Queue},
     drain::{
         DrainRequest,
-        pods::{EvictionRounds, is_evicted},
+        pods::{EvictionRounds, is_to_evict},
     },
     k8s::{
         apply::Kind,
@@ -134,12 +134,12 @@ impl Evictions {
         }
         let (mut pods, mut unclear) = (Vec::new(), Vec::new());
         for pod in self.pods.list() {
-            if !is_evicted(pod.view(false), request, prefix) {
+            if !is_to_evict(pod.view(false), request, prefix) {
                 continue;
             }
             match self.has_daemon_set(calls, &pod).await {
                 Ok(has_daemon_set) => {
-                    if has_daemon_set && !is_evicted(pod.view(true), request, prefix) {
+                    if has_daemon_set && !is_to_evict(pod.view(true), request, prefix) {
                         continue;
                     }
                 }

@@ -394,8 +394,8 @@ impl DrainController {
     ) -> Result<(), Error> {
         match cordon {
             CordonAction::Keep => Ok(()),
-            CordonAction::Lift => self.writer.forget_cordon(name, node, true).await,
-            CordonAction::Forget => self.writer.forget_cordon(name, node, false).await,
+            CordonAction::Lift => self.writer.release_cordon(name, node, true).await,
+            CordonAction::Forget => self.writer.release_cordon(name, node, false).await,
         }
     }
 

@@ -178,7 +178,7 @@ impl DrainWriter {
     }
 
     /// Removes the record of the cordon, and also the cordon if `uncordon` is set.
-    pub(crate) async fn forget_cordon(
+    pub(crate) async fn release_cordon(
         &self,
         name: &str,
         node: &Cached<NodeSummary>,

@@ -166,7 +166,7 @@ impl DrainBudget {
     }
 
     /// Records whether the node state says that the node is draining or drained. Returns the nodes to reconcile.
-    pub fn set_busy(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
+    pub fn set_draining(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
         if is_draining {
             self.waiting.remove(name);
         }

@@ -164,7 +164,7 @@ fn a_denial_names_the_pool_and_the_limit() {
         ),
     ] {
         let mut budget = budget(&all, 2);
-        budget.set_busy("bm-1", true);
+        budget.set_draining("bm-1", true);
         let denial = budget.claim("bm-0").unwrap_err();
         assert!(denial.to_string().contains(says), "{denial}");
         assert_eq!(denial.is_lasting(), lasting, "{denial}");
@@ -176,10 +176,10 @@ fn nodes_wait_for_the_draining_nodes_of_their_pool() {
     let mut budget = budget(&[("p", of("bm", json!(1)))], 4);
     assert_eq!(granted(&mut budget, "bm", 4), 1);
     assert_eq!(granted(&mut budget, "vm", 2), 1);
-    budget.set_busy("bm-0", true);
+    budget.set_draining("bm-0", true);
     assert_eq!(budget.find_waiting_for(&["bm-0"]).len(), 3);
     assert_eq!(budget.find_waiting_for(&["bm-1"]).len(), 0);
-    budget.set_busy("vm-0", true);
+    budget.set_draining("vm-0", true);
     assert_eq!(budget.find_waiting_for(&["bm-0", "vm-0", "none"]).len(), 4);
 }
 
@@ -187,8 +187,8 @@ fn nodes_wait_for_the_draining_nodes_of_their_pool() {
 fn the_end_of_a_drain_triggers_a_reconcile_of_the_next_node() {
     let mut budget = budget(&[("p", of("bm", json!(2)))], 5);
     assert_eq!(granted(&mut budget, "bm", 5), 2);
-    assert_eq!(budget.set_busy("bm-0", true), Vec::<SharedName>::new());
-    let enqueued = budget.set_busy("bm-0", false);
+    assert_eq!(budget.set_draining("bm-0", true), Vec::<SharedName>::new());
+    let enqueued = budget.set_draining("bm-0", false);
     assert_eq!(enqueued, [SharedName::from("bm-2")]);
     assert_eq!(budget.claim("bm-2"), Ok(()));
     assert_eq!(
@@ -203,7 +203,7 @@ fn the_end_of_a_drain_triggers_a_reconcile_of_the_next_node() {
         "the node is deleted"
     );
     assert!(budget.release_slot("bm-4").is_empty(), "no node waits");
-    assert!(budget.set_busy("bm-3", false).is_empty());
+    assert!(budget.set_draining("bm-3", false).is_empty());
 }
 
 #[test]
@@ -246,8 +246,8 @@ fn a_changed_pool_triggers_a_reconcile_of_the_waiting_nodes() {
 #[test]
 fn a_draining_node_counts_for_its_current_pool() {
     let mut budget = budget(&[("p", of("bm", json!(1)))], 2);
-    budget.set_busy("vm-0", true);
-    budget.set_busy("unknown", true);
+    budget.set_draining("vm-0", true);
+    budget.set_draining("unknown", true);
     assert!(budget.claim("bm-0").is_ok());
     budget.release_slot("bm-0");
     budget.set_node("vm-0", Some(&role("bm")));

@@ -130,7 +130,7 @@ impl<T: Send + Sync + 'static> AnyCache for CacheContents<T> {
         if (!is_known || order.versions.has_write(&object.key))
             && order
                 .versions
-                .is_listed(&object.key, &object.uid, object.version)
+                .can_accept_listed(&object.key, &object.uid, object.version)
         {
             self.take(&mut order, object);
         }
@@ -145,7 +145,7 @@ impl<T: Send + Sync + 'static> AnyCache for CacheContents<T> {
             missing.cloned().collect()
         };
         for key in missing {
-            if order.versions.is_unlisted(&key, version) {
+            if order.versions.can_remove_unlisted(&key, version) {
                 self.set(&mut order, &key, None);
             }
         }
