@@ -102,7 +102,7 @@ pub struct StatusDetails {
     pub causes: Vec<StatusCause>,
 }
 
-/// Why there is no decision. The request can be valid.
+/// The reason why there is no decision. The request can be valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DecisionError {
     /// A decision is not possible yet, for example because a cache is not filled. The API server tries again until its deadline.

@@ -11,7 +11,7 @@ use http::{
 };
 use serde_json::json;
 
-/// Why the response is an HTTP error instead of a review.
+/// The reason why the response is an HTTP error instead of a review.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum HttpError {
     #[error("no webhook has this path; the paths are {0}")]

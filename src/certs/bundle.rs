@@ -16,7 +16,7 @@ use super::certificate::{Certificate, CertificateError};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bundle(Vec<Certificate>);
 
-/// Why a text is not a bundle of certificates.
+/// The reason why a text is not a bundle of certificates.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
     /// The text contains no PEM block.

@@ -26,7 +26,7 @@ pub const CA_NAME: &str = "sriov-operator-ca";
 /// The longest common name that X.509 allows.
 const MAX_COMMON_NAME: usize = 64;
 
-/// Why no certificate can be issued.
+/// The reason why no certificate can be issued.
 #[derive(Debug, thiserror::Error)]
 pub enum CaError {
     /// A certificate cannot contain this date.

@@ -37,7 +37,7 @@ use super::{
 /// How long a call may take. If no node knows the endpoints yet, there is no answer.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
 
-/// Why a call failed.
+/// The reason why a call failed.
 #[derive(Debug, thiserror::Error)]
 pub enum WebhookCallError {
     /// No pod is ready. The API server notices this at once.

@@ -8,7 +8,7 @@ use crate::k8s::call::call_within;
 
 /// The time limit of each request.
 pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(10);
-/// Why the objects of a kind cannot be read if its CRD is not installed.
+/// The reason why the objects of a kind cannot be read if its CRD is not installed.
 pub(crate) const UNKNOWN_KIND: &str = "the API server does not know the kind";
 
 /// A part of the cluster, or the reason why it cannot be read.

@@ -70,7 +70,7 @@ pub struct PfName<'a> {
     pub range: Option<VfRange>,
 }
 
-/// Why an entry of `pfNames` is invalid.
+/// The reason why an entry of `pfNames` is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PfNameError {
     #[error("names no PF")]

@@ -35,7 +35,7 @@ pub struct ControllerContext {
     pub events: Events,
     /// The metrics of the process.
     pub metrics: Arc<Metrics>,
-    /// Why the changes of nodes are delayed.
+    /// The reason why the changes of nodes are delayed.
     pub delays: NodeDelays,
     /// The templates of the components.
     pub renderer: Arc<Renderer>,

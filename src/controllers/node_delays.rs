@@ -1,4 +1,4 @@
-//! Why the change of a node is delayed. No object contains these facts, and they are the only state that controllers share besides
+//! Explains why the change of a node is delayed. No object contains these facts, and they are the only state that controllers share besides
 //! the caches.
 //!
 //! | fact | writer | reader |
@@ -55,14 +55,14 @@ pub(super) trait NodeQueue: Send {
 /// The delays of one node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct NodeDelay {
-    /// Why an administrator holds the change.
+    /// The reason why an administrator holds the change.
     pub(super) hold: Option<Hold>,
     /// The node has a change, and nobody knows yet if it is held.
     pub(super) is_undecided: bool,
     /// Another field manager keeps changing the node state, and the next repair has to wait.
     pub(super) has_conflict: bool,
     pub(super) new_spec: Option<NewSpec>,
-    /// Why the node cannot drain until a user does something.
+    /// The reason why the node cannot drain until a user does something.
     pub(super) blocked_drain: Option<String>,
 }
 

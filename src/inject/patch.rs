@@ -13,7 +13,7 @@ use crate::field_error::FieldError;
 /// The size of a buffer that is large enough for most patches.
 const USUAL_BYTES: usize = 2048;
 
-/// Why there is no patch.
+/// The reason why there is no patch.
 #[derive(Debug)]
 pub(super) enum NoPatch {
     Denied(Vec<FieldError>),

@@ -39,7 +39,7 @@ pub struct WatchHealth {
 struct WatchState {
     last_sign: Option<Instant>,
     connection: Connection,
-    /// Why the watch is interrupted.
+    /// The reason why the watch is interrupted.
     error: Option<CallError>,
 }
 
@@ -160,7 +160,7 @@ impl WatchHealth {
         Some(now.duration_since(last_sign))
     }
 
-    /// Why the API server does not show the objects, for example because of a missing right.
+    /// Returns why the API server does not show the objects, for example because of a missing right.
     pub fn error(&self) -> Option<CallError> {
         self.state.lock().error.clone()
     }

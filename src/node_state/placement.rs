@@ -40,7 +40,7 @@ pub enum DaemonPlacement {
 pub struct SelectedNode {
     /// The current value of the label of the device plugin.
     pub label: Option<Box<str>>,
-    /// Why the RDMA mode does not change.
+    /// The reason why the RDMA mode does not change.
     pub rdma_note: Option<String>,
     /// The uid of the config.
     pub owner: Box<str>,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-/// Why the change of a node waits.
+/// The reason why the change of a node waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HoldReason {
     /// An annotation of the pool or of the config pauses the rollout, or an object is invalid.

@@ -65,7 +65,7 @@ impl DrainPhase {
     }
 }
 
-/// Why the change of a node waits for an administrator.
+/// The reason why the change of a node waits for an administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeHold<'a> {
     /// The reason of the conditions, such as `Paused`.

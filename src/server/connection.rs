@@ -68,7 +68,7 @@ pub(super) struct PhaseTimeouts {
     pub(super) linger: Duration,
 }
 
-/// Why a connection ended, as values of a metric label.
+/// The reason why a connection ended, as values of a metric label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CloseReason {
     /// The client closed the connection, or a response had the header `Connection: close`.

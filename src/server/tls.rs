@@ -18,7 +18,7 @@ use crate::settings::{ClientCa, tls::TlsSettings};
 /// The TLS configuration of a listener. It can be replaced, and new connections use the new one.
 pub type SharedTlsConfig = Arc<ArcSwap<ServerConfig>>;
 
-/// Why there is no TLS configuration.
+/// The reason why there is no TLS configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsConfigError {
     #[error("the TLS settings are incompatible: {0}")]

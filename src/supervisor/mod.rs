@@ -56,7 +56,7 @@ const STOP_AFTER_FAILURE: ShutdownTimes = ShutdownTimes {
     timeout: Duration::from_secs(2),
 };
 
-/// Why the process exits with an error.
+/// The reason why the process exits with an error.
 #[derive(Debug, thiserror::Error)]
 pub enum TaskFailure {
     #[error("{task} failed: {source}")]

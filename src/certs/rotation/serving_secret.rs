@@ -34,7 +34,7 @@ pub enum SecretAction {
     Issue(IssueReason),
 }
 
-/// Why a new certificate is issued.
+/// The reason why a new certificate is issued.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IssueReason {
     /// The Secret contains no usable certificate.

@@ -66,7 +66,7 @@ pub enum CertificateChange {
         secret: String,
         /// When it expires.
         expires: Timestamp,
-        /// Why it was issued.
+        /// The reason why it was issued.
         reason: IssueReason,
     },
 }
@@ -87,7 +87,7 @@ impl fmt::Display for CertificateChange {
     }
 }
 
-/// Why a Secret is not as the operator needs it.
+/// The reason why a Secret is not as the operator needs it.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// Others manage a serving Secret.

@@ -25,7 +25,7 @@ pub struct ServingStatus {
     pub endpoint: TlsEndpoint,
     /// The validity period of the certificate in use.
     pub validity: Option<Validity>,
-    /// Why the Secret's certificate is not used. An error that ends within some seconds does not count.
+    /// The reason why the Secret's certificate is not used. An error that ends within some seconds does not count.
     pub unusable: Option<UnusableCertificate>,
     /// The number of new certificates since the start.
     pub reloads: ReloadCounts,
@@ -53,7 +53,7 @@ pub struct CertificateSlot {
     reloads: ReloadCounts,
 }
 
-/// Why and since when the certificate in the Secret is not used.
+/// The reason why the certificate in the Secret is not used, and since when.
 #[derive(Clone, Debug)]
 struct UnusableSecret {
     error: UnusableCertificate,

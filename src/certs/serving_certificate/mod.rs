@@ -33,7 +33,7 @@ pub struct CertificateChain {
     intermediates: Vec<Certificate>,
 }
 
-/// Why a certificate cannot be used. No message contains a part of a key.
+/// The reason why a certificate cannot be used. No message contains a part of a key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnusableCertificate {
     /// There is no Secret.

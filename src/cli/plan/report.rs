@@ -69,7 +69,7 @@ struct PlannedDrains {
     pool: Option<String>,
     /// How many nodes drain at the same time. `None` if no node drains.
     at_once: Option<usize>,
-    /// Why no node drains.
+    /// The reason why no node drains.
     #[serde(skip_serializing_if = "Option::is_none")]
     blocked: Option<String>,
     nodes: Vec<String>,

@@ -38,7 +38,7 @@ pub(crate) struct CertificateDetails {
     pub(crate) expires: Option<Timestamp>,
     /// When the operator renews the certificate.
     pub(crate) renewal: Option<Timestamp>,
-    /// Why the API server does not accept the certificate.
+    /// The reason why the API server does not accept the certificate.
     pub(crate) error: Option<String>,
 }
 

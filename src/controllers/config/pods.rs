@@ -1,4 +1,4 @@
-//! Why pods of the components are not ready, for the condition `Ready`.
+//! Explains why pods of the components are not ready, for the condition `Ready`.
 //!
 //! A cache shows the pods of the components. If a pod does not say why it does not start, for example because a Secret is missing,
 //! the operator reads the Events of that pod. If a DaemonSet has no pod, for example because of Pod Security, the operator reads the Events
@@ -63,11 +63,11 @@ struct PodHealth {
     is_crashing: bool,
     /// Since when the pod is ready or not ready.
     since: Timestamp,
-    /// Why it is not ready.
+    /// The reason why it is not ready.
     cause: PodCause,
 }
 
-/// Why a pod is not ready, as the pod reports it.
+/// The reason why a pod is not ready, as the pod reports it.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct PodCause {
     /// The reason, which does not change while the cause lasts.

@@ -54,7 +54,7 @@ pub(crate) enum EvictionProgress {
     Done,
     /// Some pods are left, or the pods cannot be listed.
     Waiting {
-        /// Why pods do not stop, if a user may have to do something.
+        /// The reason why pods do not stop, if a user may have to do something.
         reason: Option<String>,
         /// The time until the next attempt.
         again: Duration,
@@ -68,7 +68,7 @@ pub(crate) struct Evictions {
     rounds: EvictionRounds,
     /// The last attempt to evict each pod, by uid.
     attempts: HashMap<Box<str>, Instant>,
-    /// Why the API server denied the eviction of a pod, by uid.
+    /// The reason why the API server denied the eviction of a pod, by uid.
     denials: BTreeMap<Box<str>, String>,
     /// True for an existing DaemonSet, by namespace and name.
     daemon_sets: HashMap<(Box<str>, Box<str>), bool>,

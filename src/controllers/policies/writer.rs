@@ -27,7 +27,7 @@ use crate::{
     time::annotation_text,
 };
 
-/// Why the objects of a node could not be written.
+/// The reason why the objects of a node could not be written.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum NodeWriteError {
     #[error(transparent)]

@@ -62,7 +62,7 @@ struct CheckedConfig {
     is_current: bool,
 }
 
-/// Why the operator does not write a MachineConfig.
+/// The reason why the operator does not write a MachineConfig.
 struct OffloadProblem {
     text: String,
     /// When the operator tries again, even if no object changes.

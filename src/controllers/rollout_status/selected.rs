@@ -31,7 +31,7 @@ struct StatusSelection {
     nodes: SelectedNodes,
     /// The operator may still change one of the node states.
     has_pending: bool,
-    /// Why the object has no effect.
+    /// The reason why the object has no effect.
     invalid: Option<String>,
 }
 

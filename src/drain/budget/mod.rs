@@ -51,7 +51,7 @@ impl<'de> Deserialize<'de> for LabelList {
     }
 }
 
-/// Why a node may not drain now.
+/// The reason why a node may not drain now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DrainDenial {
     /// The maximum number of nodes is draining. The budget reports when the node may drain.

@@ -1,4 +1,4 @@
-//! Why an object could not be applied or deleted. Each error names the object.
+//! Explains why an object could not be applied or deleted. Each error names the object.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use kube::core::Status;
 use super::{ObjectRef, UnmanagedKind};
 use crate::k8s::call::CallError;
 
-/// Why an object could not be applied or deleted.
+/// The reason why an object could not be applied or deleted.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(transparent)]

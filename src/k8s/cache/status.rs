@@ -17,7 +17,7 @@ pub struct CacheStatus {
     pub objects: usize,
     /// How many versions of objects were ignored as malformed, wholly or in part.
     pub ignored: u64,
-    /// Why the API server does not show the objects at the moment.
+    /// The reason why the API server does not show the objects at the moment.
     pub error: Option<CallError>,
     /// The tasks that need this cache, such as `drain nodes`.
     pub duties: Vec<&'static str>,

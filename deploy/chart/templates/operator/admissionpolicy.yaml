@@ -94,9 +94,8 @@ spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
 ---
-# A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
-# Services of the webhooks, where the calls of the API server would fail, answer `kubectl exec` for the Deployment, or add pods to
-# those that the operator reads.
+# A compromised node can create mirror pods with any labels and addresses. This policy denies the labels of the operator.
+# Such a pod could receive the calls of the webhooks, or answer `kubectl exec`. The operator would count it as a pod of a component.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,4 +1,4 @@
-//! The virtual functions exist. Can pods use them?
+//! Checks that pods can use the virtual functions that exist.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::{
     settings::DEFAULT_RESOURCE_PREFIX,
 };
 
-/// Why the device plugin does not offer the virtual functions: the reason, the field and the next command.
+/// The reason why the device plugin does not offer the virtual functions: the reason, the field and the next command.
 type AllocatableCause = (&'static str, Evidence, String);
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

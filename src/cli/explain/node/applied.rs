@@ -1,4 +1,4 @@
-//! The config daemon reports success. Do the NICs have the wanted settings?
+//! Checks that the NICs have the wanted settings after the config daemon has reported success.
 
 use super::facts::{NodeFacts, name_of};
 use crate::{cli::explain::explanation::Explanation, render::CONFIG_DAEMON};

@@ -1,4 +1,4 @@
-//! Does the config daemon run on the node?
+//! Checks that the config daemon runs on the node.
 
 use super::facts::{NodeFacts, name_of};
 use crate::{

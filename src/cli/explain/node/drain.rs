@@ -1,4 +1,4 @@
-//! Why does the node wait for its drain, drain again and again, or stay cordoned?
+//! Explains why the node waits for its drain, drains again and again, or stays cordoned.
 
 use super::facts::NodeFacts;
 use crate::{

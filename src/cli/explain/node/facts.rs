@@ -44,7 +44,7 @@ pub(crate) struct NodeFacts {
     pub(super) events: Readable<Vec<Event>>,
     /// The log of the config daemon, if it has not finished.
     pub(super) log: Option<DaemonLog>,
-    /// Why a change of the node or its drain waits.
+    /// The reason why a change of the node or its drain waits.
     pub(super) held: Option<HeldGroup>,
 }
 

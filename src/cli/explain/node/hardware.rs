@@ -1,4 +1,4 @@
-//! Can the NICs create virtual functions?
+//! Checks that the NICs can create virtual functions.
 
 use super::facts::NodeFacts;
 use crate::cli::explain::explanation::{Evidence, Explanation};

@@ -1,4 +1,4 @@
-//! Does an administrator hold the changes of the node?
+//! Explains why the changes of the node are held.
 
 use super::facts::NodeFacts;
 use crate::cli::explain::explanation::{Evidence, Explanation};

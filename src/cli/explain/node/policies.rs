@@ -1,4 +1,4 @@
-//! Which policy provides the virtual functions of a NIC, and which policies have no effect?
+//! Names the policy that provides the virtual functions of a NIC, and the policies without an effect.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Why does the config daemon not finish?
+//! Explains why the config daemon does not finish.
 
 use super::facts::NodeFacts;
 use crate::{

@@ -1,4 +1,4 @@
-//! The pod does not request the devices of its networks. Why did the injector not add them?
+//! Explains why the injector did not add the devices of the networks to the pod.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::{
     render::Component,
 };
 
-/// Why the injector did not add the devices: the reason, the field and the next command.
+/// The reason why the injector did not add the devices: the reason, the field and the next command.
 type InjectionCause = (String, Evidence, String);
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

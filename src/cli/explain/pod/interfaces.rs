@@ -1,4 +1,4 @@
-//! The pod runs. Did Multus add the interfaces of its networks?
+//! Checks that Multus has added the interfaces of the networks to a running pod.
 
 use super::facts::{PodFacts, annotation};
 use crate::{

@@ -1,4 +1,4 @@
-//! Does the pod select networks that need virtual functions?
+//! Checks that the pod selects networks that need virtual functions.
 
 use super::facts::{PodFacts, annotation, selected_networks};
 use crate::{

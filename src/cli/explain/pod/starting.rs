@@ -1,4 +1,4 @@
-//! The pod has a node. Why does it not start there?
+//! Explains why the pod does not start on its node.
 
 use super::facts::PodFacts;
 use crate::cli::explain::{

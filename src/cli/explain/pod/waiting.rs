@@ -1,4 +1,4 @@
-//! Why does the scheduler find no node for the pod?
+//! Explains why the scheduler finds no node for the pod.
 
 use k8s_openapi::api::core::v1::PodCondition;
 
