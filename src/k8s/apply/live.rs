@@ -98,7 +98,10 @@ impl LiveObject {
         struct MetadataOnly {
             metadata: ObjectMeta,
         }
-        let MetadataOnly { metadata } = from_json(text)?;
+        // The metadata can be large, so it is dropped before the content is decoded.
+        let (metadata, is_managed) = from_json(text).map(|MetadataOnly { metadata }| {
+            (AppliedMetadata::from(&metadata), is_managed(&metadata))
+        })?;
         // An error in the content must not hide the object from the applier, which would repair it without end.
         let content = match *kind {
             Kind::CONFIG_MAP => from_json(text).ok().map(|mut map: Box<ConfigMap>| {
@@ -115,8 +118,8 @@ impl LiveObject {
             _ => None,
         };
         Ok(Self {
-            metadata: AppliedMetadata::from(&metadata),
-            is_managed: is_managed(&metadata),
+            metadata,
+            is_managed,
             content,
         })
     }
