@@ -42,7 +42,7 @@ pub(crate) async fn configure(scene: &mut Scene) -> Result<()> {
 pub(crate) async fn measure(report: &mut Report, scene: &mut Scene, extent: Extent) -> Result<()> {
     let begin = Instant::now();
     configure(scene).await?;
-    report.tell("time until a new config is Ready", millis(begin), "ms");
+    report.add_without_limit("time until a new config is Ready", millis(begin), "ms");
 
     tokio::time::sleep(SETTLES).await;
     let (reads, writes) = calls(scene)?;
@@ -75,7 +75,7 @@ pub(crate) async fn measure(report: &mut Report, scene: &mut Scene, extent: Exte
             Ok(())
         })
         .await?;
-        report.tell(
+        report.add_without_limit(
             format!("injector turned {what}, time until it applies"),
             millis(begin),
             "ms",
@@ -83,12 +83,12 @@ pub(crate) async fn measure(report: &mut Report, scene: &mut Scene, extent: Exte
         scene.is_ready().await?;
         let after = calls(scene)?;
         let since = |later: usize, earlier: usize| count(later.saturating_sub(earlier));
-        report.tell(
+        report.add_without_limit(
             format!("injector turned {what}, reads"),
             since(after.0, before.0),
             "calls",
         );
-        report.tell(
+        report.add_without_limit(
             format!("injector turned {what}, writes"),
             since(after.1, before.1),
             "calls",

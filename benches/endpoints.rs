@@ -71,7 +71,7 @@ pub(crate) async fn measure(
     baseline.answers_like(&pods, path, &body).await?;
     for (whose, target) in [("the baseline", &baseline.target), ("the operator", &pods)] {
         let outcome = target.handshakes(path, &body, 8, time).await?;
-        report.tell(
+        report.add_without_limit(
             format!("new connections with a review each: {whose}"),
             outcome.per_second(),
             "conn/s",

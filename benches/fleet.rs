@@ -32,7 +32,7 @@ const PLAIN_WRITERS: usize = 16;
 /// If the operator writes nothing for this time, it has finished.
 const QUIET: Duration = Duration::from_secs(3);
 /// The time limit until the operator has finished.
-const PATIENCE: Duration = Duration::from_secs(900);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
 
 pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     report.section("Node policies");
@@ -58,12 +58,12 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     scene.operator.start()?;
     let mut written = Written::default();
     let took = written.settled(&scene, Instant::now(), nodes).await?;
-    report.tell(format!("{of}: time until the last write"), took, "s");
-    report.tell(format!("{of}: writes"), count(written.all), "writes");
+    report.add_without_limit(format!("{of}: time until the last write"), took, "s");
+    report.add_without_limit(format!("{of}: writes"), count(written.all), "writes");
     let process = scene.operator.process_id()?;
     let (held, most) = memory(process)?;
     report.figure(format!("{of}: memory"), held, "MiB", Limit::AtMost(64.0));
-    report.tell(format!("{of}: highest memory until now"), most, "MiB");
+    report.add_without_limit(format!("{of}: highest memory until now"), most, "MiB");
 
     let mut slowest: f64 = 0.0;
     let in_one_rack = (0..nodes).filter(|node| node % racks == 0).count();
@@ -104,7 +104,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
             Limit::AtMost(limit),
         );
         let states = written.states - before;
-        report.tell(
+        report.add_without_limit(
             format!("{what}: conditions written until now"),
             count(written.conditions),
             "writes",
@@ -122,10 +122,10 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     }
     let (held, most) = memory(process)?;
     report.figure("memory afterwards", held, "MiB", Limit::AtMost(64.0));
-    report.tell("highest memory", most, "MiB");
+    report.add_without_limit("highest memory", most, "MiB");
     scene.operator.stop().await?;
     let baseline = time_plain_writes(&admin, nodes).await?;
-    report.tell(
+    report.add_without_limit(
         "a policy of every node: time / plain client",
         slowest / baseline,
         "x",
@@ -194,7 +194,7 @@ impl Written {
         let mut at = 0.0;
         while last.elapsed() < QUIET || self.states < states {
             ensure!(
-                began.elapsed() < PATIENCE,
+                began.elapsed() < SETTLE_TIMEOUT,
                 "the operator does not become idle"
             );
             tokio::time::sleep(Duration::from_millis(250)).await;

@@ -42,7 +42,7 @@ pub(crate) async fn measure(report: &mut Report, scene: &Scene, baseline: &Basel
         "us",
         Limit::AtMost(2_000.0),
     );
-    report.tell("the same, 99 of 100", outcome.quantile(0.99), "us");
+    report.add_without_limit("the same, 99 of 100", outcome.quantile(0.99), "us");
     report.figure(
         "the same, above the baseline",
         (outcome.quantile(0.5) - bottom.quantile(0.5)).max(0.0),

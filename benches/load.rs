@@ -197,7 +197,7 @@ impl Connection {
             ensure!(read > 0, "the connection ended");
             filled += read;
             if expected.is_none() {
-                expected = complete_lengths(&self.buffer[..filled])?;
+                expected = parse_lengths(&self.buffer[..filled])?;
             }
             if let Some((head, body)) = expected
                 && filled >= head + body
@@ -209,7 +209,7 @@ impl Connection {
 }
 
 /// Returns the lengths of head and body, or `None` if the head is incomplete. Any status except 200 is an error.
-fn complete_lengths(answer: &[u8]) -> Result<Option<(usize, usize)>> {
+fn parse_lengths(answer: &[u8]) -> Result<Option<(usize, usize)>> {
     let Some(end) = answer.windows(4).position(|four| four == b"\r\n\r\n") else {
         return Ok(None);
     };

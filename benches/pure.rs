@@ -198,15 +198,10 @@ fn default_policy() -> Box<dyn Fn()> {
 }
 
 fn render_everything() -> Result<Box<dyn Fn()>> {
-    let images = [
-        "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE",
-        "SRIOV_CNI_IMAGE",
-        "SRIOV_DEVICE_PLUGIN_IMAGE",
-        "SRIOV_NETWORK_WEBHOOK_IMAGE",
-        "NETWORK_RESOURCES_INJECTOR_IMAGE",
-        "METRICS_EXPORTER_IMAGE",
-    ];
-    let environment = images.map(|name| (name, "example.com/image")).into_iter();
+    let images = Settings::image_variables();
+    let environment = images
+        .iter()
+        .map(|name| (name.as_str(), "example.com/image"));
     let environment = environment.chain([
         ("NAMESPACE", NAMESPACE),
         ("CLUSTER_TYPE", "kubernetes"),
@@ -231,6 +226,8 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
             has_control_plane_nodes: true,
             default_nodes: &BTreeMap::new(),
         };
-        black_box(render::all(&renderer, &facts, &Owners::default()));
+        for (component, rendered) in render::all(&renderer, &facts, &Owners::default()) {
+            assert!(black_box(rendered).is_ok(), "{component}");
+        }
     }))
 }

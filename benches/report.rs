@@ -48,7 +48,12 @@ impl Report {
     }
 
     /// Adds a result without a limit.
-    pub(crate) fn tell(&mut self, name: impl Into<String>, value: f64, unit: &'static str) {
+    pub(crate) fn add_without_limit(
+        &mut self,
+        name: impl Into<String>,
+        value: f64,
+        unit: &'static str,
+    ) {
         self.figure(name, value, unit, Limit::None);
     }
 

@@ -80,10 +80,10 @@ pub(crate) async fn compare(
     }
     let (baseline, operator) = (median(&baselines), median(&operators));
     for (whose, cost) in [("the baseline", &baseline), ("the operator", &operator)] {
-        report.tell(format!("{name}: {whose}"), cost.per_second, "req/s");
-        report.tell(format!("{name}: {whose}, median"), cost.p50, "us");
-        report.tell(format!("{name}: {whose}, 99 of 100"), cost.p99, "us");
-        report.tell(format!("{name}: {whose}, processor"), cost.cpu, "us/req");
+        report.add_without_limit(format!("{name}: {whose}"), cost.per_second, "req/s");
+        report.add_without_limit(format!("{name}: {whose}, median"), cost.p50, "us");
+        report.add_without_limit(format!("{name}: {whose}, 99 of 100"), cost.p99, "us");
+        report.add_without_limit(format!("{name}: {whose}, processor"), cost.cpu, "us/req");
     }
     report.figure(
         format!("{name}: throughput compared to the baseline"),

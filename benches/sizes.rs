@@ -54,9 +54,9 @@ pub(crate) async fn measure(report: &mut Report, extent: Extent) -> Result<()> {
     let mut scene = scene().await?;
 
     report.section("Start, changes and requests");
-    report.tell("binary", operator::binary_size()?, MIB);
+    report.add_without_limit("binary", operator::binary_size()?, MIB);
     let ready = start(&mut scene).await?;
-    report.tell("start-up to ready, empty cluster", ready, "ms");
+    report.add_without_limit("start-up to ready, empty cluster", ready, "ms");
     changes::measure(report, &mut scene, extent).await?;
 
     let baseline = Baseline::start().await?;
@@ -86,7 +86,7 @@ async fn grow(
     extent: Extent,
 ) -> Result<()> {
     let empty = memory(scene.operator.process_id()?)?.0;
-    report.tell("memory, empty cluster", empty, MIB);
+    report.add_without_limit("memory, empty cluster", empty, MIB);
     let mut curves = Curves::default();
     let mut cpu = BTreeMap::new();
     curves.memory.push((0.0, empty));
@@ -100,7 +100,7 @@ async fn grow(
             fill::wait_until_idle(scene).await?;
         }
         loaded = size;
-        held(report, scene, size, &mut curves).await?;
+        measure_memory(report, scene, size, &mut curves).await?;
         let compared = validation(report, scene, baseline, size, extent).await?;
         let cost = compared.operator;
         curves.median.push((count(size), cost.p50));
@@ -125,7 +125,12 @@ async fn grow(
 }
 
 /// Measures the memory of a replica, and its highest memory during reviews.
-async fn held(report: &mut Report, scene: &Scene, size: usize, curves: &mut Curves) -> Result<()> {
+async fn measure_memory(
+    report: &mut Report,
+    scene: &Scene,
+    size: usize,
+    curves: &mut Curves,
+) -> Result<()> {
     let limit = match size {
         ..=LARGE => Limit::AtMost(64.0),
         _ => Limit::None,
@@ -283,7 +288,7 @@ async fn networks(report: &mut Report, scene: &Scene, networks: usize) -> Result
         .drive(Webhook::Pods.path(), &review, 8, Duration::from_secs(2))
         .await?;
     let after = calls(scene)?;
-    report.tell(
+    report.add_without_limit(
         format!("pod with two of {networks} networks, median"),
         outcome.quantile(0.5),
         "us",

@@ -199,18 +199,11 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
     let Ok(spec) = serde_json::from_value::<SriovOperatorConfigSpec>(config["spec"].clone()) else {
         return;
     };
-    let images = [
-        "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE",
-        "SRIOV_CNI_IMAGE",
-        "SRIOV_INFINIBAND_CNI_IMAGE",
-        "SRIOV_DEVICE_PLUGIN_IMAGE",
-        "SRIOV_NETWORK_WEBHOOK_IMAGE",
-        "NETWORK_RESOURCES_INJECTOR_IMAGE",
-        "METRICS_EXPORTER_IMAGE",
-        "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE",
-    ];
+    let images = Settings::image_variables();
     let cluster_type = if openshift { "openshift" } else { "kubernetes" };
-    let environment = images.map(|name| (name, "example.com/image")).into_iter();
+    let environment = images
+        .iter()
+        .map(|name| (name.as_str(), "example.com/image"));
     let environment = environment.chain([
         ("NAMESPACE", NAMESPACE),
         ("CLUSTER_TYPE", cluster_type),

@@ -66,6 +66,16 @@ impl Settings {
             .checked()
     }
 
+    /// Returns the variables of all images, for callers that need every component.
+    pub fn image_variables() -> Vec<String> {
+        let command = Self::command();
+        let variables = command
+            .get_arguments()
+            .filter_map(|setting| setting.get_env()?.to_str());
+        let images = variables.filter(|variable| variable.ends_with("_IMAGE"));
+        images.map(str::to_owned).collect()
+    }
+
     /// Reads the settings from these variables only, and not from the process.
     pub fn from_variables<K, V>(
         variables: impl IntoIterator<Item = (K, V)>,
