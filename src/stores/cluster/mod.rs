@@ -76,7 +76,7 @@ impl ClusterStores {
             async move {
                 let list = policies.health().refresh();
                 let list = limit_time(LIST_TIMEOUT, "list", "the policies", list).await;
-                list.map_err(|error| error.to_string())
+                list.map_err(|error| error.message().to_owned())
             }
         });
         Arc::new(Self {
