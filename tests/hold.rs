@@ -592,18 +592,19 @@ async fn a_mistake_in_a_policy_does_not_remove_its_virtual_functions() -> Result
     rollout.is_shown(&NODES, "Paused", says).await?;
     rollout.keeps(&[4; 5]).await?;
 
-    // The node gets no empty spec, although the new leader has not seen its node state.
-    rollout.scene.operator.stop().await?;
-    rollout.admin.delete(NODE_STATE, "w-4").await?;
-    rollout.scene.operator.start()?;
-    rollout.scene.operator.ready().await?;
-    rollout.keeps(&[4; 4]).await?;
-
     rollout.admin.apply(&policy(8)).await?;
     rollout.until(&[8; 5]).await?;
 
     rollout.admin.merge(POLICY, "fast", &mistake).await?;
     rollout.is_shown(&NODES, "Paused", says).await?;
+
+    // The node gets no empty spec, although the new leader has not seen its node state.
+    rollout.scene.operator.stop().await?;
+    rollout.admin.delete(NODE_STATE, "w-4").await?;
+    rollout.scene.operator.start()?;
+    rollout.scene.operator.ready().await?;
+    rollout.keeps(&[8; 4]).await?;
+
     rollout.admin.delete(POLICY, "fast").await?;
     rollout
         .run_until("the specs must be empty", async |rollout| {
