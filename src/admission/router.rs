@@ -4,7 +4,6 @@
 use std::{
     net::{IpAddr, Ipv4Addr},
     panic::AssertUnwindSafe,
-    pin::pin,
     sync::Arc,
     time::Duration,
 };
@@ -27,7 +26,7 @@ use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
 };
-use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
+use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, Level, debug, debug_span, enabled, error, info, warn};
 
 use super::{
@@ -38,7 +37,7 @@ use super::{
     line_limit::LineLimit,
     metrics::WebhookMetrics,
     review::{self, AdmissionRequest, InvalidReview},
-    turns::{ReviewTurns, run_beside_other_tasks},
+    turns::ReviewTurns,
     webhook::AdmissionWebhook,
 };
 use crate::{
@@ -204,28 +203,17 @@ impl WebhookRoute {
         client: IpAddr,
         started: Instant,
     ) -> Result<Vec<u8>, HttpError> {
-        let is_large = body.bytes.len() > LARGE_REVIEW;
         let turns = if self.webhook.is_expensive() {
             self.shared.expensive_reviews.clone()
-        } else if is_large {
+        } else if body.bytes.len() > LARGE_REVIEW {
             self.shared.large_reviews.clone()
         } else {
             return self.answer_review(body, started).await;
         };
-        // The review gets its own task, because the task of the connection could hold the turn while it waits for its time share.
-        let (route, body) = (self.clone(), Arc::clone(body));
-        let task = tokio::spawn(async move {
-            let answer = pin!(route.answer_review(&body, started));
-            turns
-                .run(
-                    client,
-                    body.bytes.len(),
-                    run_beside_other_tasks(is_large, answer),
-                )
-                .await
-        });
-        let answer = AbortOnDropHandle::new(task).await;
-        answer.unwrap_or_else(|error| Err(HttpError::Unavailable(error.to_string())))
+        let (route, bytes, body) = (self.clone(), body.bytes.len(), Arc::clone(body));
+        let answer = async move { route.answer_review(&body, started).await };
+        let answer = turns.run(client, bytes, answer).await;
+        answer.unwrap_or_else(|| Err(HttpError::Unavailable("the review panicked".to_owned())))
     }
 
     /// Decodes a review, and returns the JSON text of the response.

@@ -3,24 +3,25 @@
 //! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
 //! API server, a probe and the Lease would wait for all of them. The next turn goes to the address that will have used the least
 //! time after its next review (fair queuing). So the short reviews of an API server do not wait for a long review of each other address.
+//!
+//! The turns run on their own thread. As tasks, each turn would wait for all busy connections, and a long turn would delay the probes.
 
 use std::{
     collections::{BTreeMap, HashMap},
     mem,
     net::IpAddr,
-    pin::pin,
+    panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
-    task::Poll,
+    task::{Context, Poll, Wake, Waker},
     time::{Duration, Instant},
 };
 
-use futures::{FutureExt, future::poll_fn};
 use parking_lot::Mutex;
 use tokio::{
-    runtime::{Handle, RuntimeFlavor},
-    sync::oneshot,
-    task::{block_in_place, yield_now},
+    sync::{Notify, oneshot},
+    task::spawn_blocking,
 };
+use tracing::instrument::WithSubscriber;
 
 /// The number of addresses above which the used time of idle addresses is forgotten.
 const MAX_CLIENTS: usize = 4096;
@@ -34,8 +35,8 @@ pub(super) struct ReviewTurns(Arc<Mutex<WaitingReviews>>);
 
 #[derive(Default)]
 struct WaitingReviews {
-    /// True while a review has the turn. If false, no review waits.
-    is_taken: bool,
+    /// True while a thread runs the turns. If false, no review waits.
+    is_running: bool,
     /// The addresses that wait, or that have used more than `least_used`.
     clients: HashMap<IpAddr, ClientReviews>,
     /// The least used time of the waiting addresses at the last turn. An address begins with this time, so that it cannot save time while
@@ -48,8 +49,11 @@ struct WaitingReviews {
 struct ClientReviews {
     used: Duration,
     /// The waiting reviews by number, each with its expected time.
-    waiting: BTreeMap<u64, (Duration, oneshot::Sender<ReviewTurn>)>,
+    waiting: BTreeMap<u64, (Duration, ReviewStep)>,
 }
+
+/// The work of a review in one turn.
+type ReviewStep = Box<dyn FnOnce() + Send>;
 
 /// A waiting review, which leaves the queue when this is dropped. An untrusted client can cancel thousands of reviews in a second. If
 /// they stayed in the queue, they would use memory and delay the other reviews of their address.
@@ -59,86 +63,65 @@ struct QueuedReview<'a> {
     number: u64,
 }
 
-/// The turn of a review, which ends when this is dropped.
-struct ReviewTurn(Option<ReviewTurns>);
+/// Signals that a review can continue after it has waited, for example for the API server.
+#[derive(Default)]
+struct ReviewWaker(Notify);
 
 impl ReviewTurns {
-    /// Waits for a turn.
-    async fn next(&self, client: IpAddr, bytes: usize) -> ReviewTurn {
-        let (number, turn, was_taken) = {
-            let mut waiting = self.0.lock();
-            let (number, turn) = waiting.add(client, bytes);
-            (number, turn, mem::replace(&mut waiting.is_taken, true))
-        };
-        let _queued = QueuedReview {
-            turns: self,
-            client,
-            number,
-        };
-        if !was_taken {
-            self.grant_next_turn();
-        }
-        // Cannot fail, because the queue keeps the sender while the review waits.
-        turn.await.unwrap_or(ReviewTurn(None))
-    }
-
-    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits, for example for the API server.
-    /// Each call needs its own task, because it takes a turn whenever the task wakes up.
-    pub(super) async fn run<T>(
+    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits. Returns `None` if it panics.
+    pub(super) async fn run<T: Send + 'static>(
         &self,
         client: IpAddr,
         bytes: usize,
-        work: impl Future<Output = T>,
-    ) -> T {
-        let mut work = pin!(work);
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> Option<T> {
+        let mut work = Box::pin(work.with_current_subscriber());
+        let woken = Arc::new(ReviewWaker::default());
         loop {
-            let turn = self.next(client, bytes).await;
-            // The address pays for the whole turn. Otherwise, tiny reviews would get many turns for free.
-            let started = Instant::now();
-            // Meanwhile, other tasks run, and the other reviews that are ready to run enter the queue.
-            yield_now().await;
-            let polled = poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await;
-            self.0.lock().client(client).used += started.elapsed();
-            drop(turn);
-            if let Poll::Ready(output) = polled {
-                return output;
-            }
-            // The work has registered the waker of this task.
-            let mut is_woken = false;
-            poll_fn(|_| {
-                if mem::replace(&mut is_woken, true) {
-                    Poll::Ready(())
-                } else {
-                    Poll::Pending
-                }
-            })
-            .await;
+            let waker = Waker::from(Arc::clone(&woken));
+            let (sender, receiver) = oneshot::channel();
+            let step = move || {
+                let polled = work.as_mut().poll(&mut Context::from_waker(&waker));
+                // Fails if the client has canceled the review meanwhile.
+                let _ = sender.send((work, polled));
+            };
+            let _queued = self.enqueue(client, bytes, Box::new(step));
+            work = match receiver.await.ok()? {
+                (_, Poll::Ready(output)) => return Some(output),
+                (work, Poll::Pending) => work,
+            };
+            woken.0.notified().await;
         }
     }
 
-    /// Gives the turn to the next review that still waits.
-    fn grant_next_turn(&self) {
+    /// Adds a step to the queue, and starts the thread if it does not run.
+    fn enqueue(&self, client: IpAddr, bytes: usize, step: ReviewStep) -> QueuedReview<'_> {
+        let (number, was_running) = {
+            let mut waiting = self.0.lock();
+            let number = waiting.add(client, bytes, step);
+            (number, mem::replace(&mut waiting.is_running, true))
+        };
+        if !was_running {
+            let turns = self.clone();
+            spawn_blocking(move || turns.run_steps());
+        }
+        QueuedReview {
+            turns: self,
+            client,
+            number,
+        }
+    }
+
+    /// Runs the steps until the queue is empty.
+    fn run_steps(&self) {
         loop {
             let next = self.0.lock().take();
-            let Some(next) = next else { return };
-            match next.send(ReviewTurn(Some(self.clone()))) {
-                Ok(()) => return,
-                Err(mut unused) => unused.0 = None,
-            }
+            let Some((client, step)) = next else { return };
+            let started = Instant::now();
+            // A panic drops the sender of the step, so that only its own review fails.
+            let _ = catch_unwind(AssertUnwindSafe(step));
+            self.0.lock().client(client).used += started.elapsed();
         }
-    }
-}
-
-/// Runs `work`. If it can take long, another thread runs the other tasks meanwhile, such as probes and the Lease. Short work stays on
-/// this thread, because the switch takes longer than most decisions.
-pub(super) async fn run_beside_other_tasks<T>(
-    can_take_long: bool,
-    mut work: impl Future<Output = T> + Unpin,
-) -> T {
-    if can_take_long && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
-        poll_fn(|context| block_in_place(|| work.poll_unpin(context))).await
-    } else {
-        work.await
     }
 }
 
@@ -151,25 +134,22 @@ impl WaitingReviews {
     }
 
     /// Adds a review, and returns its number.
-    fn add(&mut self, client: IpAddr, bytes: usize) -> (u64, oneshot::Receiver<ReviewTurn>) {
-        let (sender, receiver) = oneshot::channel();
+    fn add(&mut self, client: IpAddr, bytes: usize, step: ReviewStep) -> u64 {
         self.last += 1;
         let number = self.last;
         let expected = TIME_PER_BYTE.saturating_mul(u32::try_from(bytes).unwrap_or(u32::MAX));
-        self.client(client)
-            .waiting
-            .insert(number, (expected, sender));
-        (number, receiver)
+        self.client(client).waiting.insert(number, (expected, step));
+        number
     }
 
-    /// Removes a review. Returns `None` if the review has its turn already.
-    fn remove(&mut self, client: IpAddr, number: u64) -> Option<oneshot::Sender<ReviewTurn>> {
-        let (_, sender) = self.clients.get_mut(&client)?.waiting.remove(&number)?;
-        Some(sender)
+    /// Removes a review. Returns `None` if the review has had its turn already.
+    fn remove(&mut self, client: IpAddr, number: u64) -> Option<ReviewStep> {
+        let (_, step) = self.clients.get_mut(&client)?.waiting.remove(&number)?;
+        Some(step)
     }
 
     /// Removes the first review of the address that will have used the least time afterwards.
-    fn take(&mut self) -> Option<oneshot::Sender<ReviewTurn>> {
+    fn take(&mut self) -> Option<(IpAddr, ReviewStep)> {
         let (least_used, is_full) = (self.least_used, self.clients.len() > MAX_CLIENTS);
         self.clients.retain(|_, client| {
             !client.waiting.is_empty() || (client.used > least_used && !is_full)
@@ -179,37 +159,37 @@ impl WaitingReviews {
             .values()
             .filter(|client| !client.waiting.is_empty());
         let least_used = waiting.map(|client| client.used).min();
-        self.is_taken = least_used.is_some();
+        self.is_running = least_used.is_some();
         self.least_used = least_used?;
-        let waiting = self.clients.values_mut().filter_map(|client| {
+        let waiting = self.clients.iter_mut().filter_map(|(address, client)| {
             let (number, (expected, _)) = client.waiting.first_key_value()?;
-            Some(((client.used + *expected, *number), client))
+            Some(((client.used + *expected, *number), *address, client))
         });
-        let (_, next) = waiting.min_by_key(|(order, _)| *order)?;
-        next.waiting.pop_first().map(|(_, (_, sender))| sender)
+        let (_, address, next) = waiting.min_by_key(|(order, ..)| *order)?;
+        let (_, (_, step)) = next.waiting.pop_first()?;
+        Some((address, step))
     }
 }
 
 impl Drop for QueuedReview<'_> {
     fn drop(&mut self) {
         let removed = self.turns.0.lock().remove(self.client, self.number);
-        // Dropped without the lock, because this wakes a task.
+        // Dropped without the lock, because this frees the body of the review.
         drop(removed);
     }
 }
 
-impl Drop for ReviewTurn {
-    fn drop(&mut self) {
-        if let Some(turns) = self.0.take() {
-            turns.grant_next_turn();
-        }
+impl Wake for ReviewWaker {
+    fn wake(self: Arc<Self>) {
+        self.0.notify_one();
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::net::Ipv4Addr;
+    use std::{net::Ipv4Addr, sync::mpsc};
 
+    use futures::{FutureExt, future::join_all};
     use tokio::time::{Instant, sleep};
 
     use super::*;
@@ -218,125 +198,93 @@ mod tests {
         Ipv4Addr::new(10, 0, 0, last).into()
     }
 
-    fn use_time(turns: &ReviewTurns, last: u8, milliseconds: u64) {
-        turns.0.lock().client(client(last)).used += Duration::from_millis(milliseconds);
-    }
-
-    #[tokio::test]
-    async fn the_address_that_has_used_the_least_time_is_next() {
-        let turns = ReviewTurns::default();
-        let first = turns.next(client(1), 0).await;
-        let mut flood: Vec<_> = (0..3).map(|_| Box::pin(turns.next(client(1), 0))).collect();
-        assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        let mut other = Box::pin(turns.next(client(2), 0));
-        assert!((&mut other).now_or_never().is_none());
-        use_time(&turns, 1, 100);
-        drop(first);
-        let second = (&mut other).now_or_never().unwrap();
-        assert!((&mut flood[0]).now_or_never().is_none());
-        // A review that does not wait any more gets no turn.
-        drop(flood.remove(0));
-        drop(second);
-        drop((&mut flood[0]).now_or_never().unwrap());
-        drop((&mut flood[1]).now_or_never().unwrap());
-        assert!(turns.next(client(3), 0).now_or_never().is_some());
-    }
-
-    #[tokio::test]
-    async fn a_short_review_does_not_wait_for_a_long_review_of_each_address() {
-        let turns = ReviewTurns::default();
-        for last in 1..=32 {
-            let _turn = turns.next(client(last), 0).await;
-            use_time(&turns, last, 100);
+    /// Returns the address of the first turn. Each review has an address, the milliseconds that it has used, and a size.
+    fn first_of(reviews: impl IntoIterator<Item = (u8, u64, usize)>) -> IpAddr {
+        let mut waiting = WaitingReviews::default();
+        for (last, used, bytes) in reviews {
+            waiting.client(client(last)).used = Duration::from_millis(used);
+            waiting.add(client(last), bytes, Box::new(|| {}));
         }
-        let running = turns.next(client(33), 0).await;
-        let flood = (1..=32).map(|last| Box::pin(turns.next(client(last), 0)));
-        let mut flood: Vec<_> = flood.collect();
-        assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        let mut api_server = Box::pin(turns.next(client(100), 0));
-        assert!((&mut api_server).now_or_never().is_none());
-        drop(running);
-        assert!(api_server.now_or_never().is_some());
+        waiting.take().unwrap().0
     }
 
-    #[tokio::test]
-    async fn a_small_review_does_not_wait_for_the_first_large_review_of_each_address() {
-        let turns = ReviewTurns::default();
-        let running = turns.next(client(33), 0).await;
-        let flood = (1..=32).map(|last| Box::pin(turns.next(client(last), 100_000)));
-        let mut flood: Vec<_> = flood.collect();
-        assert!(flood.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        let mut api_server = Box::pin(turns.next(client(100), 3_000));
-        assert!((&mut api_server).now_or_never().is_none());
-        drop(running);
-        assert!(api_server.now_or_never().is_some());
+    #[test]
+    fn the_address_that_has_used_the_least_time_is_next() {
+        let flood = (1..=32).map(|last| (last, 100, 0));
+        assert_eq!(first_of(flood.chain([(100, 0, 0)])), client(100));
+        assert_eq!(first_of([(2, 0, 0), (1, 0, 0)]), client(2));
+    }
+
+    #[test]
+    fn a_small_review_does_not_wait_for_the_first_large_review_of_each_address() {
+        let flood = (1..=32).map(|last| (last, 0, 100_000));
+        assert_eq!(first_of(flood.chain([(100, 0, 3_000)])), client(100));
     }
 
     #[tokio::test]
     async fn an_idle_address_saves_no_time() {
         let turns = ReviewTurns::default();
-        for _ in 0..3 {
-            let work = async { std::thread::sleep(Duration::from_millis(10)) };
-            turns.run(client(1), 0, work).await;
+        let work = || async { std::thread::sleep(Duration::from_millis(10)) };
+        let mut reviews = [(); 3].map(|()| Box::pin(turns.run(client(1), 0, work())));
+        // All reviews are in the queue before the first turn.
+        turns.0.lock().is_running = true;
+        for review in &mut reviews {
+            assert!(review.now_or_never().is_none());
         }
+        turns.run_steps();
         assert!(turns.0.lock().client(client(2)).used >= Duration::from_millis(20));
-    }
-
-    #[tokio::test]
-    async fn an_address_pays_for_the_whole_turn() {
-        let turns = ReviewTurns::default();
-        let other_task = Duration::from_millis(20);
-        tokio::spawn(async move { std::thread::sleep(other_task) });
-        turns.run(client(1), 0, async {}).await;
-        assert!(turns.0.lock().client(client(1)).used >= other_task);
     }
 
     #[tokio::test]
     async fn a_review_that_gives_up_leaves_the_queue() {
         let turns = ReviewTurns::default();
-        let running = turns.next(client(1), 0).await;
-        let mut waiting = Box::pin(turns.next(client(1), 0));
+        // No thread starts.
+        turns.0.lock().is_running = true;
+        let mut waiting = Box::pin(turns.run(client(1), 0, async {}));
         assert!((&mut waiting).now_or_never().is_none());
         for last in [1, 2, 2] {
-            assert!(turns.next(client(last), 0).now_or_never().is_none());
+            assert!(
+                turns
+                    .run(client(last), 0, async {})
+                    .now_or_never()
+                    .is_none()
+            );
         }
-        let count = || {
-            let waiting = turns.0.lock();
-            let reviews = waiting.clients.values().map(|client| client.waiting.len());
-            reviews.sum::<usize>()
-        };
-        assert_eq!(count(), 1);
-        drop(running);
-        assert!(waiting.now_or_never().is_some());
-        assert_eq!(count(), 0);
+        assert!(turns.0.lock().take().is_some());
+        assert!(turns.0.lock().take().is_none());
     }
 
-    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn other_tasks_run_during_long_work() {
-        let work = run_beside_other_tasks(
-            true,
-            Box::pin(async {
-                let (sender, receiver) = std::sync::mpsc::channel();
-                tokio::spawn(async move { sender.send(()) });
-                receiver.recv_timeout(Duration::from_secs(30))
-            }),
-        );
-        assert_eq!(tokio::spawn(work).await.unwrap(), Ok(()));
+    /// The only thread of the runtime is blocked, as if it served a flood.
+    #[tokio::test]
+    async fn the_turns_do_not_wait_for_other_tasks() {
+        let turns = ReviewTurns::default();
+        let (sender, receiver) = mpsc::channel();
+        let reviews = (1..=32).map(|last| {
+            let sender = sender.clone();
+            Box::pin(turns.run(client(last), 0, async move { sender.send(()) }))
+        });
+        let mut reviews: Vec<_> = reviews.collect();
+        for review in &mut reviews {
+            review.now_or_never();
+        }
+        for _ in &reviews {
+            receiver.recv_timeout(Duration::from_secs(30)).unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn a_panic_ends_only_its_own_review() {
+        let turns = ReviewTurns::default();
+        let failed: Option<()> = turns.run(client(1), 0, async { panic!("a bug") }).await;
+        assert_eq!(failed, None);
+        assert_eq!(turns.run(client(1), 0, async { 1 }).await, Some(1));
     }
 
     #[tokio::test(start_paused = true)]
     async fn work_that_waits_has_no_turn() {
         let turns = ReviewTurns::default();
         let begun = Instant::now();
-        let wait = |turns: ReviewTurns| {
-            tokio::spawn(
-                async move { turns.run(client(1), 0, sleep(Duration::from_secs(1))).await },
-            )
-        };
-        for task in [(); 3].map(|()| wait(turns.clone())) {
-            task.await.unwrap();
-        }
+        join_all([(); 3].map(|()| turns.run(client(1), 0, sleep(Duration::from_secs(1))))).await;
         assert_eq!(begun.elapsed(), Duration::from_secs(1));
-        assert!(turns.next(client(1), 0).now_or_never().is_some());
     }
 }
