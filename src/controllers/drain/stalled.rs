@@ -197,9 +197,11 @@ impl StalledNodeFinder {
     /// Reads the pod of the config daemon on a node, or the one that waits for this node.
     async fn pod(&self, node: &str) -> Result<Option<Pod>, Error> {
         for field in [node, ""] {
-            let params = ListParams::default()
+            let mut params = ListParams::default()
                 .labels(&format!("app={CONFIG_DAEMON}"))
                 .fields(&format!("spec.nodeName={field}"));
+            // A compromised node can create many large pods with its own name.
+            params.limit = (!field.is_empty()).then_some(1);
             let listed = self.pods.list(&params);
             let listed = self
                 .slots
