@@ -1059,8 +1059,8 @@ spec:
 ---
 # Source: sriov-operator/templates/networks/admissionpolicy.yaml
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
-# with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach a definition:
-# finalizers, deletions, and labels and annotations that the definition does not get need no more rights than before.
+# with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
+# finalizers, deletions, and labels and annotations that the object does not get need no more rights than before.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1226,9 +1226,8 @@ spec:
 
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
-# A kubelet can create mirror pods with any labels and addresses. With this policy, a compromised node cannot add such a pod to the
-# Services of the webhooks, where the calls of the API server would fail, answer `kubectl exec` for the Deployment, or add pods to
-# those that the operator reads.
+# A compromised node can create mirror pods with any labels and addresses. This policy denies them in the namespace of the operator.
+# Such a pod could receive the calls of the webhooks, or answer `kubectl exec`. The operator and its commands would read it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1253,12 +1252,9 @@ spec:
     - name: is-node
       expression: "'system:nodes' in request.userInfo.groups"
   validations:
-    - expression: >-
-        object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
-        object.metadata.?labels['name'].orValue('') != 'sriov-network-operator' &&
-        !object.metadata.?labels['app'].orValue('').startsWith('sriov-') &&
-        !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
-      message: a node cannot create pods with the labels of the webhook servers or of other components
+    # The control plane has static pods in kube-system.
+    - expression: request.namespace == 'kube-system'
+      message: a node cannot create mirror pods in the namespace of the operator
       reason: Forbidden
 
 ---

@@ -619,13 +619,13 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
         ("app", "operator-webhook"),
         ("app", "network-resources-injector"),
         ("app", "sriov-network-config-daemon"),
-        ("app", "sriov-device-plugin"),
+        ("app", "other"),
     ] {
         // The policy applies a moment after the installation.
         eventually(PATIENCE, "the denial", async || {
-            is_denied(create(label, value).await, "labels of the webhook servers")
+            is_denied(create(label, value).await, "cannot create mirror pods")
         })
         .await?;
     }
-    create("app", "other").await.map(drop)
+    Ok(())
 }

@@ -94,8 +94,8 @@ spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
 ---
-# A compromised node can create mirror pods with any labels and addresses. This policy denies the labels of the operator.
-# Such a pod could receive the calls of the webhooks, or answer `kubectl exec`. The operator would count it as a pod of a component.
+# A compromised node can create mirror pods with any labels and addresses. This policy denies them in the namespace of the operator.
+# Such a pod could receive the calls of the webhooks, or answer `kubectl exec`. The operator and its commands would read it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -118,12 +118,9 @@ spec:
     - name: is-node
       expression: "'system:nodes' in request.userInfo.groups"
   validations:
-    - expression: >-
-        object.metadata.?labels['app.kubernetes.io/name'].orValue('') != 'sriov-operator' &&
-        object.metadata.?labels['name'].orValue('') != 'sriov-network-operator' &&
-        !object.metadata.?labels['app'].orValue('').startsWith('sriov-') &&
-        !(object.metadata.?labels['app'].orValue('') in ['operator-webhook', 'network-resources-injector'])
-      message: a node cannot create pods with the labels of the webhook servers or of other components
+    # The control plane has static pods in kube-system.
+    - expression: request.namespace == 'kube-system'
+      message: a node cannot create mirror pods in the namespace of the operator
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
