@@ -17,7 +17,7 @@ operator:
       operator: Exists
       effect: NoSchedule
   # -- Node selector of the operator's pods. Empty: the nodes of the control plane if Helm finds at least two, because a node has
-  # the token of its pods. To allow all nodes, set `kubernetes.io/os: linux`.
+  # the token of its pods. To allow all nodes, or if Helm fails to list the Nodes, set `kubernetes.io/os: linux`.
   nodeSelector: {}
   # -- Affinity of the operator's pods. By default, they prefer nodes of the control plane, and each replica prefers its
   # own node.

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use super::helm::{Helm, Objects, RELEASE, chart, path, values_file};
+use super::helm::{Helm, Objects, RELEASE, chart, path, render, values_file};
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
 use crate::support::kinds::NODE;
@@ -82,5 +82,16 @@ async fn the_replicas_require_the_control_plane_if_two_of_its_nodes_can_run_them
     // No node of the control plane takes pods.
     admin.merge(NODE, "first", &drained).await?;
     ensure!(node_selector(&cluster, &defaults)?.is_null());
+
+    // An upgrade keeps the selector.
+    let namespace =
+        json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": NAMESPACE } });
+    admin.ensure(&namespace).await?;
+    let installed = render(&json!({ "operator": { "nodeSelector": labels } }))?;
+    let mut deployment = installed.get("Deployment", RELEASE)?.clone();
+    deployment["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "Helm".into();
+    deployment["metadata"]["annotations"] = json!({ "meta.helm.sh/release-name": RELEASE, "meta.helm.sh/release-namespace": NAMESPACE });
+    admin.create(&deployment).await?;
+    ensure!(node_selector(&cluster, &defaults)? == labels);
     Ok(())
 }

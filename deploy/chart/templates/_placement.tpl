@@ -10,11 +10,15 @@ With "helm template", the lookup finds nothing.
 {{- if not (or $selector $required) -}}
 {{- $label := "node-role.kubernetes.io/control-plane" -}}
 {{- $needed := max 2 (ternary .Values.operator.replicas 0 .Values.operator.hostNetwork) -}}
+{{- $live := dig "spec" "template" "spec" "nodeSelector" dict (lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .)) -}}
 {{- $counts := dict -}}
 {{- $schedulable := dict -}}
 {{- range (lookup "v1" "Node" "" "").items -}}
 {{- $labels := .metadata.labels | default dict -}}
-{{- if and (hasKey $labels $label) (not (include "sriov-operator.untoleratedTaints" (list $ .))) -}}
+{{- /* An upgrade keeps the selector, because a node may be unusable only for a moment. */ -}}
+{{- if and (hasKey $live $label) (hasKey $labels $label) (eq (get $live $label) (get $labels $label)) -}}
+{{- $selector = pick $live $label -}}
+{{- else if and (hasKey $labels $label) (not (include "sriov-operator.untoleratedTaints" (list $ .))) -}}
 {{- /* Some distributions give the label the value "true". */ -}}
 {{- $value := get $labels $label -}}
 {{- $_ := set $counts $value (add1 (get $counts $value | default 0)) -}}
