@@ -12,7 +12,22 @@ fi
 
 rm -rf target/site
 mkdir -p target/site/src
-git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' LICENSE deny.toml tests/data/seed.yaml benches/instructions.json |
+# The examples that docs/architecture.md links to.
+examples=(
+  src/api/features.rs
+  src/api/pool_config.rs
+  src/cli/config_daemon/known_errors.rs
+  src/cli/explain/node/hardware.rs
+  src/cli/images.rs
+  src/controllers/leader.rs
+  src/controllers/pools/mod.rs
+  src/render/components/metrics_exporter.rs
+  src/rollout_status/node.rs
+  src/settings/components.rs
+  src/stores/caches.rs
+  src/validate/pool_config.rs
+)
+git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' LICENSE deny.toml tests/data/seed.yaml benches/instructions.json "${examples[@]}" |
   xargs tar -c | tar -x -C target/site/src
 cp docs/book.toml target/site/
 # The summary is at the root of the site, one folder above its place in the repository.
