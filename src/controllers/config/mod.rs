@@ -21,6 +21,7 @@ mod deploy;
 mod events;
 pub(crate) mod finalizer;
 mod key;
+mod pod_health;
 mod pods;
 mod progress;
 mod remove;

@@ -7,15 +7,16 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStatus, Event, Pod};
-use kube::{Api, Client, ResourceExt, api::ListParams};
+use k8s_openapi::api::core::v1::{Event, Pod};
+use kube::{Api, Client, api::ListParams};
 use parking_lot::Mutex;
-use serde::Deserialize;
 use tracing::debug;
 
-use super::ConfigKey;
+use super::{
+    ConfigKey,
+    pod_health::{ComponentPod, MAX_CAUSE_BYTES, PodCause, find_failing},
+};
 use crate::{
-    api::WAIT_FOR_CONFIG,
     controllers::Queue,
     k8s::{
         apply::LiveObject,
@@ -23,7 +24,6 @@ use crate::{
         call::call,
         collection::{Collection, SMALL_PAGE},
         event_time::last_seen,
-        pod::waiting_cause,
     },
     render::Component,
     stores::{Cache, Caches},
@@ -31,197 +31,10 @@ use crate::{
     time::after,
 };
 
-/// How long a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new
-/// node need some time.
-const GRACE: Duration = Duration::from_secs(60);
-/// A container that crashes again within this time is in a crash loop. The kubelet uses the same time.
-const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// How long the operator waits after a change, since many pods can change at the same time.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The pause before the operator reads the Events of a pod again, while the cause of its failure is unknown.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
-/// The longest reason and message of a pod, in bytes.
-const MAX_CAUSE_BYTES: usize = 300;
-
-/// A pod of a component. `None` if the pod does not count for the readiness of its component.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "Pod")]
-struct ComponentPod(Option<PodHealth>);
-
-impl From<Pod> for ComponentPod {
-    fn from(pod: Pod) -> Self {
-        Self(PodHealth::new(&pod))
-    }
-}
-
-/// The readiness of one pod.
-#[derive(Clone, Debug, PartialEq)]
-struct PodHealth {
-    component: Component,
-    is_ready: bool,
-    /// True if a container is in a crash loop. The pod can be ready between two crashes.
-    is_crashing: bool,
-    /// Since when the pod is ready or not ready.
-    since: Timestamp,
-    /// The reason why it is not ready.
-    cause: PodCause,
-}
-
-/// The reason why a pod is not ready, as the pod reports it.
-#[derive(Clone, Debug, Default, PartialEq)]
-struct PodCause {
-    /// The reason, which does not change while the cause lasts.
-    reason: String,
-    message: String,
-}
-
-impl PodHealth {
-    /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node, or if its node does not report.
-    fn new(pod: &Pod) -> Option<Self> {
-        let app = pod.metadata.labels.as_ref()?.get("app")?;
-        let mut components = Component::ALL.into_iter();
-        let component = components.find(|component| component.daemon_set() == Some(app))?;
-        let status = pod.status.as_ref()?;
-        let waits_for_config =
-            pod.annotations().contains_key(WAIT_FOR_CONFIG) && waiting_cause(status).is_none();
-        if pod.metadata.deletion_timestamp.is_some() || waits_for_config {
-            return None;
-        }
-        let condition = |type_: &str| {
-            let mut conditions = status.conditions.iter().flatten();
-            conditions.find(|condition| condition.type_ == type_)
-        };
-        let ready = condition("Ready");
-        let is_ready = ready.is_some_and(|ready| ready.status == "True");
-        let containers = || {
-            let init = status.init_container_statuses.iter().flatten();
-            init.chain(status.container_statuses.iter().flatten())
-        };
-        let is_crashing = containers().any(is_crashing);
-        let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
-        let (reason, message) = waiting_cause(status).unwrap_or_else(ready_cause);
-        let reason = match reason.as_deref().unwrap_or_default() {
-            "" if !is_ready => return None,
-            _ if is_crashing => "CrashLoopBackOff",
-            // The kubelet alternates between two reasons for an image that it cannot pull.
-            "ErrImagePull" => "ImagePullBackOff",
-            reason => reason,
-        };
-        let created = pod.metadata.creation_timestamp.as_ref();
-        let changed = ready.and_then(|ready| ready.last_transition_time.as_ref());
-        Some(Self {
-            component,
-            is_ready,
-            is_crashing,
-            since: changed.or(created)?.0,
-            cause: PodCause {
-                reason: reason.to_owned(),
-                message: message.clone().unwrap_or_default(),
-            },
-        })
-    }
-
-    /// Returns when the pod counts as failing. `None` if it is healthy.
-    fn fails_from(&self, was_ready: bool) -> Option<Timestamp> {
-        match (self.is_ready, self.is_crashing) {
-            (true, false) => None,
-            (_, true) => Some(self.since),
-            (false, false) if !was_ready => Some(self.since),
-            (false, false) => Some(after(self.since, GRACE)),
-        }
-    }
-
-    /// Returns when a pod that is ready counts as healthy although it has crashed.
-    fn recovers_at(&self) -> Option<Timestamp> {
-        self.is_ready.then(|| after(self.since, GRACE))
-    }
-}
-
-/// Returns whether the container has restarted several times, and its last run was short and ended with an error.
-fn is_crashing(container: &ContainerStatus) -> bool {
-    let last = container.last_state.as_ref();
-    let last = last.and_then(|state| state.terminated.as_ref());
-    container.restart_count > 1
-        && last.is_some_and(|last| {
-            let (started, finished) = (last.started_at.as_ref(), last.finished_at.as_ref());
-            let ran = started
-                .zip(finished)
-                .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
-            last.exit_code != 0 && ran.is_none_or(|ran| ran < CRASH_LOOP)
-        })
-}
-
-/// The pods of one component that are not ready.
-#[derive(Clone, Debug, PartialEq)]
-struct FailingPods {
-    component: Component,
-    failing: usize,
-    total: usize,
-    /// One of them, if possible one with a message.
-    name: String,
-    cause: PodCause,
-}
-
-impl FailingPods {
-    /// Keeps the message for as long as the cause lasts, because the kubelet's message contains a back-off time that keeps changing.
-    fn keep_message(&mut self, before: Option<&PodCause>) {
-        let before = before.filter(|before| before.reason == self.cause.reason);
-        if let Some(before) = before.filter(|before| !before.message.is_empty()) {
-            self.cause.message.clone_from(&before.message);
-        }
-    }
-
-    fn text(&self) -> String {
-        let PodCause { reason, message } = &self.cause;
-        let cause = if message.is_empty() {
-            reason.clone()
-        } else {
-            format!("{reason}: {}", one_line(message))
-        };
-        format!(
-            "{} of {} pods are not ready: {}",
-            self.failing,
-            self.total,
-            shorten(&cause, MAX_CAUSE_BYTES)
-        )
-    }
-}
-
-/// Returns the components whose pods fail, and the time at which the result changes even if no pod changes.
-fn find_failing<'a>(
-    pods: &(impl Iterator<Item = (&'a str, &'a PodHealth)> + Clone),
-    was_ready: bool,
-    now: Timestamp,
-) -> (Vec<FailingPods>, Option<Timestamp>) {
-    let (mut found, mut changes_at) = (Vec::new(), None);
-    for component in Component::ALL {
-        let (mut total, mut failing) = (0, Vec::new());
-        for (name, pod) in pods.clone().filter(|(_, pod)| pod.component == component) {
-            total += 1;
-            let from = pod.fails_from(was_ready);
-            let until = pod.recovers_at();
-            let next = from.into_iter().chain(until);
-            let next = next.filter(|at| from.is_some() && *at > now);
-            changes_at = changes_at.into_iter().chain(next).min();
-            if from.is_some_and(|from| from <= now) && until.is_none_or(|until| now < until) {
-                failing.push((name, pod));
-            }
-        }
-        let mut explained = failing
-            .iter()
-            .filter(|(_, pod)| !pod.cause.message.is_empty());
-        if let Some((name, pod)) = explained.next().or(failing.first()) {
-            found.push(FailingPods {
-                component,
-                failing: failing.len(),
-                total,
-                name: (*name).to_owned(),
-                cause: pod.cause.clone(),
-            });
-        }
-    }
-    (found, changes_at)
-}
 
 /// Returns whether a DaemonSet of the operator has nodes, but no pod.
 fn has_no_pods(live: &LiveObject) -> bool {
@@ -361,145 +174,5 @@ impl ComponentPods {
         let warnings = warnings.inspect_err(|error| debug!(%error, "failed to list Events"));
         let last = warnings.ok()?.items.into_iter().max_by_key(last_seen);
         last?.message
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{Value, json};
-
-    use super::*;
-
-    const CREATED: &str = "2026-01-01T12:00:00Z";
-
-    fn at(seconds: i64) -> Timestamp {
-        let created: Timestamp = CREATED.parse().unwrap();
-        created + jiff::SignedDuration::from_secs(seconds)
-    }
-
-    fn health(status: &Value) -> Option<PodHealth> {
-        let pod = json!({
-            "metadata": {"creationTimestamp": CREATED, "labels": {"app": "sriov-network-config-daemon"}},
-            "status": status,
-        });
-        let pod: ComponentPod = serde_json::from_value(pod).unwrap();
-        pod.0
-    }
-
-    fn check(
-        statuses: &[Value],
-        was_ready: bool,
-        seconds: i64,
-    ) -> (Option<FailingPods>, Option<Timestamp>) {
-        let pods: Vec<PodHealth> = statuses.iter().filter_map(health).collect();
-        let pods = pods.iter().map(|pod| ("daemon", pod));
-        let (mut failing, changes_at) = find_failing(&pods, was_ready, at(seconds));
-        (failing.pop(), changes_at)
-    }
-
-    fn text(statuses: &[Value], was_ready: bool, seconds: i64) -> String {
-        let (failing, _) = check(statuses, was_ready, seconds);
-        failing.map(|pods| pods.text()).unwrap_or_default()
-    }
-
-    fn ready(status: &str) -> Value {
-        json!([{"type": "Ready", "status": status, "lastTransitionTime": CREATED}])
-    }
-
-    fn waiting(reason: &str, message: &str) -> Value {
-        json!({"conditions": ready("False"), "containerStatuses": [{
-            "name": "daemon", "image": "x", "imageID": "", "ready": false, "restartCount": 0,
-            "state": {"waiting": {"reason": reason, "message": message}},
-        }]})
-    }
-
-    fn crashing(is_ready: bool, message: &str) -> Value {
-        let state = if is_ready {
-            json!({"running": {"startedAt": CREATED}})
-        } else {
-            json!({"waiting": {"reason": "CrashLoopBackOff", "message": message}})
-        };
-        json!({"conditions": ready(if is_ready { "True" } else { "False" }), "containerStatuses": [{
-            "name": "daemon", "image": "x", "imageID": "", "ready": is_ready, "restartCount": 4, "state": state,
-            "lastState": {"terminated": {"exitCode": 1, "startedAt": "2026-01-01T11:59:00Z",
-                "finishedAt": "2026-01-01T11:59:01Z"}},
-        }]})
-    }
-
-    #[test]
-    fn a_pod_that_cannot_start_is_named_with_its_reason() {
-        let pods = [
-            json!({"conditions": ready("True")}),
-            waiting("ImagePullBackOff", "Back-off pulling image \"x\""),
-        ];
-        let expected = "1 of 2 pods are not ready: ImagePullBackOff: Back-off pulling image \"x\"";
-        assert_eq!(text(&pods, false, 1), expected);
-        // While the config is Ready, a new pod has some time.
-        assert_eq!(check(&pods, true, 1), (None, Some(at(60))));
-        assert_eq!(text(&pods, true, 60), expected);
-    }
-
-    #[test]
-    fn the_text_stays_while_the_cause_does() {
-        let pods = |reason, message| check(&[waiting(reason, message)], false, 1).0.unwrap();
-        let first = pods("ErrImagePull", "not found");
-        let mut second = pods("ImagePullBackOff", "back-off");
-        second.keep_message(Some(&first.cause));
-        assert_eq!(second, first);
-        let mut third = pods("CreateContainerConfigError", "no key");
-        third.keep_message(Some(&second.cause));
-        assert_eq!(third.cause.message, "no key");
-    }
-
-    #[test]
-    fn a_pod_in_a_crash_loop_is_not_healthy_while_it_runs() {
-        let expected = "1 of 1 pods are not ready: CrashLoopBackOff: back-off 10s";
-        assert_eq!(text(&[crashing(false, "back-off 10s")], true, 0), expected);
-        let (running, _) = check(&[crashing(true, "")], true, 5);
-        assert_eq!(running.unwrap().cause.reason, "CrashLoopBackOff");
-        assert_eq!(check(&[crashing(true, "")], true, 60), (None, None));
-    }
-
-    #[test]
-    fn a_pod_of_a_node_that_is_down_does_not_count() {
-        let running = json!({"conditions": ready("False"), "containerStatuses": [{
-            "name": "daemon", "image": "x", "imageID": "", "ready": true, "restartCount": 0,
-            "state": {"running": {"startedAt": CREATED}},
-        }]});
-        let mut crashed_long_ago = crashing(true, "");
-        crashed_long_ago["conditions"] = ready("False");
-        assert_eq!(
-            check(&[running, crashed_long_ago], false, 600),
-            (None, None)
-        );
-    }
-
-    #[test]
-    fn a_device_plugin_that_waits_for_the_configuration_of_its_node_does_not_count() {
-        let is_counted = |annotations: Value| {
-            let ready = json!({"type": "Ready", "status": "False", "reason": "ContainersNotReady"});
-            let pod = json!({
-                "metadata": {"creationTimestamp": CREATED, "labels": {"app": "sriov-device-plugin"}, "annotations": annotations},
-                "status": {"conditions": [ready]},
-            });
-            serde_json::from_value::<ComponentPod>(pod)
-                .unwrap()
-                .0
-                .is_some()
-        };
-        assert!(is_counted(json!({})));
-        assert!(!is_counted(json!({WAIT_FOR_CONFIG: "true"})));
-    }
-
-    #[test]
-    fn a_pod_with_a_message_explains_the_others() {
-        let creating = waiting("ContainerCreating", "");
-        let pods = [creating.clone(), waiting("ContainerCreating", "no Secret")];
-        let expected = "2 of 2 pods are not ready: ContainerCreating: no Secret";
-        assert_eq!(text(&pods, false, 1), expected);
-        assert_eq!(
-            text(&[creating], false, 1),
-            "1 of 1 pods are not ready: ContainerCreating"
-        );
     }
 }
