@@ -124,10 +124,10 @@ impl Backends {
         // The DaemonSet of the upstream operator has the same name, but its pods lack the new port.
         let replaces_pods = old.is_some_and(|old| !old.is_in_process);
         let live = daemon_sets.get(&self.namespace, component.daemon_set()?);
+        let live = live.filter(|live| live.is_managed);
         let live = live.as_ref().and_then(|live| live.as_daemon_set());
-        let is_ready = live.is_some_and(|live| {
-            is_managed(&live.metadata) && is_ready(live) && (!replaces_pods || is_replaced(live))
-        });
+        let is_ready =
+            live.is_some_and(|live| is_ready(live) && (!replaces_pods || is_replaced(live)));
         (!is_ready).then(|| "the pods of its DaemonSet to be ready".to_owned())
     }
 }
