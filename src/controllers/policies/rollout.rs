@@ -1,6 +1,6 @@
 //! Decides which of the waiting nodes may change. One reconcile decides about all nodes, so that thousands of held nodes cost no requests.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jiff::{Timestamp, Unit};
 use kube::{Resource, ResourceExt};
@@ -38,12 +38,8 @@ const MAX_SINGLE_READS: usize = 10;
 impl PolicyController {
     /// Returns whether annotations or an invalid policy can hold a node.
     pub(super) fn can_be_held(&self, node: &str) -> bool {
-        let state = self.states.get(&self.namespace, node);
-        let state = state.or_else(|| self.deleted_states.get(node));
-        if self
-            .find_policy_hold(&state.unwrap_or_else(unknown_state))
-            .is_some()
-        {
+        let state = self.last_state(node).unwrap_or_else(unknown_state);
+        if self.find_policy_hold(&state).is_some() {
             return true;
         }
         let config = self.config();
@@ -59,6 +55,12 @@ impl PolicyController {
             let node = cluster.nodes().get(node);
             node.is_some_and(|node| pools.iter().any(|pool| pool.selects(|key| node.label(key))))
         })
+    }
+
+    /// Returns the node state, or the deleted one.
+    fn last_state(&self, node: &str) -> Option<Arc<Cached<NodeStateSummary>>> {
+        let state = self.states.get(&self.namespace, node);
+        state.or_else(|| self.deleted_states.get(node))
     }
 
     fn find_policy_hold(&self, state: &NodeStateSummary) -> Option<Hold> {
@@ -163,8 +165,7 @@ impl PolicyController {
                 Some(holds.pools_of(|key| node.label(key)))
             })?;
             let waiting = self.gate.get(name);
-            let state = self.states.get(&self.namespace, name);
-            let state = state.or_else(|| self.deleted_states.get(name));
+            let state = self.last_state(name);
             // A new leader does not know the deleted node state of a node that waits.
             let state = state.or_else(|| waiting.is_some().then(unknown_state));
             // A node without the config daemon keeps its node state for some time, and never blocks a rollout.
