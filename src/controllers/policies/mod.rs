@@ -184,8 +184,8 @@ impl Controller for PolicyController {
         });
         let plugin_map = inputs.watch(caches.plugin_config(), |change, queue| {
             for node in plugin_map::changed_nodes(
-                change.before.and_then(|live| PluginMap::from_live(live)),
-                change.after.and_then(|live| PluginMap::from_live(live)),
+                PluginMap::from_live(change.before),
+                PluginMap::from_live(change.after),
             ) {
                 queue.add(PolicyKey::Node(node));
             }

@@ -73,23 +73,22 @@ impl PluginConfig {
 
     /// Returns the configuration of a node.
     pub(crate) fn get(&self, node: &str) -> Option<String> {
-        let live = self.current()?;
-        PluginMap::from_live(&live)?.get(node).map(str::to_owned)
+        let live = self.current();
+        PluginMap::from_live(live.as_ref())?
+            .get(node)
+            .map(str::to_owned)
     }
 
     /// Returns the nodes that have a key, and those whose device plugin has to restart.
     pub(crate) fn nodes(&self) -> Vec<Box<str>> {
         let live = self.current();
-        changed_nodes(
-            live.as_ref().and_then(|live| PluginMap::from_live(live)),
-            None,
-        )
+        changed_nodes(PluginMap::from_live(live.as_ref()), None)
     }
 
     /// Returns whether the device plugin of the node has to restart.
     pub(crate) fn is_restart_due(&self, node: &str) -> bool {
         let live = self.current();
-        let map = live.as_ref().and_then(|live| PluginMap::from_live(live));
+        let map = PluginMap::from_live(live.as_ref());
         map.is_some_and(|map| map.restarts().contains(node))
     }
 
@@ -149,7 +148,7 @@ impl PluginConfig {
 
     async fn write_batch(&self, batch: Vec<WaitingEdit>, owner: &str) {
         let live = self.current();
-        let current = live.as_ref().and_then(|live| PluginMap::from_live(live));
+        let current = PluginMap::from_live(live.as_ref());
         let (edits, answers): (Vec<PluginEdit>, Vec<_>) = batch.into_iter().unzip();
         let patch = PluginPatch::new(current, &edits);
         let outcome = if patch.is_empty() {

@@ -2,7 +2,10 @@
 //!
 //! The `ConfigMap` has one key per node, and an annotation with the nodes whose device plugin has to restart.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
@@ -16,6 +19,7 @@ use crate::{
         plugin::{PluginFormat, text},
     },
     render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
+    stores::Cached,
 };
 
 /// The annotation with the nodes whose device plugin has to restart, separated by commas.
@@ -33,8 +37,8 @@ const TERSE_FROM: usize = 500_000;
 pub(crate) struct PluginMap<'a>(pub(crate) &'a ConfigMap);
 
 impl<'a> PluginMap<'a> {
-    pub(crate) fn from_live(live: &'a LiveObject) -> Option<Self> {
-        live.as_config_map().map(Self)
+    pub(crate) fn from_live(live: Option<&'a Arc<Cached<LiveObject>>>) -> Option<Self> {
+        live?.as_config_map().map(Self)
     }
 
     fn data(self) -> impl Iterator<Item = (&'a str, &'a str)> {
