@@ -12,7 +12,7 @@ use crate::{
     text::non_empty,
 };
 
-/// What the operator does about a stored policy that cannot be parsed.
+/// The text that follows the error of a stored policy in Events, conditions and `status`.
 pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual functions keep their settings until you correct or delete it";
 
 /// A policy whose selectors and ranges are parsed.

@@ -92,8 +92,10 @@ impl Pool {
         self.rdma_mode.as_deref()
     }
 
-    /// Returns true if the pool can hold the changes of nodes. With an invalid selector, it cannot prevent their drains in another way.
+    /// Returns true if the pool can hold the changes of nodes. A pool that allows no drain also holds them if its selector is invalid,
+    /// because its nodes would drain as nodes without a pool.
     pub fn can_hold(&self) -> bool {
+        // With 100 nodes, only 0 and 0% allow no drain.
         let allows_no_drain = || self.drain_limit(|| 100).is_ok_and(|limit| limit == 0);
         self.rollout.can_hold() || (self.selector.is_err() && allows_no_drain())
     }
