@@ -15,8 +15,7 @@ use super::{
 };
 use crate::{
     inject::Nads,
-    k8s::call::limit_time,
-    k8s::{object::RawObject, shared_call::SharedCall},
+    k8s::{call::limit_time, object::RawObject, shared_call::SharedCall},
 };
 
 /// The time limit of a list. A review that arrives during a list waits for two lists, which must end before its deadline.

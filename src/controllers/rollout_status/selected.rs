@@ -9,8 +9,7 @@ use tokio::time::Instant;
 use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    cluster::node_policy::EFFECT_OF_INVALID,
-    cluster::{Cluster, Node, ParsedPolicy},
+    cluster::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
     controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
     node_state::{placement::daemon_selector, waiting_nics},

@@ -21,9 +21,9 @@ use crate::{
     cluster::{
         Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, supported_nics::NicIds,
     },
-    k8s::call::limit_time,
     k8s::{
         cache::{Cache, Subscription},
+        call::limit_time,
         shared_call::SharedCall,
     },
     validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
