@@ -74,23 +74,30 @@ async fn a_second_injector_changes_nothing() -> Result<()> {
     let mut asking = world::pod("asking", "fast,fast");
     let asked = json!({ "openshift.io/fast_nics": "1" });
     asking["spec"]["containers"][0]["resources"] = json!({ "requests": asked, "limits": asked });
-    let pods = [world::pod("app", "fast,fast"), asking];
+    let pods = [world::pod("app", "fast,fast"), asking.clone()];
     for (features, expected) in [
         (json!({}), ["2", "2"]),
         (json!({ "enableHonorExistingResources": true }), ["2", "3"]),
     ] {
         admin.delete(MUTATING, "a-second-injector").await?;
         switch(admin, &switches(&features, &[])).await?;
-        let once = eventually(PATIENCE, "the switches", async || {
-            let mut once = Vec::new();
-            for (pod, count) in pods.iter().zip(expected) {
-                let pod = admin.ask_create(pod).await?.object()?;
-                ensure!(fast_nics(&pod) == count, "{}", pod["spec"]["containers"]);
-                once.push(comparable(pod));
-            }
-            Ok(once)
+        // Only the count of this pod shows that the feature applies, but the feature changes both pods.
+        eventually(PATIENCE, "the feature", async || {
+            let pod = admin.ask_create(&asking).await?.object()?;
+            ensure!(
+                fast_nics(&pod) == expected[1],
+                "{}",
+                pod["spec"]["containers"]
+            );
+            Ok(())
         })
         .await?;
+        let mut once = Vec::new();
+        for (pod, count) in pods.iter().zip(expected) {
+            let pod = admin.ask_create(pod).await?.object()?;
+            ensure!(fast_nics(&pod) == count, "{}", pod["spec"]["containers"]);
+            once.push(comparable(pod));
+        }
 
         let mut second = admin.must_get(MUTATING, INJECTOR).await?;
         second["metadata"] = json!({ "name": "a-second-injector" });
