@@ -428,6 +428,12 @@ async fn the_workload_of_the_upstream_webhook_is_replaced_pod_by_pod() -> Result
 async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
     let mut scene = Scene::registered().await?;
     chart::grant(scene.admin(), "dedicated").await?;
+    // The condition `Ready` does not wait for this ConfigMap.
+    eventually(PATIENCE, "the ConfigMap of the device plugin", async || {
+        let name = "device-plugin-config";
+        scene.admin().must_get(CONFIG_MAP, name).await
+    })
+    .await?;
     let before = scene.objects().await?;
     let (stop, until) = tokio::sync::watch::channel(false);
     let denials = tokio::spawn(count_denials(scene.admin().clone(), until));

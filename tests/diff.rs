@@ -14,6 +14,7 @@ use crate::support::kinds::{
     CONFIG, DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, text,
 };
 use crate::support::operator::account_kubeconfig;
+use crate::support::rights::has_right;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, manifests, world};
@@ -42,6 +43,7 @@ async fn reader(scene: &Scene) -> Result<PathBuf> {
     for object in [&role, &account, &binding] {
         scene.admin().create(object).await?;
     }
+    has_right(scene.admin(), READER, "list", CONFIG).await?;
     let admin = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
     let kubeconfig = scene.cluster.directory().join("reader.kubeconfig");
     let own = account_kubeconfig(scene.admin(), &admin, READER).await?;

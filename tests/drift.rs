@@ -344,6 +344,11 @@ async fn an_idle_operator_sends_no_requests_with_certificates_of_others() -> Res
 #[tokio::test]
 async fn a_deletion_leaves_nothing_behind_without_an_operator() -> Result<()> {
     let mut scene = Scene::on(Cluster::boot().await?.with_controller_manager()?).await?;
+    // The controller manager starts in the background, and its ServiceAccount must not count as an object of the operator.
+    eventually(PATIENCE, "the default ServiceAccount", async || {
+        scene.admin().must_get(ACCOUNT, "default").await
+    })
+    .await?;
     let before = scene.objects().await?;
     scene.operator.set_exporter_images();
     scene.operator.start()?;

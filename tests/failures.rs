@@ -19,6 +19,7 @@ use crate::support::kinds::{
     DAEMON_SET, EVENT, Kind, MUTATING, NAD, NETWORK, POD, PROMETHEUS_RULE, ROLE, ROLE_BINDING,
     SERVICE, SERVICE_MONITOR, VALIDATING, text,
 };
+use crate::support::rights::wait_until_denied;
 use crate::support::scene::{OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::{eventually, throughout};
 use crate::support::{NAMESPACE, is_long, manifests, world};
@@ -363,6 +364,8 @@ async fn a_missing_right_is_named_until_it_is_granted(scene: &Scene) -> Result<(
             &json!({ "rules": less["rules"] }),
         )
         .await?;
+    let apply = json!({ "verb": "patch", "group": "apps", "resource": DAEMON_SET.plural, "namespace": NAMESPACE, "name": DEVICE_PLUGIN });
+    wait_until_denied(scene.admin(), &apply).await?;
     scene.reconfigure(&json!({ "useCDI": true })).await?;
     scene
         .is_not_ready(
@@ -402,6 +405,9 @@ async fn a_right_that_a_controller_lacks_is_named_with_what_does_not_work() -> R
         admin.merge(CLUSTER_ROLE, name, &patch).await
     };
     set_rules(&less).await?;
+    let list =
+        json!({ "verb": "list", "group": "sriovnetwork.openshift.io", "resource": NETWORK.plural });
+    wait_until_denied(admin, &list).await?;
     let network = json!({ "resourceName": "fast_nics", "networkNamespace": "default" });
     let network = world::custom(NETWORK, "late", &network);
     admin.create(&network).await?;

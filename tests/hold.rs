@@ -557,7 +557,15 @@ async fn a_paused_pool_with_an_invalid_selector_keeps_holding_its_nodes() -> Res
     rollout.annotate(&json!({ PAUSED: "true" })).await?;
     let selector = |expressions: Value| json!({ "spec": { "nodeSelector": { "matchExpressions": expressions } } });
     let invalid = selector(json!([{ "key": WORKER, "operator": "exists" }]));
-    rollout.admin.merge(POOL, "workers", &invalid).await?;
+    let pool = rollout.admin.merge(POOL, "workers", &invalid).await?;
+    // The operator has different watches for pools and policies, so it could see the policy before the pause.
+    rollout
+        .run_until("the operator must know the pool", async |rollout| {
+            let stored = rollout.admin.must_get(POOL, "workers").await?;
+            Ok(condition(&stored, "Ready")
+                .is_ok_and(|ready| ready["observedGeneration"] == pool["metadata"]["generation"]))
+        })
+        .await?;
     rollout.change(8).await?;
     rollout
         .is_shown(&NODES, "Paused", "correct the selector of")

@@ -175,11 +175,11 @@ async fn many_new_pods_cause_no_request_to_a_slow_api_server() -> Result<()> {
     .await?;
     slowness.begin();
 
-    // A pod could cause a read of its network. The lists and watches are those of the start.
+    // The caches have listed the networks at the start. Only a pod causes another read.
     let reads = || -> Result<usize> {
         let calls = scene.cluster.calls()?;
         let reads = calls.iter().filter(|call| {
-            call.verb == "get" && call.uri.contains("network-attachment-definitions")
+            call.verb != "watch" && call.uri.contains("network-attachment-definitions")
         });
         Ok(reads.count())
     };
@@ -201,7 +201,7 @@ async fn many_new_pods_cause_no_request_to_a_slow_api_server() -> Result<()> {
         .with_context(|| slowed.log(20))?;
     ensure!(reads()? == before, "networks were read");
 
-    // The operator searches a missing network once, even if many pods select it at the same time. Each pod gets a response.
+    // Pods that select a missing network at the same time share their lists. Each pod gets a response.
     let pods = (0..50).map(|number| world::pod(&format!("lost-{number}"), "missing"));
     futures::stream::iter(pods)
         .map(async |pod| {
@@ -217,7 +217,12 @@ async fn many_new_pods_cause_no_request_to_a_slow_api_server() -> Result<()> {
         .buffer_unordered(50)
         .try_collect::<()>()
         .await?;
-    ensure!(reads()? - before <= 10, "{} reads", reads()? - before);
+    eventually(PATIENCE, "a few lists", async || {
+        let lists = reads()? - before;
+        ensure!((1..25).contains(&lists), "{lists} lists for 50 pods");
+        Ok(())
+    })
+    .await?;
     slowed.stop().await.map(drop)
 }
 

@@ -13,7 +13,7 @@ use crate::support::kinds::{
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
 use crate::support::wait::{eventually, throughout};
-use crate::support::world::custom;
+use crate::support::world::{condition, custom};
 use crate::support::{NAMESPACE, cli};
 
 const PLUGIN_CONFIG: &str = "device-plugin-config";
@@ -440,9 +440,16 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
 
     // A change of the priority without an effect causes no write.
     let before = versions(admin).await?;
-    admin
-        .merge(POLICY, "a", &json!({ "spec": { "priority": 30 } }))
-        .await?;
+    let priority = json!({ "spec": { "priority": 30 } });
+    let changed = admin.merge(POLICY, "a", &priority).await?;
+    // The repairs below depend on the priority.
+    eventually(PATIENCE, "the status of the new priority", async || {
+        let ready = condition(&admin.must_get(POLICY, "a").await?, "Ready")?;
+        let generation = &changed["metadata"]["generation"];
+        ensure!(ready["observedGeneration"] == *generation, "{ready}");
+        Ok(())
+    })
+    .await?;
     throughout(Duration::from_millis(700), "every version", async || {
         let now = versions(admin).await?;
         ensure!(before == now, "{now:?}");

@@ -277,12 +277,15 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
         }
     }
     // Evicted connections stay open for a short time.
-    tokio::time::sleep(Duration::from_millis(500)).await;
-    let taken = scene.operator.open_files()?;
-    ensure!(
-        (1000..NEW_CONNECTIONS + 300).contains(&taken),
-        "the operator has {taken} open files"
-    );
+    eventually(Duration::from_secs(3), "the evictions", async || {
+        let taken = scene.operator.open_files()?;
+        ensure!(
+            (1000..NEW_CONNECTIONS + 300).contains(&taken),
+            "the operator has {taken} open files"
+        );
+        Ok(())
+    })
+    .await?;
     scene.operator.health().ready().await?;
     for _ in 0..20 {
         let reply = caller
@@ -290,6 +293,7 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
             .await?;
         ensure!(reply.body["response"]["allowed"] == true, "{reply:?}");
     }
+    let dropped = "sriov_operator_connections_ended_total{listener=\"webhook\",reason=\"";
     // The time limits end the connections: 10 s for a handshake and for a header.
     eventually(
         Duration::from_secs(25),
@@ -297,6 +301,10 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
         async || {
             let now = scene.operator.open_files()?;
             ensure!(now < open + 100, "{now} files are open, {open} were before");
+            // The slow clients connected last, and are too few to show in the number of files.
+            let name = format!("{dropped}slow_head\"}}");
+            let count = scene.operator.metric(&name).await?.unwrap_or_default();
+            ensure!(count > 0.0, "no header has reached its time limit");
             Ok(())
         },
     )
@@ -304,7 +312,6 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
     load.stop().await.has_no_failures(100)?;
     drop((silent, slow));
     noisy.shutdown().await;
-    let dropped = "sriov_operator_connections_ended_total{listener=\"webhook\",reason=\"";
     for reason in ["evicted", "slow_handshake", "slow_head", "handshake_failed"] {
         let name = format!("{dropped}{reason}\"}}");
         let count = scene.operator.metric(&name).await?.unwrap_or_default();

@@ -110,6 +110,8 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
         has_offload(&admin).await
     })
     .await?;
+    // The operator reads the MachineConfig after a repair. It can record a deletion before this read as a change.
+    scene.settled_writes().await?;
     admin.delete(MACHINE_CONFIG, CONFIG).await?;
     let created = eventually(PATIENCE, "the MachineConfig to exist again", async || {
         has_offload(&admin).await

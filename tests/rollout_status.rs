@@ -281,6 +281,10 @@ async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload
     admin.create(&pool).await?;
     let first = "w-1, w-2, w-3";
     has(admin, (POOL, "all"), ("Degraded", "True"), first).await?;
+    // A new leader changes existing conditions only after some seconds, so that these writes can be the last ones.
+    for node in nodes {
+        has(admin, (NODE_STATE, node), ("Degraded", "True"), "").await?;
+    }
 
     let offload = json!({ "maxUnavailable": null, "ovsHardwareOffloadConfig": { "name": "mcp" } });
     admin

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use crate::support::kinds::{NODE_STATE, text};
+use crate::support::kinds::{CONFIG, NODE_STATE, text};
 use crate::support::operator::account_kubeconfig;
+use crate::support::rights::has_right;
 use crate::support::scene::{Scene, both_webhooks};
 use crate::support::{NAMESPACE, cli, world};
 
@@ -92,6 +93,7 @@ async fn viewer(scene: &Scene, directory: &Path, rules: &Value) -> Result<PathBu
     for object in [account, role, binding] {
         scene.admin().create(&object).await?;
     }
+    has_right(scene.admin(), "viewer", "get", CONFIG).await?;
     let admin = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
     let kubeconfig = directory.join("viewer.kubeconfig");
     let own = account_kubeconfig(scene.admin(), &admin, "viewer").await?;

@@ -230,9 +230,9 @@ async fn check_has_the_same_result_as_the_webhook() -> Result<()> {
         world::pod("missing", "slow"),
     ];
     for object in &asked {
-        let served = served(admin, object).await?;
         // The watch shows the same objects as a list, after a short delay.
         eventually(PATIENCE, "the same outcome", async || {
+            let served = served(admin, object).await?;
             let checked = checked(&scene, object)?;
             ensure!(checked == served, "check: {checked:?}, server: {served:?}");
             Ok(())

@@ -7,8 +7,9 @@ use serde_json::Value;
 use super::{Outcome, check, compare, data};
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{POD, text};
-use crate::support::scene::{self, Scene};
+use crate::support::scene::{self, PATIENCE, Scene};
 use crate::support::user::{Answer, DeniedBy, User};
+use crate::support::wait::eventually;
 use crate::support::{manifests, world};
 
 const FILES: [&str; 7] = [
@@ -40,6 +41,17 @@ async fn all_recorded_admission_cases_have_the_expected_response() -> Result<()>
         cases.extend(read);
     }
     let admin = scene.admin();
+    // The API server reads each webhook configuration on its own. These cases need the two mutating webhooks.
+    for id in ["policy/resname_simple", "pod/one"] {
+        let case = cases.iter().find(|case| case["id"] == id).context(id)?;
+        eventually(PATIENCE, id, async || {
+            match outcome(admin, case).await?.error {
+                Some(error) => bail!(error),
+                None => Ok(()),
+            }
+        })
+        .await?;
+    }
     let outcomes: Vec<Result<Outcome>> = futures::stream::iter(&cases)
         .map(async |case| outcome(admin, case).await)
         .buffered(WIDTH)

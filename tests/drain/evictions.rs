@@ -1,6 +1,6 @@
 //! The pods that a drain evicts, and pods that do not end.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::*;
@@ -184,11 +184,7 @@ async fn a_denied_eviction_is_repeated_and_recorded_as_an_event() -> Result<()> 
     ask(admin, "one", IDLE).await?;
     becomes(admin, "one", IDLE, false).await?;
     is_draining(admin, "False", "NoDrains").await?;
-    let recorded = events(admin, "one").await?;
-    recorded
-        .iter()
-        .find(|(_, reason, _)| reason == "DrainCompleted")
-        .context("there is no Event DrainCompleted")?;
+    has_event(admin, "one", "Normal", "DrainCompleted", "").await?;
     scene.was_allowed_everything()
 }
 

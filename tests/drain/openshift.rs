@@ -7,7 +7,8 @@ use super::time_limits::{annotations, guarded_pod};
 use super::*;
 use crate::chart::grant_for;
 use crate::support::kinds::{INFRASTRUCTURE, MACHINE_CONFIG, MACHINE_CONFIG_POOL, POOL};
-use crate::support::{cli, manifests, world};
+use crate::support::rights::has_right;
+use crate::support::{SERVICE_ACCOUNT, cli, manifests, world};
 
 /// Creates an operator for OpenShift that is not started, and two workers with their current configuration.
 pub(crate) async fn installed() -> Result<Scene> {
@@ -20,6 +21,7 @@ pub(crate) async fn installed() -> Result<Scene> {
         &json!({ "operator": { "clusterType": "openshift" } }),
     )
     .await?;
+    has_right(admin, SERVICE_ACCOUNT, "patch", MACHINE_CONFIG_POOL).await?;
     scene.operator.set("CLUSTER_TYPE", "openshift");
     scene.operator.argument("--leader-elect=false");
     Ok(scene)

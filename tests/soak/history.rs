@@ -177,7 +177,8 @@ impl Inner {
         if let Some((since, until)) = self.interrupted
             && from < until
         {
-            oldest = oldest.min(since);
+            // A cache can already be behind when its watch is interrupted.
+            oldest = oldest.min(since.checked_sub(LAG).unwrap_or(since));
         }
         let versions = self.facts.get(&fact).map(Vec::as_slice).unwrap_or_default();
         let successors = versions.iter().skip(1).map(Some).chain([None]);

@@ -16,9 +16,10 @@ use crate::schedule;
 use crate::support::cluster::Cluster;
 use crate::support::issuer::CONFIGURATIONS;
 use crate::support::kinds::{CONFIG, CONFIG_MAP, NODE_STATE};
+use crate::support::load::is_answered;
 use crate::support::operator::Operator;
 use crate::support::proxy::{PROBED_OFTEN, ServiceProxy};
-use crate::support::user::User;
+use crate::support::user::{DeniedBy, User};
 use crate::support::wait::eventually;
 use crate::support::{manifests, world};
 
@@ -92,9 +93,14 @@ impl Installation {
             let config = admin.must_get(CONFIG, "default").await?;
             let ready = world::condition(&config, "Ready")?;
             ensure!(ready["status"] == "True", "{ready}");
+            // The API server reads a new webhook configuration later than the operator reports `Ready`.
+            let other = world::custom(CONFIG, "other", &json!({}));
+            let answer = admin.ask_create(&other).await?;
+            ensure!(answer.denied_by() == Some(DeniedBy::Webhook), "{answer:?}");
             Ok(())
         })
         .await?;
+        is_answered(&admin).await?;
         Ok(Self {
             replicas,
             _proxy: proxy,

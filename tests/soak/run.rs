@@ -38,6 +38,8 @@ const LAST_STATUS: Duration = Duration::from_secs(16);
 const IDLE_TIME: Duration = Duration::from_secs(6);
 /// The time until interrupted watches work again: the longest pause between two attempts, and a list.
 const WATCHES_ARE_BACK: Duration = Duration::from_secs(15);
+/// The time limit for the start of the API server.
+const API_SERVER_START: Duration = Duration::from_secs(120);
 
 /// The state of a run.
 struct Run {
@@ -161,6 +163,9 @@ impl Run {
                 );
                 let since = Instant::now();
                 self.results.api_server_stopped();
+                // The API server answers calls before it is ready.
+                self.history
+                    .interrupted(since, since + away + API_SERVER_START);
                 self.installation.cluster.stop_api_server();
                 let first_call = self.installation.cluster.calls()?.len();
                 tokio::time::sleep(away).await;

@@ -45,6 +45,7 @@ pub(crate) mod pki;
 pub(crate) mod probe;
 pub(crate) mod process;
 pub(crate) mod proxy;
+pub(crate) mod rights;
 pub(crate) mod scene;
 pub(crate) mod user;
 pub(crate) mod wait;

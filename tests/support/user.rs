@@ -209,19 +209,22 @@ impl User {
         self.post(object, "?dryRun=All").await
     }
 
-    /// Replaces an object as a dry run, and returns the response.
+    /// Replaces an object as a dry run, and returns the response. Repeats the request if the operator has changed the object
+    /// after the read.
     pub(crate) async fn ask_update(&self, object: &Value) -> Result<Answer> {
         let path = path_of(object)?;
-        let stored = self.call(Method::GET, &path, JSON, None).await?.object()?;
+        let dry_run = format!("{path}?dryRun=All");
         let mut object = object.clone();
-        object["metadata"]["resourceVersion"] = stored["metadata"]["resourceVersion"].clone();
-        self.call(
-            Method::PUT,
-            &format!("{path}?dryRun=All"),
-            JSON,
-            Some(&object),
-        )
-        .await
+        loop {
+            let version = self.read_version(&path).await?;
+            object["metadata"]["resourceVersion"] = version.clone();
+            let answer = self
+                .call(Method::PUT, &dry_run, JSON, Some(&object))
+                .await?;
+            if answer.code != 409 || self.read_version(&path).await? == version {
+                return Ok(answer);
+            }
+        }
     }
 
     /// Deletes an object as a dry run, and returns the response.
@@ -275,6 +278,11 @@ impl User {
             return Ok(());
         }
         answer.object().map(drop)
+    }
+
+    async fn read_version(&self, location: &str) -> Result<Value> {
+        let answer = self.call(Method::GET, location, JSON, None).await?;
+        Ok(answer.object()?["metadata"]["resourceVersion"].clone())
     }
 
     async fn post(&self, object: &Value, query: &str) -> Result<Answer> {

@@ -11,7 +11,6 @@ use crate::{server::ServerOptions, settings::ClientCa};
 /// Returns short timeouts, which differ from each other.
 fn short_timeouts() -> ServerOptions {
     ServerOptions {
-        handshake_timeout: Duration::from_millis(450),
         header_timeout: Duration::from_millis(450),
         request_timeout: Duration::from_millis(1350),
         idle_timeout: Duration::from_millis(1800),
@@ -36,7 +35,10 @@ async fn a_connection_can_send_many_requests() {
 
 #[tokio::test]
 async fn a_handshake_has_a_time_limit() {
-    let server = start(short_timeouts());
+    let server = start(ServerOptions {
+        handshake_timeout: Duration::from_millis(450),
+        ..ServerOptions::default()
+    });
     let mut silent = server.connect_plainly().await;
     assert!(silent.is_closed().await);
     server.has_ended("slow_handshake", 1).await;
@@ -253,7 +255,8 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
         assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
         crowd.push(connect_from(2, server).await.unwrap());
     }
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    // The crowd has 1520 silent connections, and one address can keep 150.
+    has_ended(&metrics, "evicted", 1350).await;
     assert!(
         metrics.open_count() <= 200,
         "{} are open",

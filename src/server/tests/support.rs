@@ -117,7 +117,7 @@ pub(super) struct TestServer {
     pub(super) task: JoinHandle<std::io::Result<()>>,
 }
 
-/// Creates the routes: `/echo` returns the body, `/slow` needs 300 ms, and `/never` responds after `give_up` is cancelled.
+/// Creates the routes: `/echo` returns the body, `/slow` needs 700 ms, and `/never` responds after `give_up` is cancelled.
 fn routes(give_up: CancellationToken) -> Router {
     let calls = Arc::new(AtomicUsize::new(0));
     Router::new()
@@ -133,7 +133,7 @@ fn routes(give_up: CancellationToken) -> Router {
         .route(
             "/slow",
             post(|| async {
-                tokio::time::sleep(Duration::from_millis(500)).await;
+                tokio::time::sleep(Duration::from_millis(700)).await;
                 "slow"
             }),
         )
