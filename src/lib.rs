@@ -9,7 +9,7 @@
 //!
 //! # Layers
 //!
-//! A module uses only the modules before it in this table, and no two files import each other. `tests/structure.rs` checks both.
+//! A module uses only the modules before it in this table, and the imports of files form no cycle. `tests/structure.rs` checks both.
 //!
 //! | layer | modules |
 //! | --- | --- |

@@ -1,5 +1,5 @@
-//! The structure of `src`: a module uses only the modules above it in the table of `src/lib.rs`, and no two files import
-//! each other.
+//! The structure of `src`: a module uses only the modules above it in the table of `src/lib.rs`, and the imports of the files
+//! form no cycle.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,11 +39,11 @@ fn a_module_uses_only_the_modules_above_it() -> Result<()> {
 }
 
 #[test]
-fn no_two_files_import_each_other() -> Result<()> {
-    let wrong = find_pairs(&sources()?);
+fn no_files_import_each_other() -> Result<()> {
+    let wrong = find_cycles(&sources()?);
     ensure!(
         wrong.is_empty(),
-        "these files import each other:\n{}",
+        "these files import each other, directly or through the others:\n{}",
         wrong.join("\n")
     );
     Ok(())
@@ -76,18 +76,30 @@ fn each_type_name_exists_once() -> Result<()> {
     Ok(())
 }
 
-/// Returns the pairs of files that import each other.
-fn find_pairs(sources: &BTreeMap<ModulePath, String>) -> Vec<String> {
-    let mut uses = BTreeSet::new();
+/// Returns each group of files whose imports form a cycle.
+fn find_cycles(sources: &BTreeMap<ModulePath, String>) -> Vec<String> {
+    let mut uses: BTreeMap<&ModulePath, Vec<&ModulePath>> = BTreeMap::new();
     for (module, source) in sources {
-        for import in imports(module, source) {
-            uses.extend(find_file(sources, &import).map(|file| (module, file)));
-        }
+        let imports = imports(module, source);
+        let files = imports.iter().filter_map(|item| find_file(sources, item));
+        uses.insert(module, files.collect());
     }
-    uses.iter()
-        .filter(|&&(a, b)| a < b && uses.contains(&(b, a)))
-        .map(|(a, b)| format!("{} and {}", a.join("::"), b.join("::")))
-        .collect()
+    let mut reached = BTreeMap::new();
+    for &start in uses.keys() {
+        let (mut found, mut next) = (BTreeSet::new(), vec![start]);
+        while let Some(file) = next.pop() {
+            if found.insert(file) {
+                next.extend(&uses[file]);
+            }
+        }
+        reached.insert(start, found);
+    }
+    let groups = reached.iter().filter_map(|(start, found)| {
+        let group = found.iter().filter(|file| reached[*file].contains(start));
+        let group: Vec<String> = group.map(|file| file.join("::")).collect();
+        (group.len() > 1).then(|| group.join(" and "))
+    });
+    groups.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// Returns the file that defines an item. Follows each `use` that passes the item on.
@@ -290,7 +302,7 @@ fn a_module_and_its_part_can_be_a_pair() {
         ];
         let path = |name: &str| name.split("::").map(str::to_owned).collect();
         let sources = files.map(|(name, source)| (path(name), source.to_owned()));
-        find_pairs(&sources.into())
+        find_cycles(&sources.into())
     };
     for parent in [
         "mod b; struct Shared; fn f() { b::run() }",
@@ -305,6 +317,18 @@ fn a_module_and_its_part_can_be_a_pair() {
     ] {
         assert!(pairs(parent).is_empty(), "{parent}");
     }
+}
+
+#[test]
+fn three_files_can_form_a_cycle() {
+    let files = [("a", "b"), ("b", "c"), ("c", "a"), ("d", "a")];
+    let sources = files.map(|(name, used)| {
+        (
+            vec![name.to_owned()],
+            format!("use crate::{used}::of_{used};"),
+        )
+    });
+    assert_eq!(find_cycles(&sources.into()), ["a and b and c"]);
 }
 
 #[test]

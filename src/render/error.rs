@@ -1,6 +1,8 @@
-//! The errors of rendering.
+//! The errors and warnings of rendering.
 
-use std::path::PathBuf;
+use std::{fmt, path::PathBuf};
+
+use crate::settings::tls::TlsWarning;
 
 /// An error in a template or in its context.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,4 +43,25 @@ pub enum ComponentError {
     Context(String),
     #[error(transparent)]
     Render(#[from] RenderError),
+}
+
+/// A part of the config or of the settings that the operator ignores.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RenderWarning {
+    /// A name in `spec.configDaemonEnvVars` that the operator sets itself.
+    ReservedVariable(String),
+    /// A TLS setting that the proxy of the metrics exporter does not support.
+    ProxyTls(TlsWarning),
+}
+
+impl fmt::Display for RenderWarning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::ReservedVariable(name) => write!(
+                f,
+                "spec.configDaemonEnvVars[{name}] has no effect, because the operator sets this variable"
+            ),
+            Self::ProxyTls(warning) => write!(f, "metrics exporter: {warning}"),
+        }
+    }
 }

@@ -18,8 +18,6 @@ mod renderer;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
-
 use serde_json::Value;
 
 pub use catalog::{
@@ -29,32 +27,9 @@ pub use catalog::{
 };
 pub use components::Component;
 pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
-pub use error::{ComponentError, RenderError};
+pub use error::{ComponentError, RenderError, RenderWarning};
 pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};
 pub use renderer::Renderer;
-
-use crate::settings::tls::TlsWarning;
-
-/// A part of the config or of the settings that the operator ignores.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RenderWarning {
-    /// A name in `spec.configDaemonEnvVars` that the operator sets itself.
-    ReservedVariable(String),
-    /// A TLS setting that the proxy of the metrics exporter does not support.
-    ProxyTls(TlsWarning),
-}
-
-impl fmt::Display for RenderWarning {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::ReservedVariable(name) => write!(
-                f,
-                "spec.configDaemonEnvVars[{name}] has no effect, because the operator sets this variable"
-            ),
-            Self::ProxyTls(warning) => write!(f, "metrics exporter: {warning}"),
-        }
-    }
-}
 
 /// The desired state of a component.
 #[derive(Clone, Debug, PartialEq)]
