@@ -1,22 +1,25 @@
 //! Clients for the API server, and the flags of kubectl that choose a cluster.
 
-use std::{collections::BTreeSet, env, ffi::OsString, fmt::Debug, path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, env, ffi::OsString, path::PathBuf, time::Duration};
 
 use anyhow::{Context, Result, bail};
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::{
-    Api, Client, Config, Resource, ResourceExt,
-    api::ListParams,
+    Client, Config, Resource,
+    api::{DynamicObject, PartialObjectMeta},
     config::{KubeConfigOptions, Kubeconfig},
 };
 use serde::de::DeserializeOwned;
 use tracing::warn;
 
+use super::lists;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
+    certs::published::WebhookConfiguration,
     k8s::{
-        call::{call, call_within},
+        call::{CallError, call_within},
         client::create_client,
+        collection::Collection,
     },
     text::quote,
 };
@@ -163,9 +166,42 @@ pub(crate) struct ClusterArgs {
 }
 
 /// A cluster that answers, and the namespace of the operator in it.
+#[derive(Clone)]
 pub(crate) struct ConnectedCluster {
     pub(crate) client: Client,
     pub(crate) namespace: String,
+}
+
+impl ConnectedCluster {
+    /// Returns the objects of a kind in the namespace of the operator.
+    pub(crate) fn collection<K: Resource<DynamicType = ()>>(&self) -> Collection {
+        Collection::of::<K>(Some(&self.namespace))
+    }
+
+    /// Reads an object in the namespace of the operator.
+    pub(crate) async fn get<K>(&self, name: &str) -> Result<Option<K>, CallError>
+    where
+        K: Resource<DynamicType = ()> + DeserializeOwned,
+    {
+        self.collection::<K>().get(&self.client, name).await
+    }
+
+    /// Lists the objects of a kind in the namespace of the operator.
+    pub(crate) async fn list<K>(&self) -> Result<Vec<K>, CallError>
+    where
+        K: Resource<DynamicType = ()> + DeserializeOwned,
+    {
+        lists::list(&self.client, &self.collection::<K>()).await
+    }
+
+    /// Reads a webhook configuration of the operator.
+    pub(crate) async fn webhook_configuration(
+        &self,
+        configuration: WebhookConfiguration,
+    ) -> Result<Option<DynamicObject>, CallError> {
+        let all = Collection::new(configuration.kind().path(""));
+        all.get(&self.client, configuration.name()).await
+    }
 }
 
 impl ClusterArgs {
@@ -210,11 +246,12 @@ impl ClusterArgs {
 
 /// Returns the namespace of the `SriovOperatorConfig`, or of the operator if there is no config.
 async fn find_namespace(client: &Client) -> Result<String> {
-    let config = ListParams::default().fields(&format!("metadata.name={DEFAULT_CONFIG_NAME}"));
-    let operator = ListParams::default().labels("app.kubernetes.io/name=sriov-operator");
-    let mut found = namespaces::<SriovOperatorConfig>(client, config).await;
+    let configs = Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME);
+    let operators =
+        Collection::of::<Deployment>(None).with_label("app.kubernetes.io/name", "sriov-operator");
+    let mut found = namespaces(client, configs).await;
     if found.is_empty() {
-        found = namespaces::<Deployment>(client, operator).await;
+        found = namespaces(client, operators).await;
     }
     if found.len() > 1 {
         let found: Vec<String> = found.into_iter().collect();
@@ -227,14 +264,14 @@ async fn find_namespace(client: &Client) -> Result<String> {
 }
 
 /// Returns the namespaces with such objects. Without the right to list them, the result is empty.
-async fn namespaces<K>(client: &Client, params: ListParams) -> BTreeSet<String>
-where
-    K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned,
-{
-    let api: Api<K> = Api::all(client.clone());
-    let objects = call("list", K::plural(&()), api.list_metadata(&params)).await;
-    let objects = objects.into_iter().flat_map(|list| list.items);
-    objects.filter_map(|object| object.namespace()).collect()
+async fn namespaces(client: &Client, collection: Collection) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let collection = collection.metadata_only().in_small_pages();
+    let add = |object: PartialObjectMeta| found.extend(object.metadata.namespace);
+    match lists::for_each(client, &collection, add).await {
+        Ok(()) => found,
+        Err(_) => BTreeSet::new(),
+    }
 }
 
 #[cfg(test)]

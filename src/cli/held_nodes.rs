@@ -5,13 +5,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use anyhow::Result;
 use jiff::Timestamp;
-use kube::{Api, api::ListParams};
 use serde::Serialize;
 
 use super::{
     check::{cluster_state::ClusterState, live, node_states::NodeStatePlanner, operator_settings},
     client::ConnectedCluster,
-    readable::READ_TIMEOUT,
 };
 use crate::{
     api::{
@@ -20,7 +18,6 @@ use crate::{
     },
     cluster::ParsedPolicy,
     controllers::policies::plugin_map::{PluginEdit, PluginMap},
-    k8s::call::call_within,
     node_state::hash_spec,
     rollout_hold::{
         CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState,
@@ -52,17 +49,10 @@ impl HeldGroup {
 
 /// Reads the cluster, and returns the nodes that wait. Reads the nodes only if an annotation or an invalid policy can hold them.
 pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
-    let (client, namespace) = (&cluster.client, &cluster.namespace);
-    let configs: Api<SriovOperatorConfig> = Api::namespaced(client.clone(), namespace);
-    let pools: Api<SriovNetworkPoolConfig> = Api::namespaced(client.clone(), namespace);
-    let config = configs.get_opt(DEFAULT_CONFIG_NAME);
-    let config = call_within(READ_TIMEOUT, "read", "the SriovOperatorConfig", config).await?;
-    let params = ListParams::default();
-    let pools = call_within(READ_TIMEOUT, "list", "the pools", pools.list(&params)).await?;
-    let policies: Api<SriovNetworkNodePolicy> = Api::namespaced(client.clone(), namespace);
-    let policies = policies.list(&params);
-    let policies = call_within(READ_TIMEOUT, "list", "the policies", policies).await?;
-    let mut pools = pools.items.into_iter().map(StoredPool::from);
+    let config: Option<SriovOperatorConfig> = cluster.get(DEFAULT_CONFIG_NAME).await?;
+    let pools: Vec<SriovNetworkPoolConfig> = cluster.list().await?;
+    let policies: Vec<SriovNetworkNodePolicy> = cluster.list().await?;
+    let mut pools = pools.into_iter().map(StoredPool::from);
     let can_hold = rollout_settings(config.as_ref()).can_hold()
         || policies
             .iter()
@@ -73,7 +63,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
     }
     let kinds = [ResourceKind::NodePolicy.as_str()].into();
     // The default settings are enough, because no setting affects a hold.
-    let settings = operator_settings::assume(namespace, &GivenSettings::default())?;
+    let settings = operator_settings::assume(&cluster.namespace, &GivenSettings::default())?;
     let mut state = ClusterState::new(settings);
     live::read_each(cluster, &kinds, |object| state.insert(&object)).await?;
     Ok(find(&state, Timestamp::now()))

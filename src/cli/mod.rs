@@ -1,6 +1,8 @@
 //! The command line: one file for each command. `process`, `serving`, `readiness` and `liveness` are the running process of the commands
 //! `run` and `webhook`.
 //!
+//! A command reads one object with `Collection::get`, and several objects with `lists`. `readable` turns an error into a line of a report.
+//!
 //! The program looks at the name by which it is called. As `sriov-operator`, it has all commands. As `kubectl-sriov`, it is a plugin of
 //! kubectl with the commands for administrators, and as `kubectl_complete-sriov`, it completes them.
 
@@ -15,6 +17,7 @@ mod explain;
 mod file;
 mod held_nodes;
 pub mod images;
+mod lists;
 mod liveness;
 mod man;
 mod output;

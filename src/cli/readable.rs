@@ -1,13 +1,11 @@
 //! Parts of the cluster that the user may have no right to read.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::k8s::call::call_within;
+use crate::k8s::call::CallError;
 
-/// The time limit of each request.
-pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// The reason why the objects of a kind cannot be read if its CRD is not installed.
 pub(crate) const UNKNOWN_KIND: &str = "the API server does not know the kind";
 
@@ -19,7 +17,29 @@ pub(crate) enum Readable<T> {
     Unreadable { unreadable: String },
 }
 
+/// The reason does not name the part, because the report of the caller does.
+impl<T> From<Result<T, CallError>> for Readable<T> {
+    fn from(result: Result<T, CallError>) -> Self {
+        Self::with_prefix(result, "read it", "")
+    }
+}
+
 impl<T> Readable<T> {
+    /// Creates a part whose reason names the request. `right` is the right that the request needs, such as `list nodes`.
+    pub(crate) fn with_right(right: &str, result: Result<T, CallError>) -> Self {
+        Self::with_prefix(result, right, &format!("failed to {right}: "))
+    }
+
+    fn with_prefix(result: Result<T, CallError>, right: &str, prefix: &str) -> Self {
+        let unreadable = match result {
+            Ok(read) => return Self::Read(read),
+            Err(error) if error.is_forbidden() => format!("you have no right to {right}"),
+            Err(error) if error.is_unknown_kind() => format!("{prefix}{UNKNOWN_KIND}"),
+            Err(error) => format!("{prefix}{}", error.message()),
+        };
+        Self::Unreadable { unreadable }
+    }
+
     pub(crate) fn and_then<U>(self, next: impl FnOnce(T) -> Readable<U>) -> Readable<U> {
         match self {
             Self::Read(read) => next(read),
@@ -57,33 +77,4 @@ pub(crate) fn find<'a, K: Ord, T>(parts: &'a BTreeMap<K, Readable<T>>, key: &K) 
         },
         Readable::as_ref,
     )
-}
-
-/// Sends a request with the rights of the user. `right` names the right that the request needs, such as `list nodes`.
-pub(crate) async fn read_part<T>(
-    right: &str,
-    request: impl Future<Output = Result<T, kube::Error>>,
-) -> Readable<T> {
-    read_with(request, right, &format!("failed to {right}: ")).await
-}
-
-/// Sends a request like [`read_part`]. The reason does not name the part, because the report of the caller does.
-pub(crate) async fn read_named_part<T>(
-    request: impl Future<Output = Result<T, kube::Error>>,
-) -> Readable<T> {
-    read_with(request, "read it", "").await
-}
-
-async fn read_with<T>(
-    request: impl Future<Output = Result<T, kube::Error>>,
-    right: &str,
-    prefix: &str,
-) -> Readable<T> {
-    let unreadable = match call_within(READ_TIMEOUT, "read", right, request).await {
-        Ok(read) => return Readable::Read(read),
-        Err(error) if error.is_forbidden() => format!("you have no right to {right}"),
-        Err(error) if error.is_unknown_kind() => format!("{prefix}{UNKNOWN_KIND}"),
-        Err(error) => format!("{prefix}{}", error.message()),
-    };
-    Readable::Unreadable { unreadable }
 }

@@ -1,18 +1,19 @@
-//! A collection of objects at the API server, and the requests that list and watch it.
+//! The objects of one kind at the API server, and the requests that read, list and watch them.
 
 use std::{future::ready, time::Duration};
 
 use futures::{AsyncBufReadExt, Stream, StreamExt};
 use kube::{
     Client, Resource,
-    api::{ListParams, WatchEvent, WatchParams},
+    api::{GetParams, ListParams, WatchEvent, WatchParams},
     core::Request,
 };
+use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 use tracing::warn;
 
 use super::{
-    call::{CallError, call_within},
+    call::{CallError, call, call_within, found},
     object::{ListPage, RawObject, parse_event},
 };
 
@@ -72,8 +73,14 @@ impl Collection {
 
     /// Only the objects whose `field` has this value.
     #[must_use]
-    pub fn with_field(mut self, field: &str, value: &str) -> Self {
-        self.field = Some(format!("{field}={value}"));
+    pub fn with_field(self, field: &str, value: &str) -> Self {
+        self.with_fields(format!("{field}={value}"))
+    }
+
+    /// Only the objects that this field selector selects.
+    #[must_use]
+    pub fn with_fields(mut self, selector: String) -> Self {
+        self.field = Some(selector);
         self
     }
 
@@ -115,6 +122,37 @@ impl Collection {
     /// The name in logs and metrics.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Returns the right that a request with this verb needs, such as `list pods in namespace default`.
+    pub(crate) fn right(&self, verb: &str) -> String {
+        match self.path.rsplit('/').collect::<Vec<_>>()[..] {
+            [plural, namespace, "namespaces", ..] => {
+                format!("{verb} {plural} in namespace {namespace}")
+            }
+            [plural, ..] => format!("{verb} {plural}"),
+            [] => verb.to_owned(),
+        }
+    }
+
+    /// Reads one object. Returns `None` if it does not exist. An unknown kind is an error.
+    pub(crate) async fn get<T: DeserializeOwned>(
+        &self,
+        client: &Client,
+        name: &str,
+    ) -> Result<Option<T>, CallError> {
+        let (request, params) = (Request::new(&self.path), GetParams::default());
+        let request = if self.has_metadata_only {
+            request.get_metadata(name, &params)
+        } else {
+            request.get(name, &params)
+        };
+        let answer = async {
+            client
+                .request(request.map_err(kube::Error::BuildRequest)?)
+                .await
+        };
+        found(call("read", format!("{}/{name}", self.name), answer).await)
     }
 
     /// Lists the objects page by page, and returns the version of the list.
@@ -247,6 +285,17 @@ mod tests {
             Ok::<_, Infallible>(Response::new(Body::from(page.to_string().into_bytes())))
         };
         Client::new(tower::service_fn(list), "default")
+    }
+
+    #[test]
+    fn a_right_names_the_kind_and_the_namespace() {
+        for (path, expected) in [
+            ("/api/v1/namespaces", "list namespaces"),
+            ("/apis/apps/v1/daemonsets", "list daemonsets"),
+            ("/api/v1/namespaces/a/pods", "list pods in namespace a"),
+        ] {
+            assert_eq!(Collection::new(path).named("x").right("list"), expected);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use kube::Client;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{cluster_state::ClusterState, operator_settings, schema::plural};
 use crate::{
     api::API_VERSION,
-    cli::{client::ConnectedCluster, output::print_to_stderr},
+    cli::{
+        client::ConnectedCluster,
+        lists::{allow_unknown_kind, for_each},
+    },
     cluster::supported_nics,
-    k8s::{apply::Kind, call::call, collection::Collection},
+    k8s::{apply::Kind, collection::Collection},
     render::{CONFIG_DAEMON, DEVICE_PLUGIN_CONFIG, SWITCHES},
     settings::GivenSettings,
-    text::json_error,
     validate::ResourceKind,
 };
 
@@ -75,52 +75,30 @@ pub(crate) async fn read_each(
         collections.push(config_map(SWITCHES.name));
     }
     for (kind, collection) in collections {
-        list(client, &collection, |mut item: Value| {
+        let listed = for_each(client, &collection, |mut item: Value| {
             // The items of a list have a kind only if they are custom resources.
             if item["kind"].is_null() {
                 item["kind"] = kind.into();
                 item["apiVersion"] = "v1".into();
             }
             add(item);
-        })
-        .await?;
+        });
+        allow_unknown_kind(listed.await)?;
     }
     for (kind, name) in [
         (&Kind::DAEMON_SET, CONFIG_DAEMON),
         (&Kind::CONFIG_MAP, DEVICE_PLUGIN_CONFIG.name),
     ] {
-        let api = kind.api(client, namespace);
-        match call("read", format!("{} {name}", kind.kind), api.get(name)).await {
-            Ok(object) => add(serde_json::to_value(object)?),
+        match Collection::new(kind.path(namespace))
+            .get(client, name)
+            .await
+        {
+            Ok(Some(object)) => add(object),
             // These objects are optional, because they only make the report more exact.
-            Err(error) if error.is_not_found() || error.is_forbidden() => {}
+            Ok(None) => {}
+            Err(error) if error.is_forbidden() => {}
             Err(error) => return Err(error.into()),
         }
     }
     Ok(())
-}
-
-/// Passes each object of a collection to `add`. If the API server does not know the kind, there are none.
-pub(crate) async fn list<T: DeserializeOwned>(
-    client: &Client,
-    collection: &Collection,
-    mut add: impl FnMut(T),
-) -> Result<()> {
-    let listed = collection.list(client, |page| {
-        for object in page {
-            match serde_json::from_str(&object.text) {
-                Ok(object) => add(object),
-                Err(error) => print_to_stderr(format!(
-                    "ignoring malformed object {} of {}: {}",
-                    object.key,
-                    collection.name(),
-                    json_error(&error)
-                )),
-            }
-        }
-    });
-    match listed.await {
-        Err(error) if !(error.is_unknown_kind() || error.is_not_found()) => Err(error.into()),
-        _ => Ok(()),
-    }
 }

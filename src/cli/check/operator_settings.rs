@@ -3,17 +3,20 @@
 use std::ffi::OsString;
 
 use anyhow::{Context, Result};
+use base64::{Engine, engine::general_purpose::STANDARD};
 use k8s_openapi::api::{
     apps::v1::Deployment,
     core::v1::{Container, EnvVar},
 };
-use kube::{Api, api::ListParams};
 
 use super::input::Document;
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{client::ConnectedCluster, images::default_images, output::print_to_stderr},
-    k8s::call::{CallError, call},
+    k8s::{
+        apply::LiveWebhookConfiguration,
+        call::{CallError, call},
+    },
     settings::{
         DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
         flags_among, flags_of_variables,
@@ -62,9 +65,7 @@ pub(crate) async fn resolve(
     });
     let mut deployment = find_operator(in_files.collect());
     if deployment.is_none() {
-        let api: Api<Deployment> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
-        let deployments = call("list", "Deployments", api.list(&ListParams::default())).await?;
-        deployment = find_operator(deployments.items);
+        deployment = find_operator(cluster.list().await?);
     }
     let mut flags = defaults(platform(cluster).await?);
     if let Some(operator) = deployment.as_ref().and_then(operator_container) {
@@ -152,14 +153,11 @@ async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<O
         INJECTOR_CA_CRT => WebhookConfiguration::Injector,
         _ => return Ok(None),
     };
-    let api = configuration.kind().api(&cluster.client, "");
-    let live = call("read", configuration, api.get_opt(configuration.name())).await;
-    let live = live.context("failed to read the CA bundle")?;
-    let bundle = live.as_ref().and_then(|live| {
-        let bundle = live.data.pointer("/webhooks/0/clientConfig/caBundle")?;
-        bundle.as_str().map(str::to_owned)
-    });
-    Ok(bundle)
+    let live = cluster.webhook_configuration(configuration).await;
+    let bundle = live
+        .context("failed to read the CA bundle")?
+        .and_then(|live| LiveWebhookConfiguration::from(live).ca_bundle);
+    Ok(bundle.map(|bundle| STANDARD.encode(bundle)))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The last errors in the log of a config daemon, read with the rights of the user.
 
-use std::pin::pin;
+use std::{pin::pin, time::Duration};
 
 use futures::AsyncReadExt;
 use k8s_openapi::api::core::v1::Pod;
@@ -10,11 +10,14 @@ use serde_json::Value;
 
 use super::known_errors::{self, KnownError};
 use crate::{
-    cli::readable::{Readable, read_part},
+    cli::readable::Readable,
+    k8s::call::call_within,
     render::CONFIG_DAEMON,
     text::{one_line, shorten},
 };
 
+/// The time limit for a log. The API server waits much longer for a node that is down.
+const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 /// The number of lines that are searched for errors.
 const LINES: i64 = 500;
 /// The most bytes that are read.
@@ -61,9 +64,10 @@ impl DaemonLog {
                 .map_err(kube::Error::ReadEvents)?;
             Ok::<_, kube::Error>(last_errors(&String::from_utf8_lossy(&text)))
         };
+        let errors = call_within(LOG_TIMEOUT, "read the log of", pod, read).await;
         Self {
             pod: pod.to_owned(),
-            errors: read_part(&format!("get pods/log in namespace {namespace}"), read).await,
+            errors: Readable::with_right(&format!("get pods/log in namespace {namespace}"), errors),
         }
     }
 }

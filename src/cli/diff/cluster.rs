@@ -1,24 +1,19 @@
 //! The cluster as the operator would find it: the live objects, with the objects of the files as if they were applied.
 
-use std::{collections::BTreeMap, fmt::Debug};
+use std::collections::BTreeMap;
 
 use anyhow::Result;
-use kube::{Api, Client, Resource, core::NamespaceResourceScope};
-use serde::de::DeserializeOwned;
+use kube::Client;
 use serde_json::{Value, json};
 
 use crate::{
     api::SriovOperatorConfig,
     cli::{
-        check::{
-            checker::Checker,
-            cluster_state::ClusterState,
-            input::Document,
-            live::{list, read_each},
-        },
+        check::{checker::Checker, cluster_state::ClusterState, input::Document, live::read_each},
         client::ConnectedCluster,
+        lists::{allow_unknown_kind, for_each, list},
     },
-    k8s::{call::call, collection::Collection},
+    k8s::collection::Collection,
     settings::{ClusterType, Settings},
     stores::{ApiServerConfig, Infrastructure, Platform},
     validate::ResourceKind,
@@ -32,8 +27,7 @@ type LiveKey = (String, String, String);
 
 /// Everything that the controllers would read.
 pub(super) struct DiffCluster {
-    pub(super) client: Client,
-    pub(super) namespace: String,
+    pub(super) connected: ConnectedCluster,
     /// The state of the cluster for admission, with the objects of the files.
     pub(super) state: ClusterState,
     /// The facts about OpenShift.
@@ -48,10 +42,9 @@ impl DiffCluster {
         settings: &Settings,
         documents: Vec<Document>,
     ) -> Result<Self> {
-        let ConnectedCluster { client, namespace } = connected;
+        let client = &connected.client;
         let mut cluster = Self {
-            client: client.clone(),
-            namespace: namespace.clone(),
+            connected: connected.clone(),
             state: ClusterState::new(settings.clone()),
             platform: Platform::default(),
             live: BTreeMap::new(),
@@ -64,7 +57,7 @@ impl DiffCluster {
             namespace["kind"] = "Namespace".into();
             cluster.insert(namespace);
         };
-        list(client, &Collection::new("/api/v1/namespaces"), add).await?;
+        for_each(client, &Collection::new("/api/v1/namespaces"), add).await?;
         if settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(client).await?;
         }
@@ -106,7 +99,7 @@ impl DiffCluster {
             return;
         }
         if object["metadata"]["namespace"].is_null() {
-            object["metadata"]["namespace"] = self.namespace.as_str().into();
+            object["metadata"]["namespace"] = self.connected.namespace.as_str().into();
         }
         let stored = self.state.stored(object);
         let mut metadata =
@@ -145,28 +138,13 @@ impl DiffCluster {
             .is_none()
             .then_some(config)
     }
-
-    /// Reads an object in the namespace of the operator.
-    pub(super) async fn get<K>(&self, name: &str) -> Result<Option<K>>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
-            + Clone
-            + Debug
-            + DeserializeOwned,
-    {
-        let api: Api<K> = Api::namespaced(self.client.clone(), &self.namespace);
-        let object = format!("{} {name}", K::kind(&()));
-        Ok(call("read", &object, api.get_opt(name)).await?)
-    }
 }
 
 async fn read_platform(client: &Client) -> Result<Platform> {
     let read = async |plural: &str| -> Result<Option<Value>> {
         let path = format!("/apis/config.openshift.io/v1/{plural}");
         let only = Collection::new(path).named("cluster");
-        let mut found = None;
-        list(client, &only, |object| found = Some(object)).await?;
-        Ok(found)
+        Ok(allow_unknown_kind(list(client, &only).await)?.pop())
     };
     let infrastructure = read("infrastructures").await?;
     let infrastructure =

@@ -13,10 +13,7 @@ use crate::{
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::config::teardown,
     inject::{self, CONFIG_KEY, LoadedControlSwitches},
-    k8s::{
-        apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
-        call::call,
-    },
+    k8s::apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
     render::{
         self, CONFIG_DAEMON, Component, DesiredComponent, Owner, Owners, RenderInput, Renderer,
         SWITCHES, WebhookRegistration,
@@ -44,7 +41,10 @@ pub(super) async fn compare(
     report: &mut DiffReport,
 ) -> Result<()> {
     let config = cluster.config();
-    let applier = Applier::new(cluster.client.clone(), &cluster.namespace);
+    let applier = Applier::new(
+        cluster.connected.client.clone(),
+        &cluster.connected.namespace,
+    );
     let steps = if let Some(config) = &config {
         if let Some(uid) = &config.metadata.uid {
             applier.set_config_uid(uid);
@@ -60,7 +60,7 @@ pub(super) async fn compare(
     } else {
         report.warnings.push(format!(
             "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {}, so the operator deploys nothing",
-            cluster.namespace
+            cluster.connected.namespace
         ));
         let objects = Component::ALL.into_iter().flat_map(|component| {
             teardown::all_objects(component, settings.components.cluster_type)
@@ -96,10 +96,10 @@ async fn deployment_steps(
     config: &SriovOperatorConfig,
     report: &mut DiffReport,
 ) -> Result<Vec<ObjectAction>> {
-    let daemon: Option<DaemonSet> = cluster.get(CONFIG_DAEMON).await?;
+    let daemon: Option<DaemonSet> = cluster.connected.get(CONFIG_DAEMON).await?;
     let deployed = daemon.as_ref().and_then(node_selector);
     let [mutating, validating, injector] = registrations(cluster, settings).await?;
-    let switches = cluster.live("ConfigMap", &cluster.namespace, SWITCHES.name);
+    let switches = cluster.live("ConfigMap", &cluster.connected.namespace, SWITCHES.name);
     let switches = switches.and_then(|switches| switches["data"][CONFIG_KEY].as_str());
     let start_up = default_control_switches(&settings.admission.injector);
     let platform = &cluster.platform;
@@ -153,11 +153,11 @@ fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
         name: name.to_owned(),
         uid: uid.to_owned(),
     };
-    let namespace = cluster.live("Namespace", "", &cluster.namespace);
+    let namespace = cluster.live("Namespace", "", &cluster.connected.namespace);
     let namespace = namespace.and_then(|namespace| namespace["metadata"]["uid"].as_str());
     Owners {
         config_uid: config.metadata.uid.clone(),
-        namespace: namespace.map(|uid| owner(&cluster.namespace, uid)),
+        namespace: namespace.map(|uid| owner(&cluster.connected.namespace, uid)),
     }
 }
 
@@ -169,8 +169,10 @@ async fn registrations(
     let mode = settings.certificate_mode();
     let mut registrations = <[WebhookRegistration; 3]>::default();
     for (registration, configuration) in registrations.iter_mut().zip(WebhookConfiguration::ALL) {
-        let api = configuration.kind().api(&cluster.client, "");
-        let live = call("read", configuration, api.get_opt(configuration.name())).await?;
+        let live = cluster
+            .connected
+            .webhook_configuration(configuration)
+            .await?;
         let live = live.map(LiveWebhookConfiguration::from);
         registration.ca_bundle = match &mode {
             CertificateMode::Provided(bundles) => {

@@ -35,7 +35,7 @@ pub(super) fn compare(
     settings: &Settings,
     report: &mut DiffReport,
 ) -> Result<()> {
-    let network_settings = NetworkSettings::new(settings, &cluster.namespace);
+    let network_settings = NetworkSettings::new(settings, &cluster.connected.namespace);
     let mut nads = StoredNads::new();
     let mut marked: BTreeMap<NetworkRef, Vec<String>> = BTreeMap::new();
     for (namespace, name, live) in cluster.all_live(NAD_KIND) {

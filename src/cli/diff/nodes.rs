@@ -36,7 +36,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
     }
     let pools = cluster.state.pools();
     let deployed = cluster.state.daemon_selector.as_ref();
-    let live: Option<ConfigMap> = cluster.get(DEVICE_PLUGIN_CONFIG.name).await?;
+    let live: Option<ConfigMap> = cluster.connected.get(DEVICE_PLUGIN_CONFIG.name).await?;
     let plugins = live.as_ref().map(PluginMap);
     let plugins_of = |node: &str| plugins.and_then(|map| map.get(node));
 
@@ -64,7 +64,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
             DaemonPlacement::Unselected { .. } => {
                 report.add(with_plugin_label(cluster, name, None));
                 edits.push(PluginEdit::remove(name));
-                let state = cluster.live(NODE_STATE, &cluster.namespace, name);
+                let state = cluster.live(NODE_STATE, &cluster.connected.namespace, name);
                 report.add(Preview {
                     before: state.cloned(),
                     after: None,
@@ -119,9 +119,9 @@ fn with_spec(
     node: &SelectedNode,
     spec: &SriovNetworkNodeStateSpec,
 ) -> Result<Preview, String> {
-    let Some(live) = cluster.live(NODE_STATE, &cluster.namespace, name) else {
+    let Some(live) = cluster.live(NODE_STATE, &cluster.connected.namespace, name) else {
         let mut state = new_state(name, spec, &node.owner, None);
-        state["metadata"]["namespace"] = cluster.namespace.as_str().into();
+        state["metadata"]["namespace"] = cluster.connected.namespace.as_str().into();
         return Ok(Preview {
             before: None,
             after: Some(state),
@@ -155,7 +155,8 @@ fn configured_plugins(
     let before = plugins.and_then(|live| serde_json::to_value(live.0).ok());
     let mut after = before.clone();
     if !patch.is_empty() {
-        let name = json!({"name": DEVICE_PLUGIN_CONFIG.name, "namespace": cluster.namespace});
+        let name =
+            json!({"name": DEVICE_PLUGIN_CONFIG.name, "namespace": cluster.connected.namespace});
         let identity = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": name});
         let change = match plugins {
             Some(plugins) => patch.merge_patch(plugins, owner),

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use kube::api::{DynamicObject, ListParams};
+use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
+    cli::lists::list,
     controllers::pools::view,
     k8s::{
         apply::{AdoptedFields, FinalizerChange, Kind, Preview, is_managed},
-        call::call,
+        collection::Collection,
     },
     machine_config::{
         ExistingObjects, is_current, machine_config, machine_config_name, machine_pool_of, plan,
@@ -31,7 +32,7 @@ pub(super) async fn compare(
     let mut pools: BTreeMap<String, (StoredPool, &Value)> = BTreeMap::new();
     for object in cluster.state.all(ResourceKind::PoolConfig) {
         let pool: SriovNetworkPoolConfig = serde_json::from_value(object.clone())?;
-        if pool.metadata.namespace.as_deref() == Some(&cluster.namespace) {
+        if pool.metadata.namespace.as_deref() == Some(&cluster.connected.namespace) {
             let name = pool.metadata.name.clone().unwrap_or_default();
             pools.insert(name, (pool.into(), object));
         }
@@ -40,11 +41,7 @@ pub(super) async fn compare(
         settings.components.cluster_type == ClusterType::OpenShift && !cluster.platform.is_hosted;
     let (mut machine_pools, mut live) = (Vec::new(), BTreeMap::new());
     if has_machines {
-        let api = Kind::MACHINE_CONFIG_POOL.api(&cluster.client, "");
-        let params = ListParams::default();
-        let listed = api.list_metadata(&params);
-        let listed = call("list", "MachineConfigPools", listed).await?.items;
-        machine_pools.extend(listed.into_iter().filter_map(|pool| pool.metadata.name));
+        machine_pools = list_names(cluster, &Kind::MACHINE_CONFIG_POOL).await?;
         live = machine_configs(cluster).await?;
     }
     let is_current = |(name, live): (&'_ String, &'_ DynamicObject)| {
@@ -102,17 +99,25 @@ pub(super) async fn compare(
 
 /// Reads only the MachineConfigs for hardware offload, because the others are large.
 async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, DynamicObject>> {
-    let api = Kind::MACHINE_CONFIG.api(&cluster.client, "");
-    let params = ListParams::default();
-    let all = api.list_metadata(&params);
-    let all = call("list", "MachineConfigs", all).await?.items;
-    let names = all.into_iter().filter_map(|config| config.metadata.name);
+    let all = Collection::new(Kind::MACHINE_CONFIG.path(""));
+    let names = list_names(cluster, &Kind::MACHINE_CONFIG)
+        .await?
+        .into_iter();
     let mut live = BTreeMap::new();
     for name in names.filter(|name| machine_pool_of(name).is_some()) {
-        let object = format!("MachineConfig {name}");
-        if let Some(config) = call("read", &object, api.get_opt(&name)).await? {
+        if let Some(config) = all.get(&cluster.connected.client, &name).await? {
             live.insert(name, config);
         }
     }
     Ok(live)
+}
+
+/// Returns the names of all objects of a cluster-scoped kind.
+async fn list_names(cluster: &DiffCluster, kind: &Kind) -> Result<Vec<String>> {
+    let all = Collection::new(kind.path("")).metadata_only();
+    let all: Vec<PartialObjectMeta> = list(&cluster.connected.client, &all).await?;
+    Ok(all
+        .into_iter()
+        .filter_map(|object| object.metadata.name)
+        .collect())
 }

@@ -1,18 +1,18 @@
 //! Reads objects with the rights of the user, and remembers what it could not read.
 
-use std::{collections::BTreeSet, fmt::Debug};
+use std::collections::BTreeSet;
 
-use kube::{Api, Resource, api::ListParams, core::NamespaceResourceScope};
+use kube::Resource;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
-use crate::cli::{
-    client::ConnectedCluster,
-    readable::{Readable, read_part},
+use crate::{
+    cli::{client::ConnectedCluster, lists, readable::Readable},
+    k8s::{call::CallError, collection::Collection},
 };
 
-/// The most objects of a list.
-const MAX_OBJECTS: u32 = 1000;
+/// The most objects that are kept of a list.
+const MAX_OBJECTS: usize = 1000;
 
 /// Reads the objects that an explanation needs.
 pub(crate) struct FactReader<'a> {
@@ -34,52 +34,53 @@ impl<'a> FactReader<'a> {
         self.unreadable.lock().iter().cloned().collect()
     }
 
-    /// Returns the API for objects in the namespace of the operator.
-    pub(crate) fn namespaced_api<K>(&self) -> Api<K>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
-    {
-        Api::namespaced(self.cluster.client.clone(), &self.cluster.namespace)
-    }
-
-    /// Returns the API for objects without a namespace, or for those of all namespaces.
-    pub(crate) fn all<K: Resource<DynamicType = ()>>(&self) -> Api<K> {
-        Api::all(self.cluster.client.clone())
-    }
-
     /// Reads an object.
-    pub(crate) async fn get<K>(&self, api: &Api<K>, name: &str) -> Readable<Option<K>>
-    where
-        K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned,
-    {
-        self.read(&right("get", api), api.get_opt(name)).await
+    pub(crate) async fn get<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        name: &str,
+    ) -> Readable<Option<T>> {
+        self.part(&all.right("get"), all.get(&self.cluster.client, name).await)
     }
 
-    /// Reads the first objects of a collection.
-    pub(crate) async fn list<K>(&self, api: &Api<K>, params: ListParams) -> Readable<Vec<K>>
+    /// Reads an object in the namespace of the operator.
+    pub(crate) async fn get_own<K>(&self, name: &str) -> Readable<Option<K>>
     where
-        K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned,
+        K: Resource<DynamicType = ()> + DeserializeOwned,
     {
-        let right = right("list", api);
-        let params = params.limit(MAX_OBJECTS);
-        let list = self.read(&right, api.list(&params)).await;
-        list.map(|list| {
-            if list.metadata.continue_.is_some_and(|next| !next.is_empty()) {
+        self.get(&self.cluster.collection::<K>(), name).await
+    }
+
+    /// Passes each object of a collection to `add`.
+    pub(crate) async fn for_each<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        add: impl FnMut(T),
+    ) -> Readable<()> {
+        self.part(
+            &all.right("list"),
+            lists::for_each(&self.cluster.client, all, add).await,
+        )
+    }
+
+    /// Returns the first objects of a collection.
+    pub(crate) async fn list<T: DeserializeOwned>(&self, all: Collection) -> Readable<Vec<T>> {
+        let mut objects = Vec::new();
+        let add = |object| {
+            if objects.len() < MAX_OBJECTS {
+                objects.push(object);
+            } else {
                 self.record(format!(
-                    "there are more than {MAX_OBJECTS} objects: {right}"
+                    "there are more than {MAX_OBJECTS} objects: {}",
+                    all.right("list")
                 ));
             }
-            list.items
-        })
+        };
+        self.for_each(&all, add).await.map(|()| objects)
     }
 
-    /// Sends a request. `right` names the right that it needs, such as `list nodes`.
-    pub(crate) async fn read<T>(
-        &self,
-        right: &str,
-        request: impl Future<Output = Result<T, kube::Error>>,
-    ) -> Readable<T> {
-        let part = read_part(right, request).await;
+    fn part<T>(&self, right: &str, result: Result<T, CallError>) -> Readable<T> {
+        let part = Readable::with_right(right, result);
         if let Readable::Unreadable { unreadable } = &part {
             self.record(unreadable.clone());
         }
@@ -89,13 +90,5 @@ impl<'a> FactReader<'a> {
     /// Remembers why something could not be read.
     pub(crate) fn record(&self, reason: String) {
         self.unreadable.lock().insert(reason);
-    }
-}
-
-fn right<K: Resource<DynamicType = ()>>(verb: &str, api: &Api<K>) -> String {
-    let plural = K::plural(&());
-    match api.namespace() {
-        Some(namespace) => format!("{verb} {plural} in namespace {namespace}"),
-        None => format!("{verb} {plural}"),
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::{
-    cli::check::live::list,
+    cli::lists::{for_each, list},
     controllers::drain::pod::DrainedPod,
     drain::{DrainRequest, pods::is_to_evict},
     k8s::collection::Collection,
@@ -42,9 +42,8 @@ pub(crate) async fn find(
     if evictions.is_empty() {
         return Ok(pods);
     }
-    let mut budgets: Vec<PodDisruptionBudget> = Vec::new();
     let all = Collection::of::<PodDisruptionBudget>(None);
-    list(client, &all, |budget| budgets.push(budget)).await?;
+    let budgets: Vec<PodDisruptionBudget> = list(client, &all).await?;
     for budgets in budgets.chunks(CONCURRENT) {
         let found = budgets
             .iter()
@@ -76,7 +75,7 @@ async fn pods_of(
     let allowed_evictions = status.map_or(0, |status| status.disruptions_allowed);
     let path = format!("/api/v1/namespaces/{namespace}/pods");
     let selected = Collection::new(path).selected_by(selector.to_string());
-    list(client, &selected, |item: Value| {
+    for_each(client, &selected, |item: Value| {
         let node = item["spec"]["nodeName"].as_str().unwrap_or_default();
         let Some((node, request)) = evictions.get_key_value(node) else {
             return;

@@ -1,8 +1,8 @@
 //! Reads everything that the report needs, all at the same time.
 
-use std::{collections::BTreeMap, fmt::Debug};
+use std::collections::BTreeMap;
 
-use futures::future::join_all;
+use futures::{FutureExt, future::join_all};
 use jiff::Timestamp;
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
@@ -10,17 +10,13 @@ use k8s_openapi::api::{
     core::v1::{Pod, Secret, Service},
     networking::v1::NetworkPolicy,
 };
-use kube::{
-    Api, Resource,
-    api::{DynamicObject, ListParams, PartialObjectMeta},
-    core::NamespaceResourceScope,
-};
-use serde::de::DeserializeOwned;
+use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
 
+use super::networks::{ListedNad, ListedNetwork};
 use crate::{
     api::{
-        CA_SECRET, DEFAULT_CONFIG_NAME, GROUP, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        API_VERSION, CA_SECRET, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovOperatorConfig,
     },
     certs::published::WebhookConfiguration,
@@ -31,9 +27,10 @@ use crate::{
             progress::{DaemonProgress, is_degraded},
         },
         held_nodes::{self, HeldGroup},
-        readable::{Readable, read_named_part},
+        lists::list,
+        readable::Readable,
     },
-    k8s::{apply::Kind, lease::LEASE_NAME, pod::find_pod},
+    k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
     network_definition::NetworkKind,
     render::CONFIG_DAEMON,
     settings::SecretNames,
@@ -62,19 +59,16 @@ pub(crate) struct StatusObjects {
     pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
     /// The networks of all namespaces.
-    pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<DynamicObject>>>,
+    pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
-    pub(crate) definitions: Readable<Vec<Metadata>>,
+    pub(crate) definitions: Readable<Vec<ListedNad>>,
     pub(crate) machine_pools: Readable<Vec<DynamicObject>>,
-    pub(crate) machine_configs: Readable<Vec<Metadata>>,
+    pub(crate) machine_configs: Readable<Vec<PartialObjectMeta>>,
     /// The logs of the config daemons that have failed or make no progress, by node.
     pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
     /// The nodes whose changes wait.
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
 }
-
-/// An object of which only the metadata is read.
-pub(crate) type Metadata = PartialObjectMeta<DynamicObject>;
 
 /// Reads all objects that the report needs.
 pub(crate) async fn gather(
@@ -83,20 +77,25 @@ pub(crate) async fn gather(
 ) -> StatusObjects {
     let client = &cluster.client;
     let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
-    let secrets = secrets.map(async |name| (name.to_owned(), get_own(cluster, name).await));
+    let secrets = secrets.map(async |name| (name.to_owned(), cluster.get(name).await.into()));
     let configurations = WebhookConfiguration::ALL.map(async |configuration| {
-        let api = configuration.kind().api_in_all_namespaces(client);
-        let live = read_named_part(api.get_opt(configuration.name())).await;
+        let live = Readable::from(cluster.webhook_configuration(configuration).await);
         let live = live.map(|live| live.and_then(|live| serde_json::to_value(live).ok()));
         (configuration, live)
     });
     let networks = NetworkKind::ALL.map(async |kind| {
-        let networks = Kind::in_namespace(GROUP, kind.as_str(), kind.plural());
-        (kind, list(&networks.api_in_all_namespaces(client)).await)
+        let path = format!("/apis/{API_VERSION}/{}", kind.plural());
+        (
+            kind,
+            list(client, &Collection::new(path).in_small_pages())
+                .await
+                .into(),
+        )
     });
-    let definitions = Kind::NETWORK_ATTACHMENT_DEFINITION.api_in_all_namespaces(client);
-    let pools = Kind::MACHINE_CONFIG_POOL.api_in_all_namespaces(client);
-    let machine_configs = Kind::MACHINE_CONFIG.api_in_all_namespaces(client);
+    let definitions = Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions");
+    let definitions = definitions.metadata_only().in_small_pages();
+    let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
+    let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
     let (
         config,
         lease,
@@ -115,21 +114,21 @@ pub(crate) async fn gather(
         machine_configs,
         held_nodes,
     ) = tokio::join!(
-        get_own(cluster, DEFAULT_CONFIG_NAME),
-        get_own(cluster, LEASE_NAME),
-        list_own(cluster),
-        list_own(cluster),
-        list_own(cluster),
-        list_own(cluster),
-        list_own(cluster),
-        list_own(cluster),
-        list_own(cluster),
+        cluster.get(DEFAULT_CONFIG_NAME).map(Readable::from),
+        cluster.get(LEASE_NAME).map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
         join_all(secrets),
         join_all(configurations),
         join_all(networks),
-        list_metadata(&definitions),
-        list(&pools),
-        list_metadata(&machine_configs),
+        list(client, &definitions).map(Readable::from),
+        list(client, &pools).map(Readable::from),
+        list(client, &machine_configs).map(Readable::from),
         held_nodes::read(cluster),
     );
     let now = Timestamp::now();
@@ -187,37 +186,53 @@ async fn read_logs(
     join_all(logs).await.into_iter().collect()
 }
 
-async fn get_own<K>(cluster: &ConnectedCluster, name: &str) -> Readable<Option<K>>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
-        + Clone
-        + Debug
-        + DeserializeOwned,
-{
-    let api: Api<K> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
-    read_named_part(api.get_opt(name)).await
-}
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+    use serde_json::json;
 
-async fn list_own<K>(cluster: &ConnectedCluster) -> Readable<Vec<K>>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
-        + Clone
-        + Debug
-        + DeserializeOwned,
-{
-    list(&Api::namespaced(cluster.client.clone(), &cluster.namespace)).await
-}
+    use super::*;
+    use crate::{
+        cli::readable::UNKNOWN_KIND, k8s::fake_api::FakeApi, network_definition::OWNER_ANNOTATION,
+    };
 
-async fn list<K: Clone + Debug + DeserializeOwned>(api: &Api<K>) -> Readable<Vec<K>> {
-    let params = ListParams::default();
-    read_named_part(api.list(&params))
-        .await
-        .map(|list| list.items)
-}
+    async fn read(api: &FakeApi) -> StatusObjects {
+        #[derive(Parser)]
+        struct Defaults {
+            #[command(flatten)]
+            names: SecretNames,
+        }
+        let cluster = ConnectedCluster {
+            client: api.client(),
+            namespace: "sriov".to_owned(),
+        };
+        Box::pin(gather(&cluster, &Defaults::parse_from(["status"]).names)).await
+    }
 
-async fn list_metadata(api: &Api<DynamicObject>) -> Readable<Vec<Metadata>> {
-    let params = ListParams::default();
-    read_named_part(api.list_metadata(&params))
-        .await
-        .map(|list| list.items)
+    #[tokio::test]
+    async fn a_missing_crd_differs_from_a_missing_config() {
+        let api = FakeApi::default();
+        assert!(matches!(read(&api).await.config, Readable::Read(None)));
+        api.set_unknown("sriovnetwork.openshift.io", true);
+        let config = read(&api).await.config;
+        assert!(
+            matches!(config, Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND)
+        );
+    }
+
+    #[tokio::test]
+    async fn large_objects_of_users_do_not_stay_in_memory() {
+        let (api, large) = (FakeApi::default(), "x".repeat(100_000));
+        let metadata = json!({"name": "large", "namespace": "tenant", "annotations": {OWNER_ANNOTATION: large}});
+        let spec = json!({"resourceName": large, "ipam": large});
+        for path in [
+            "/apis/sriovnetwork.openshift.io/v1/sriovnetworks",
+            "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions",
+        ] {
+            api.put(path, json!({"metadata": metadata, "spec": spec}));
+        }
+        let kept = format!("{:?}", read(&api).await);
+        assert_eq!(kept.matches("large\"").count(), 2, "{kept}");
+        assert!(kept.len() < 10_000, "{} bytes", kept.len());
+    }
 }

@@ -2,14 +2,72 @@
 
 use std::collections::BTreeMap;
 
-use kube::{ResourceExt, api::DynamicObject};
-use serde::Serialize;
+use kube::{
+    ResourceExt,
+    api::{DynamicObject, PartialObjectMeta},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use super::gather::Metadata;
 use crate::{
     cli::readable::Readable,
     network_definition::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
+    text::shorten,
 };
+
+/// The longest text that is kept of an object, in bytes. Users can store a megabyte in each object.
+const MAX_TEXT: usize = 1024;
+
+/// The parts of a network that the report shows.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "DynamicObject")]
+pub(crate) struct ListedNetwork {
+    namespace: String,
+    name: String,
+    resource_name: String,
+    network_namespace: String,
+    ready: String,
+    message: String,
+}
+
+impl From<DynamicObject> for ListedNetwork {
+    fn from(object: DynamicObject) -> Self {
+        let text =
+            |value: &Value| shorten(value.as_str().unwrap_or_default(), MAX_TEXT).into_owned();
+        let (spec, conditions) = (&object.data["spec"], &object.data["status"]["conditions"]);
+        let mut conditions = conditions.as_array().into_iter().flatten();
+        let ready = conditions.find(|condition| condition["type"] == "Ready");
+        let ready = ready.unwrap_or(&Value::Null);
+        Self {
+            namespace: object.namespace().unwrap_or_default(),
+            name: object.name_any(),
+            resource_name: text(&spec["resourceName"]),
+            network_namespace: text(&spec["networkNamespace"]),
+            ready: text(&ready["status"]),
+            message: text(&ready["message"]),
+        }
+    }
+}
+
+/// The parts of a NetworkAttachmentDefinition that the report needs.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "PartialObjectMeta")]
+pub(crate) struct ListedNad {
+    /// `namespace/name`.
+    key: String,
+    /// The annotation that names its network.
+    owner: Option<String>,
+}
+
+impl From<PartialObjectMeta> for ListedNad {
+    fn from(nad: PartialObjectMeta) -> Self {
+        let owner = nad.annotations().get(OWNER_ANNOTATION);
+        Self {
+            key: format!("{}/{}", nad.namespace().unwrap_or_default(), nad.name_any()),
+            owner: owner.map(|owner| shorten(owner, MAX_TEXT).into_owned()),
+        }
+    }
+}
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -31,8 +89,8 @@ pub(crate) struct NetworkStatus {
 
 /// Returns the networks of all kinds.
 pub(crate) fn all(
-    read: &BTreeMap<NetworkKind, Readable<Vec<DynamicObject>>>,
-    definitions: &Readable<Vec<Metadata>>,
+    read: &BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
+    definitions: &Readable<Vec<ListedNad>>,
 ) -> Readable<Vec<NetworkStatus>> {
     let mut networks = Vec::new();
     for (kind, part) in read {
@@ -49,40 +107,26 @@ pub(crate) fn all(
 
 fn network(
     kind: NetworkKind,
-    object: &DynamicObject,
-    definitions: &Readable<Vec<Metadata>>,
+    network: &ListedNetwork,
+    definitions: &Readable<Vec<ListedNad>>,
 ) -> NetworkStatus {
     let own = NetworkRef {
         kind,
-        namespace: object.namespace().unwrap_or_default(),
-        name: object.name_any(),
+        namespace: network.namespace.clone(),
+        name: network.name.clone(),
     };
-    let spec = &object.data["spec"];
-    let text = |field: &str| spec[field].as_str().unwrap_or_default().to_owned();
-    let target = Some(text("networkNamespace")).filter(|target| !target.is_empty());
-    let conditions = object.data["status"]["conditions"].as_array();
-    let ready = conditions
-        .into_iter()
-        .flatten()
-        .find(|condition| condition["type"] == "Ready");
-    let of_ready = |field: &str| {
-        let text = ready.and_then(|ready| ready[field].as_str());
-        text.unwrap_or_default().to_owned()
-    };
-    let owner = own.to_string();
-    let is_own =
-        |definition: &&Metadata| definition.annotations().get(OWNER_ANNOTATION) == Some(&owner);
+    let owner = Some(own.to_string());
+    let target = Some(&network.network_namespace).filter(|target| !target.is_empty());
     NetworkStatus {
         kind: kind.as_str(),
-        resource_name: text("resourceName"),
-        network_namespace: target.unwrap_or_else(|| own.namespace.clone()),
-        definitions: definitions.as_ref().map(|definitions| {
-            let own = definitions.iter().filter(is_own);
-            own.map(|one| format!("{}/{}", one.namespace().unwrap_or_default(), one.name_any()))
-                .collect()
+        resource_name: network.resource_name.clone(),
+        network_namespace: target.unwrap_or(&own.namespace).clone(),
+        definitions: definitions.as_ref().map(|nads| {
+            let own = nads.iter().filter(|nad| nad.owner == owner);
+            own.map(|nad| nad.key.clone()).collect()
         }),
-        ready: of_ready("status"),
-        message: of_ready("message"),
+        ready: network.ready.clone(),
+        message: network.message.clone(),
         namespace: own.namespace,
         name: own.name,
     }

@@ -2,50 +2,38 @@
 
 use anyhow::{Result, bail};
 use jiff::Timestamp;
-use kube::api::ListParams;
+use k8s_openapi::api::core::v1::{Event, Node, Pod};
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
+    api::SriovNetworkNodePolicy,
     cli::{
         config_daemon::{log::DaemonLog, progress::DaemonProgress},
         explain::reader::FactReader,
         held_nodes,
         readable::Readable,
     },
-    k8s::pod::find_pod,
+    k8s::{collection::Collection, pod::find_pod},
     render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
 };
 
 impl NodeFacts {
     /// Reads the facts. Fails if the node does not exist.
     pub(crate) async fn read(reader: &FactReader<'_>, name: &str) -> Result<Self> {
-        let (nodes, states, policies) = (
-            reader.all(),
-            reader.namespaced_api(),
-            reader.namespaced_api(),
-        );
-        let (daemon_sets, config_maps, pods, events) = (
-            reader.namespaced_api(),
-            reader.namespaced_api(),
-            reader.namespaced_api(),
-            reader.namespaced_api(),
-        );
-        let placed = ListParams::default().fields(&format!("spec.nodeName={name}"));
+        let cluster = reader.cluster;
+        let (nodes, pods) = (Collection::of::<Node>(None), cluster.collection::<Pod>());
         let daemons = format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})");
-        let unplaced = ListParams::default()
-            .fields("spec.nodeName=")
-            .labels(&daemons);
         let about = format!("involvedObject.kind=SriovNetworkNodeState,involvedObject.name={name}");
         let (node, state, policies, daemon_set, plugin_config, placed, unplaced, events, held) = tokio::join!(
             reader.get(&nodes, name),
-            reader.get(&states, name),
-            reader.list(&policies, ListParams::default()),
-            reader.get(&daemon_sets, CONFIG_DAEMON),
-            reader.get(&config_maps, DEVICE_PLUGIN_CONFIG.name),
-            reader.list(&pods, placed),
-            reader.list(&pods, unplaced),
-            reader.list(&events, ListParams::default().fields(&about)),
-            held_nodes::read(reader.cluster),
+            reader.get_own(name),
+            reader.list(cluster.collection::<SriovNetworkNodePolicy>()),
+            reader.get_own(CONFIG_DAEMON),
+            reader.get_own(DEVICE_PLUGIN_CONFIG.name),
+            reader.list(pods.clone().with_field("spec.nodeName", name)),
+            reader.list(pods.with_field("spec.nodeName", "").selected_by(daemons)),
+            reader.list(cluster.collection::<Event>().with_fields(about)),
+            held_nodes::read(cluster),
         );
         if let Readable::Read(None) = node {
             bail!("there is no node {name}. To see all nodes: kubectl get nodes");

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
-use kube::{Api, api::ListParams};
+use kube::api::PartialObjectMeta;
 
 use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
-    api::DEFAULT_CONFIG_NAME,
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy},
     certs::published::WebhookConfiguration,
     cli::{
         check::operator_settings,
@@ -20,42 +20,35 @@ use crate::{
         readable::Readable,
     },
     inject::Nad,
-    k8s::apply::Kind,
+    k8s::{apply::Kind, collection::Collection},
     settings::{GivenSettings, InjectorSettings},
 };
 
 /// The most different networks that are read.
 const MAX_NETWORKS: usize = 20;
-/// The number of nodes in one page of a list, and the most pages that are read.
-const NODES_PER_PAGE: u32 = 250;
-const MAX_PAGES: usize = 40;
 /// The most nodes whose pods are read.
 const MAX_EXAMINED: usize = 10;
 
 impl PodFacts {
     /// Reads the facts. Fails if the pod does not exist, or if the user may not read it.
     pub(crate) async fn read(reader: &FactReader<'_>, namespace: &str, name: &str) -> Result<Self> {
-        let pods: Api<Pod> = Api::namespaced(reader.cluster.client.clone(), namespace);
-        let pod = match reader.get(&pods, name).await {
+        let pods = Collection::of::<Pod>(Some(namespace));
+        let pod: Pod = match reader.get(&pods, name).await {
             Readable::Read(Some(pod)) => pod,
             Readable::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
             Readable::Unreadable { unreadable } => bail!("{unreadable}"),
         };
         let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
         let settings = settings.admission.injector;
-        let (configs, webhooks, policies) = (
-            reader.namespaced_api(),
-            reader.all(),
-            reader.namespaced_api(),
-        );
-        let events: Api<Event> = Api::namespaced(reader.cluster.client.clone(), namespace);
+        let injector = WebhookConfiguration::Injector;
+        let webhooks = Collection::new(injector.kind().path(""));
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
-        let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
+        let events = Collection::of::<Event>(Some(namespace)).with_field("involvedObject.uid", uid);
         let (events, config, injector, policies, networks, nodes) = tokio::join!(
-            reader.list(&events, about),
-            reader.get(&configs, DEFAULT_CONFIG_NAME),
-            reader.get(&webhooks, WebhookConfiguration::Injector.name()),
-            reader.list(&policies, ListParams::default()),
+            reader.list(events),
+            reader.get_own(DEFAULT_CONFIG_NAME),
+            reader.get(&webhooks, injector.name()),
+            reader.list(reader.cluster.collection::<SriovNetworkNodePolicy>()),
             read_networks(reader, &pod, &settings),
             read_nodes(reader, &pod),
         );
@@ -116,10 +109,8 @@ async fn read_nad(
     name: &str,
     injector: &InjectorSettings,
 ) -> Readable<Option<Nad>> {
-    let kind = Kind::NETWORK_ATTACHMENT_DEFINITION;
-    let nads = kind.api(&reader.cluster.client, namespace);
-    let right = format!("get {} in namespace {namespace}", kind.plural);
-    let nad = reader.read(&right, nads.get_metadata_opt(name)).await;
+    let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace)).metadata_only();
+    let nad = reader.get::<PartialObjectMeta>(&nads, name).await;
     nad.map(|nad| {
         let annotations = nad?.metadata.annotations.unwrap_or_default();
         let annotation = |key: &str| annotations.get(key).map(String::as_str);
@@ -134,39 +125,29 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<Offering
     if requested.is_empty() || spec.is_some_and(|spec| spec.node_name.is_some()) {
         return Readable::Read(Vec::new());
     }
-    let nodes: Api<Node> = reader.all();
     let mut found: Vec<OfferingNode> = Vec::new();
-    let mut params = ListParams::default().limit(NODES_PER_PAGE);
-    for _ in 0..MAX_PAGES {
-        let page = match reader.read("list nodes", nodes.list(&params)).await {
-            Readable::Read(page) => page,
-            Readable::Unreadable { unreadable } => return Readable::Unreadable { unreadable },
-        };
-        let offering = page.items.iter();
-        found.extend(offering.filter_map(|node| OfferingNode::new(node, &requested)));
-        params.continue_token = page.metadata.continue_.filter(|next| !next.is_empty());
-        if params.continue_token.is_none() {
-            break;
-        }
-    }
+    let add = |node: Node| found.extend(OfferingNode::new(&node, &requested));
+    let listed = reader.for_each(&Collection::of::<Node>(None), add).await;
     let examined = found.iter_mut().filter(|node| node.can_run(pod));
     let examined = examined.take(MAX_EXAMINED).map(|node| async move {
         node.used = used_devices(reader, &node.name).await;
     });
     join_all(examined).await;
-    Readable::Read(found)
+    listed.map(|()| found)
 }
 
 /// Returns the devices that the pods of a node use.
 async fn used_devices(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
     let fields = format!("spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed");
-    let params = ListParams::default().fields(&fields);
-    let Readable::Read(pods) = reader.list(&reader.all::<Pod>(), params).await else {
-        return None;
-    };
+    let pods = Collection::of::<Pod>(None)
+        .with_fields(fields)
+        .in_small_pages();
     let mut used = DeviceCounts::new();
-    for (name, count) in pods.iter().flat_map(requested_devices) {
-        *used.entry(name).or_default() += count;
-    }
+    let add = |pod: Pod| {
+        for (name, count) in requested_devices(&pod) {
+            *used.entry(name).or_default() += count;
+        }
+    };
+    reader.for_each(&pods, add).await.read()?;
     Some(used)
 }
