@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use tracing::{Instrument, info_span};
 
 use super::{
-    ConfigController, ConfigKey, finalizer, key::add_all, owner_reference, report::KeyReport,
+    ConfigController, ConfigKey, finalizer, key::add_all, owner_of_secrets, report::KeyReport,
     teardown,
 };
 use crate::{
@@ -119,7 +119,7 @@ impl ConfigController {
         let mut issued = self
             .certificates
             .reconcile(
-                &owner_reference(config),
+                &owner_of_secrets(config),
                 &self.context.published,
                 features.is_enabled(Feature::MetricsExporter),
                 Timestamp::now(),

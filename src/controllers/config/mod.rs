@@ -249,7 +249,8 @@ fn watched_objects(settings: &Settings) -> Vec<ObjectRef> {
         .collect()
 }
 
-fn owner_reference(config: &SriovOperatorConfig) -> OwnerReference {
+/// Returns the owner reference of the Secrets. Unlike that of other objects, it does not block the deletion of the config.
+fn owner_of_secrets(config: &SriovOperatorConfig) -> OwnerReference {
     config.controller_owner_ref(&()).unwrap_or_default()
 }
 

@@ -2,7 +2,9 @@
 
 use tracing::{info, warn};
 
-use super::{ConfigController, ConfigKey, finalizer, owner_reference, report::KeyReport, teardown};
+use super::{
+    ConfigController, ConfigKey, finalizer, owner_of_secrets, report::KeyReport, teardown,
+};
 use crate::{
     api::SriovOperatorConfig,
     controllers::Error,
@@ -39,7 +41,7 @@ impl ConfigController {
                 // Without a config, Kubernetes deletes the Secrets, because the config owned them.
                 if let Some(config) = config {
                     self.certificates
-                        .remove(&owner_reference(config), &mut report)
+                        .remove(&owner_of_secrets(config), &mut report)
                         .await;
                 }
                 ConfigKey::Config
