@@ -74,10 +74,14 @@ impl Cleaner {
             match self.remove_from(&api, &what, object, finalizer).await {
                 Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
-                // Otherwise, a user could make each uninstallation fail.
-                Err(error) if error.is_conflict() && namespace != self.namespace => {
+                // Otherwise, a user who keeps changing a large object could make each uninstallation fail.
+                Err(error)
+                    if namespace != self.namespace
+                        && (error.is_conflict() || error.is_result_unknown()) =>
+                {
                     output::print_to_stderr(format_args!(
-                        "warning: {what} keeps finalizer {finalizer}, because somebody keeps changing its finalizers"
+                        "warning: {what} keeps finalizer {finalizer}: {}",
+                        error.message()
                     ));
                 }
                 Err(error) => self.problems.push(error.into()),
@@ -147,7 +151,7 @@ mod tests {
     use crate::k8s::fake_api::FakeApi;
 
     #[tokio::test]
-    async fn a_user_who_keeps_changing_finalizers_does_not_fail_the_cleanup() {
+    async fn a_user_who_keeps_changing_a_network_does_not_fail_the_cleanup() {
         let api = FakeApi::default();
         for namespace in ["sriov", "tenant"] {
             let metadata = json!({"name": namespace, "namespace": namespace, "finalizers": [NETWORK_FINALIZER]});
@@ -158,16 +162,22 @@ mod tests {
                 );
             }
         }
-        api.fail("PATCH", Some(StatusCode::CONFLICT));
-        let mut cleaner = Cleaner::new(api.client(), "sriov".into(), Vec::new(), false);
-        cleaner
-            .remove_finalizer::<SriovNetwork>(NETWORK_FINALIZER)
-            .await;
-        assert_eq!(api.requests("PATCH").len(), 2 * ATTEMPTS);
-        let problems = cleaner.problems;
-        assert!(
-            problems.len() == 1 && problems[0].text.contains("sriov/sriov"),
-            "{problems:?}"
-        );
+        for (status, attempts) in [
+            (StatusCode::CONFLICT, ATTEMPTS),
+            (StatusCode::GATEWAY_TIMEOUT, 1),
+        ] {
+            let before = api.requests("PATCH").len();
+            api.fail("PATCH", Some(status));
+            let mut cleaner = Cleaner::new(api.client(), "sriov".into(), Vec::new(), false);
+            cleaner
+                .remove_finalizer::<SriovNetwork>(NETWORK_FINALIZER)
+                .await;
+            assert_eq!(api.requests("PATCH").len() - before, 2 * attempts);
+            let problems = cleaner.problems;
+            assert!(
+                problems.len() == 1 && problems[0].text.contains("sriov/sriov"),
+                "{problems:?}"
+            );
+        }
     }
 }
