@@ -214,13 +214,13 @@ fn follow_policies(
             return;
         };
         cluster.write().set_policy(name, policy.parsed.clone());
+        // A new status says nothing about an admitted policy. It can belong to a deleted policy with the same name and spec.
+        if !change.has_changed(|policy| &policy.parsed) {
+            return;
+        }
         match &policy.parsed {
             Ok(policy) => recent.forget_if_cached(policy),
-            // The operator itself changes the status of the policy.
-            Err(malformed) if change.has_changed(|policy| policy.parsed.as_ref().err()) => {
-                cache.report_ignored(change.key, &malformed.to_string());
-            }
-            Err(_) => {}
+            Err(malformed) => cache.report_ignored(change.key, &malformed.to_string()),
         }
     })
 }

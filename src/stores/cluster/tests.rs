@@ -225,6 +225,26 @@ async fn a_deleted_policy_conflicts_with_no_other() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn late_events_of_a_deleted_policy_do_not_hide_its_successor() {
+    let api = world();
+    let mut first = policy("a", "ens1f0#0-3");
+    api.put(&policies(), first.clone());
+    let world = World::start(api).await;
+    assert!(world.is_allowed(&first).await);
+    first["status"] = json!({ "conditions": [] });
+    world.api.put(&policies(), first);
+    world.api.delete(&policies(), "a");
+    sleep(Duration::from_millis(10)).await;
+    let second = policy("b", "ens1f0#0-3");
+    let subject = ValidationSubject::new(ResourceKind::NodePolicy, &second, None);
+    let decision = world.stores.validate(&subject, &rules(), true, false);
+    assert!(
+        matches!(decision, Ok(None)),
+        "the review must wait for a list"
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_dry_run_leaves_no_trace() {
     let world = World::start(world()).await;
     let decision = world.review(&policy("a", "ens1f0"), true).await.unwrap();
