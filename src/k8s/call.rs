@@ -2,18 +2,24 @@
 //!
 //! ```text
 //! let node = call("read", "Node a", nodes.get("a")).await?;                 // at most CALL_TIMEOUT
-//! let was_missing = found(call("delete", &name, api.delete(name, &with_uid(uid))).await)?.is_none();
+//! let deletion = call("delete", "Node a", delete(&nodes, "a", &with_uid(uid))).await?;
 //! ```
 //!
 //! Decide by the predicates of [`CallError`], such as [`CallError::is_conflict`], and never by its message. A controller
 //! that can have hundreds of calls at once sends them through [`CallSlots`].
 
-use std::{fmt::Display, sync::Arc, time::Duration};
+use std::{
+    fmt::{Debug, Display},
+    sync::Arc,
+    time::Duration,
+};
 
 use kube::{
+    Api, Resource, ResourceExt,
     api::{DeleteParams, Preconditions},
     core::Status,
 };
+use serde::de::DeserializeOwned;
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::text::{error_chain, one_line};
@@ -217,6 +223,35 @@ pub fn with_uid(uid: &str) -> DeleteParams {
     DeleteParams::default().preconditions(Preconditions {
         uid: Some(uid.to_owned()),
         resource_version: None,
+    })
+}
+
+/// The state of an object after the request to delete it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Deletion {
+    /// The object does not exist. Record this in its cache, because the watch can show the deletion much later.
+    Finished,
+    /// A finalizer keeps the object.
+    Delayed,
+}
+
+/// Returns the request that deletes an object of a kind without a grace period. A missing object is no error.
+pub async fn delete<K>(
+    api: &Api<K>,
+    name: &str,
+    params: &DeleteParams,
+) -> Result<Deletion, kube::Error>
+where
+    K: Resource + Clone + Debug + DeserializeOwned,
+{
+    let object = match api.delete(name, params).await {
+        Err(kube::Error::Api(status)) if status.reason == "NotFound" => None,
+        answer => answer?.left(),
+    };
+    // The API server returns some objects even if they do not exist any more.
+    Ok(match object {
+        Some(object) if !object.finalizers().is_empty() => Deletion::Delayed,
+        _ => Deletion::Finished,
     })
 }
 

@@ -9,6 +9,7 @@ use super::{
     FINALIZER, has_no_nad, has_own_nad, in_operator_namespace, installed, is_deleted,
     is_provisioned, namespace, network, owner, scene,
 };
+use crate::support::gateway::Trouble;
 use crate::support::kinds::{CONFIG, NAD, NETWORK};
 use crate::support::scene::Scene;
 use crate::support::wait::{eventually, throughout};
@@ -154,4 +155,24 @@ async fn without_the_operator_networks_can_be_deleted() -> Result<()> {
     })
     .await?;
     super::stays(admin, &in_operator_namespace("net"), &definition).await
+}
+
+#[tokio::test]
+async fn a_network_returns_to_its_namespace_although_the_watch_hangs() -> Result<()> {
+    let mut scene = installed(Scene::installed().await?, &["a"]).await?;
+    let gateway = scene.cluster.gateway(21).await?;
+    scene.operator.reach(&gateway.url())?;
+    scene.operator.start()?;
+    let admin = scene.admin();
+    admin.create(&network(NETWORK, "net", "a")).await?;
+    is_provisioned(admin, NETWORK, "net").await?;
+
+    gateway.make(Trouble::StaleWatch(&["network-attachment-definitions"]));
+    let to = |target: &str| json!({ "spec": { "networkNamespace": target } });
+    admin.merge(NETWORK, "net", &to("typo")).await?;
+    has_no_nad(admin, "a/net").await?;
+    admin.merge(NETWORK, "net", &to("a")).await?;
+    has_own_nad(admin, "a/net", &owner(NETWORK, NAMESPACE, "net"))
+        .await
+        .map(drop)
 }

@@ -40,6 +40,7 @@ use crate::{
     k8s::{
         apply::{FinalizerChange, RepairReason},
         cache::Cached,
+        call::Deletion,
         events::{Events, Reason},
     },
     network_definition::{NetworkRef, NetworkSettings, WantedNad},
@@ -209,12 +210,17 @@ impl NetworkController {
         let mut result = Ok(());
         for stale in stale {
             let deleted = self.writer.delete(&network.name, stale).await;
+            if let Ok(Deletion::Finished) = deleted {
+                self.caches
+                    .nads
+                    .record_deletion(&stale.namespace, &network.name, &stale.uid);
+            }
             if deleted.is_ok() {
                 // If the network returns to this namespace, the missing object does not count as drift.
                 self.drift.forget(network);
                 info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
             }
-            result = result.and(deleted);
+            result = result.and(deleted.map(drop));
         }
         result
     }

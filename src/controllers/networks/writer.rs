@@ -19,7 +19,7 @@ use crate::{
             patch_params, post_params,
         },
         cache::Cached,
-        call::{call, found, with_uid},
+        call::{Deletion, call, delete, found, with_uid},
     },
     network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkRef, WantedNad},
     stores::StoredNad,
@@ -88,11 +88,11 @@ impl NetworkWriter {
     }
 
     /// Deletes the `NetworkAttachmentDefinition`, unless it is deleted already.
-    pub(crate) async fn delete(&self, name: &str, stale: &StaleNad) -> Result<(), Error> {
+    pub(crate) async fn delete(&self, name: &str, stale: &StaleNad) -> Result<Deletion, Error> {
         let api = self.nads(&stale.namespace);
         let object = described(&stale.namespace, name);
         let params = with_uid(&stale.uid);
-        found(call("delete", &object, api.delete(name, &params)).await).map(drop)
+        call("delete", &object, delete(&api, name, &params)).await
     }
 
     /// Returns whether the API server says that the network does not exist. An unknown kind is an error.

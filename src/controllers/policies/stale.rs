@@ -7,6 +7,7 @@ use jiff::Timestamp;
 
 use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::{
+    k8s::call::Deletion,
     stores::{Cached, NodeStateSummary},
     time::{after, span},
 };
@@ -62,7 +63,7 @@ impl PolicyController {
             self.stale_after,
         ) {
             StaleStep::Delete => {
-                if self.writer.delete_state(name, state).await? {
+                if self.writer.delete_state(name, state).await? == Deletion::Finished {
                     self.states
                         .record_deletion(&self.namespace, name, &state.uid);
                 }

@@ -18,7 +18,7 @@ use crate::{
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{CallSlots, found, with_uid},
+        call::{CallSlots, Deletion, delete, found, with_uid},
         collection::Collection,
     },
     render::DEVICE_PLUGIN,
@@ -177,21 +177,19 @@ impl NodeWriter {
             .metadata)
     }
 
-    /// Deletes a node state, unless it has changed. Returns whether it is deleted already, and not delayed by a finalizer.
+    /// Deletes a node state, unless it has changed.
     pub(crate) async fn delete_state(
         &self,
         node: &str,
         state: &Cached<NodeStateSummary>,
-    ) -> Result<bool, Error> {
+    ) -> Result<Deletion, Error> {
         info!(node, "deleting the node state");
         let params = DeleteParams::default().preconditions(Preconditions {
             uid: Some(state.uid.to_string()),
             resource_version: Some(state.version.to_string()),
         });
-        let deleted = self.states.delete(node, &params);
-        let deleted = found(self.slots.call("delete", state_of(node), deleted).await)?;
-        // If a finalizer delays the deletion, the API server returns the object.
-        Ok(deleted.is_none_or(|answer| answer.is_right()))
+        let request = delete(&self.states, node, &params);
+        self.slots.call("delete", state_of(node), request).await
     }
 
     /// Sets or removes the label of a Node.

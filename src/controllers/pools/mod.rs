@@ -30,6 +30,7 @@ use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig},
     k8s::{
         apply::{FieldManagerConflict, FinalizerChange, LiveObject, RepairReason},
+        call::Deletion,
         events::{Events, Reason},
     },
     machine_config::{
@@ -205,11 +206,14 @@ impl PoolController {
             }
         }
         for name in &plan.delete {
-            let live = openshift.and_then(|openshift| openshift.machine_configs.get("", name));
-            let Some(live) = live else {
+            let cache = openshift.map(|openshift| &openshift.machine_configs);
+            let Some((cache, live)) = cache.and_then(|cache| Some((cache, cache.get("", name)?)))
+            else {
                 continue;
             };
-            self.writer.delete(name, &live.uid).await?;
+            if self.writer.delete(name, &live.uid).await? == Deletion::Finished {
+                cache.record_deletion("", name, &live.uid);
+            }
             if let Some(machine_pool) = machine_pool_of(name) {
                 self.drift.forget(&machine_pool.to_owned());
             }

@@ -13,7 +13,7 @@ use crate::{
     },
     k8s::{
         apply::{FIELD_MANAGER, FinalizerChange, Finalizers, Kind},
-        call::{call, found, with_uid},
+        call::{Deletion, call, delete, found, with_uid},
     },
     machine_config::{is_current, machine_config, machine_config_name, machine_pool_of},
     stores::{Cached, StoredPool},
@@ -58,9 +58,9 @@ impl PoolWriter {
     }
 
     /// Deletes the MachineConfig with this uid.
-    pub(crate) async fn delete(&self, name: &str, uid: &str) -> Result<(), Error> {
+    pub(crate) async fn delete(&self, name: &str, uid: &str) -> Result<Deletion, Error> {
         let (api, params) = (self.machine_configs(), with_uid(uid));
-        found(call("delete", described(name), api.delete(name, &params)).await).map(drop)
+        call("delete", described(name), delete(&api, name, &params)).await
     }
 
     /// Adds or removes the finalizer of a pool. Returns the pool, unless there is nothing to do or it does not exist.

@@ -15,7 +15,11 @@ use super::{
         AdoptedFields, Installation, ObjectOwner, adoption, full_adoption, last_other_manager,
     },
 };
-use crate::k8s::{cache::Subscription, call::CallError, reflectors::Reflectors};
+use crate::k8s::{
+    cache::Subscription,
+    call::{CallError, Deletion},
+    reflectors::Reflectors,
+};
 
 /// The result of an apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -320,7 +324,7 @@ impl Applier {
             return Ok(false);
         }
         let is_terminating = live.metadata.deletion_timestamp.is_some();
-        if !is_terminating && self.calls.delete(object, uid(&live)).await? {
+        if !is_terminating && self.calls.delete(object, uid(&live)).await? == Deletion::Finished {
             self.known.record_deletion(object, uid(&live));
             debug!(%object, "deleted");
         } else {

@@ -1,14 +1,14 @@
 //! The requests of the applier.
 
 use kube::{
-    Api, Client, ResourceExt,
+    Api, Client,
     api::{DynamicObject, Patch, PatchParams, PostParams},
 };
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{Error, FIELD_MANAGER, INITIAL_FIELD_MANAGER, ObjectRef, patch_params};
-use crate::k8s::call::{self, CallError, with_uid};
+use crate::k8s::call::{self, CallError, Deletion, with_uid};
 
 /// Sends requests about objects of the cluster and of one namespace.
 pub(super) struct ApplierCalls {
@@ -88,15 +88,10 @@ impl ApplierCalls {
         call_for_object(verb, object, api.patch(&object.name, params, patch)).await
     }
 
-    /// Deletes the object with this uid. Returns false if a finalizer delays its end.
-    pub(super) async fn delete(&self, object: &ObjectRef, uid: &str) -> Result<bool, Error> {
+    /// Deletes the object with this uid.
+    pub(super) async fn delete(&self, object: &ObjectRef, uid: &str) -> Result<Deletion, Error> {
         let (api, params) = (self.api(object), with_uid(uid));
-        match call_for_object("delete", object, api.delete(&object.name, &params)).await {
-            // The API server returns some objects even if they do not exist any more.
-            Ok(answer) => Ok(answer.left().is_none_or(|it| it.finalizers().is_empty())),
-            Err(Error::Call(error)) if error.is_not_found() => Ok(true),
-            Err(error) => Err(error),
-        }
+        call_for_object("delete", object, call::delete(&api, &object.name, &params)).await
     }
 
     fn api(&self, object: &ObjectRef) -> Api<DynamicObject> {
