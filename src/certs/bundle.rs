@@ -85,26 +85,26 @@ impl Bundle {
 
     /// Adds a certificate, unless the bundle contains it.
     pub fn insert(&mut self, certificate: Certificate) {
-        if !self.contains(&certificate) {
+        if !self.has_certificate(&certificate) {
             self.0.push(certificate);
         }
     }
 
-    pub fn contains(&self, certificate: &Certificate) -> bool {
+    pub fn has_certificate(&self, certificate: &Certificate) -> bool {
         self.0.contains(certificate)
     }
 
     /// The certificates that both bundles contain.
     #[must_use]
     pub fn intersection(&self, other: &Self) -> Self {
-        let common = self.0.iter().filter(|one| other.contains(one));
+        let common = self.0.iter().filter(|one| other.has_certificate(one));
         Self(common.cloned().collect())
     }
 
     /// The certificates that `other` does not contain.
     #[must_use]
     pub fn without(&self, other: &Self) -> Self {
-        let rest = self.0.iter().filter(|one| !other.contains(one));
+        let rest = self.0.iter().filter(|one| !other.has_certificate(one));
         Self(rest.cloned().collect())
     }
 
@@ -117,7 +117,10 @@ impl Bundle {
 
     /// Returns whether the bundle contains every certificate of `other`.
     pub fn has_all(&self, other: &Self) -> bool {
-        other.0.iter().all(|certificate| self.contains(certificate))
+        other
+            .0
+            .iter()
+            .all(|certificate| self.has_certificate(certificate))
     }
 
     pub fn certificates(&self) -> &[Certificate] {

@@ -174,7 +174,7 @@ mod tests {
         assert!(ca.certificate().can_sign() && ca.certificate().is_ca());
         assert!(!issued.can_sign() && issued.can_serve_tls());
         assert_eq!(issued.issuer_common_name(), "sriov-operator-ca");
-        assert!(issued.validity().contains(now()) && !issued.validity().contains(*LATER));
+        assert!(issued.validity().is_valid_at(now()) && !issued.validity().is_valid_at(*LATER));
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub struct Validity {
 
 impl Validity {
     /// Returns whether the certificate is valid at `now`.
-    pub fn contains(&self, now: Timestamp) -> bool {
+    pub fn is_valid_at(&self, now: Timestamp) -> bool {
         self.not_before <= now && now <= self.not_after
     }
 
@@ -82,10 +82,10 @@ mod tests {
     #[test]
     fn both_ends_belong_to_the_validity_and_nothing_beyond() {
         let validity = issued(1_000, 10);
-        assert!(validity.contains(at(700)));
-        assert!(validity.contains(at(1_010)));
-        assert!(!validity.contains(at(699)));
-        assert!(!validity.contains(after(at(1_010), Duration::from_millis(1))));
+        assert!(validity.is_valid_at(at(700)));
+        assert!(validity.is_valid_at(at(1_010)));
+        assert!(!validity.is_valid_at(at(699)));
+        assert!(!validity.is_valid_at(after(at(1_010), Duration::from_millis(1))));
     }
 
     #[test]

@@ -21,7 +21,7 @@ use crate::{
     node_state::hash_spec,
     rollout_hold::{
         CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState,
-        decide, needs_drain, rollout_settings,
+        decide, is_drain_needed, rollout_settings,
     },
     rollout_status::ProgressTimeout,
     settings::GivenSettings,
@@ -40,7 +40,7 @@ pub(crate) struct HeldGroup {
 }
 
 impl HeldGroup {
-    pub(crate) fn contains(&self, node: &str) -> bool {
+    pub(crate) fn has_node(&self, node: &str) -> bool {
         self.nodes
             .binary_search_by(|held| (**held).cmp(node))
             .is_ok()
@@ -133,7 +133,8 @@ fn pending_change(
     let reported = state.reported(name);
     Some(PendingChange {
         has_new_spec: true,
-        needs_drain: reported.map(|reported| needs_drain(reported, stored, &plan.spec, settings)),
+        needs_drain: reported
+            .map(|reported| is_drain_needed(reported, stored, &plan.spec, settings)),
     })
 }
 

@@ -64,7 +64,7 @@ impl ParsedLabelSelector {
     }
 
     /// Returns true if an object meets the requirements. `label` returns the value of a label of the object.
-    pub fn matches<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
+    pub fn is_match<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
         self.0.iter().all(|requirement| {
             let value = label(&requirement.key);
             let is_listed = value.is_some_and(|value| {
@@ -172,12 +172,12 @@ mod tests {
             (one("role", "DoesNotExist", json!([])), false),
         ] {
             let parsed = parse(selector.clone()).unwrap();
-            assert_eq!(parsed.matches(labels), expected, "{selector}");
+            assert_eq!(parsed.is_match(labels), expected, "{selector}");
         }
         assert!(
             ParsedLabelSelector::parse("", None)
                 .unwrap()
-                .matches(|_| None)
+                .is_match(|_| None)
         );
     }
 

@@ -64,7 +64,7 @@ pub struct NodeSelection(Vec<Label>);
 
 impl NodeSelection {
     /// Returns true if the selector selects the node.
-    pub fn selects(&self, node: &Node) -> bool {
+    pub fn is_match(&self, node: &Node) -> bool {
         #[cfg(test)]
         work::count();
         self.0.iter().all(|label| node.has_label(label))
@@ -170,7 +170,7 @@ impl Nodes {
             Some(names) => names.iter().filter_map(|name| self.get(name)).collect(),
             None => self.by_name.values().collect(),
         };
-        nodes.retain(|node| selection.selects(node));
+        nodes.retain(|node| selection.is_match(node));
         nodes.sort_unstable_by(|a, b| a.name.cmp(&b.name));
         nodes
     }

@@ -55,9 +55,9 @@ impl Pool {
 
     /// Returns true if the pool selects a node. `label` returns the value of a label of the node. A pool with an invalid selector
     /// selects no node.
-    pub fn selects<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
+    pub fn is_match<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
         let selector = self.selector.as_ref();
-        selector.is_ok_and(|selector| selector.matches(label))
+        selector.is_ok_and(|selector| selector.is_match(label))
     }
 
     /// Returns the first error of an invalid selector.
@@ -74,7 +74,7 @@ impl Pool {
     pub fn selected_nodes<'n>(&self, nodes: &'n Nodes) -> impl Iterator<Item = &'n Node> {
         nodes
             .iter()
-            .filter(|node| self.selects(|key| node.label(key)))
+            .filter(|node| self.is_match(|key| node.label(key)))
     }
 
     /// Returns how many nodes may drain at the same time, or the error of an invalid value. `usize::MAX` means all nodes. `size`
@@ -112,7 +112,7 @@ pub fn selecting_pools<'l>(
     label: impl Fn(&str) -> Option<&'l str>,
 ) -> Vec<usize> {
     let pools = pools.iter().map(Borrow::borrow).enumerate();
-    let selecting = pools.filter(|(_, pool)| pool.selects(&label));
+    let selecting = pools.filter(|(_, pool)| pool.is_match(&label));
     selecting.map(|(index, _)| index).collect()
 }
 

@@ -50,7 +50,7 @@ impl VfRange {
     }
 
     /// Returns true if both ranges contain the same virtual function.
-    pub fn overlaps(self, other: Self) -> bool {
+    pub fn has_overlap(self, other: Self) -> bool {
         self.start <= other.end && other.start <= self.end
     }
 }
@@ -193,7 +193,7 @@ impl VfClaims {
                     .is_some_and(|claim| claim.range.end >= range.start)
             })
             .filter_map(|index| self.claims.get(index))
-            .filter(move |claim| claim.range.overlaps(range))
+            .filter(move |claim| claim.range.has_overlap(range))
     }
 
     /// Returns each claim that overlaps an earlier one, as (earlier, later). A claim occurs at most once as the later one.
@@ -201,7 +201,7 @@ impl VfClaims {
         let later = self.claims.iter().skip(1).zip(0..);
         later.filter_map(|(later, before)| {
             let earlier = self.last_to_end(before)?;
-            let overlap = later.range.overlaps(earlier.range);
+            let overlap = later.range.has_overlap(earlier.range);
             overlap.then_some((earlier, later))
         })
     }
@@ -299,8 +299,8 @@ mod tests {
         #[test]
         fn overlap_is_symmetric_and_means_a_common_vf(a in any_range(), b in any_range()) {
             let common = (0..60).any(|vf| a.start <= vf && vf <= a.end && b.start <= vf && vf <= b.end);
-            prop_assert_eq!(a.overlaps(b), common);
-            prop_assert_eq!(b.overlaps(a), common);
+            prop_assert_eq!(a.has_overlap(b), common);
+            prop_assert_eq!(b.has_overlap(a), common);
         }
 
         #[test]
@@ -310,14 +310,14 @@ mod tests {
                 .collect();
             let mut found: Vec<VfClaim> = claims.overlapping(asked).copied().collect();
             found.sort_unstable();
-            let expected: Vec<VfClaim> = claims.iter().filter(|c| c.range.overlaps(asked)).copied().collect();
+            let expected: Vec<VfClaim> = claims.iter().filter(|c| c.range.has_overlap(asked)).copied().collect();
             prop_assert_eq!(found, expected);
 
             let overlap = ranges.iter().enumerate()
-                .any(|(i, a)| ranges.iter().skip(i + 1).any(|b| a.overlaps(*b)));
+                .any(|(i, a)| ranges.iter().skip(i + 1).any(|b| a.has_overlap(*b)));
             prop_assert_eq!(claims.overlaps().next().is_some(), overlap);
             for (a, b) in claims.overlaps() {
-                prop_assert!(a.range.overlaps(b.range) && a.entry != b.entry);
+                prop_assert!(a.range.has_overlap(b.range) && a.entry != b.entry);
             }
         }
     }

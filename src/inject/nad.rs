@@ -86,7 +86,7 @@ impl Nads {
         }
     }
 
-    pub fn contains(&self, namespace: &str, name: &str) -> bool {
+    pub fn has_nad(&self, namespace: &str, name: &str) -> bool {
         self.get(namespace, name).is_some()
     }
 
@@ -202,7 +202,7 @@ mod tests {
         nads.remove("a", "x");
         nads.remove("b", "x");
         nads.remove("c", "x");
-        assert!(!nads.contains("a", "x") && nads.contains("a", "y"));
+        assert!(!nads.has_nad("a", "x") && nads.has_nad("a", "y"));
         nads.remove("a", "y");
         assert!(nads.is_empty());
     }

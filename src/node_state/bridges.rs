@@ -20,7 +20,7 @@ pub(crate) fn of(nics: &[Nic], policies: &[&ParsedPolicy]) -> Bridges {
             continue;
         }
         let asked = spec.bridge.as_ref().and_then(|bridge| bridge.ovs.as_ref());
-        for nic in nics.iter().filter(|nic| policy.nics().selects(nic)) {
+        for nic in nics.iter().filter(|nic| policy.nics().is_match(nic)) {
             let name = name(nic);
             match asked {
                 Some(asked) => {

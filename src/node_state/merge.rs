@@ -48,7 +48,7 @@ pub(crate) fn merge<'a>(
 ) -> Vec<MergedNic<'a>> {
     let mut merged: Vec<MergedNic<'a>> = Vec::new();
     for policy in policies {
-        for nic in nics.iter().filter(|nic| policy.nics().selects(nic)) {
+        for nic in nics.iter().filter(|nic| policy.nics().is_match(nic)) {
             let groups = groups(policy, nic, problems);
             match merged.iter_mut().find(|m| std::ptr::eq(m.nic, nic)) {
                 Some(weaker) => weaker.apply(policy, groups, problems),
@@ -73,7 +73,7 @@ fn groups<'a>(
             let mut claims: Vec<&VfClaim> = claims.iter().collect();
             claims.sort_unstable_by_key(|claim| claim.entry);
             for claim in claims {
-                if ranges.iter().any(|range| range.overlaps(claim.range)) {
+                if ranges.iter().any(|range| range.has_overlap(claim.range)) {
                     problems.push(PolicyProblem {
                         policy: policy.name().into(),
                         error: FieldError::forbidden(claim.entry.path(), format!(
@@ -135,7 +135,7 @@ impl<'a> MergedNic<'a> {
     ) {
         let taken: Vec<VfRange> = groups.iter().map(|group| group.range).collect();
         self.groups
-            .retain(|old| !taken.iter().any(|range| range.overlaps(old.range)));
+            .retain(|old| !taken.iter().any(|range| range.has_overlap(old.range)));
         let shares = !self.groups.is_empty() || self.priority == policy.priority();
         let mut next = Self::new(self.nic, policy, Vec::new());
         if shares {

@@ -22,7 +22,7 @@ pub fn mode<'a, 'l>(
     for pool in pools {
         if pool.selector_error().is_some() {
             invalid = Some(pool);
-        } else if pool.selects(&label) {
+        } else if pool.is_match(&label) {
             if let Some(other) = selecting {
                 return RdmaMode::Unchanged(format!(
                     "pools {} and {} both select the node",

@@ -40,7 +40,7 @@ pub fn waiting_nics(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<WaitingNic>
         let needed = policy.spec().num_vfs;
         let nics = nics
             .iter()
-            .filter(move |nic| nic.num_vfs < needed && policy.nics().selects(nic));
+            .filter(move |nic| nic.num_vfs < needed && policy.nics().is_match(nic));
         nics.map(move |nic| WaitingNic {
             policy: policy.name().into(),
             nic: nic.label().into(),

@@ -42,7 +42,7 @@ pub use current::CurrentHolds;
 pub use decision::{
     CanaryProgress, HoldDecision, PendingChange, RolloutDecisions, RolloutNode, RolloutState,
 };
-pub use effect::needs_drain;
+pub use effect::is_drain_needed;
 pub use hold::{Hold, HoldReason};
 pub use used_policies::UsedPolicies;
 

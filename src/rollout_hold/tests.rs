@@ -390,8 +390,8 @@ fn a_change_of_virtual_functions_in_use_needs_a_drain() {
         disables_drain: true,
         ..DaemonSettings::default()
     };
-    assert!(needs_drain(&reported(4), &spec(4), &spec(8), settings));
-    let has_no_pods = !needs_drain(&reported(0), &spec(0), &spec(8), settings);
+    assert!(is_drain_needed(&reported(4), &spec(4), &spec(8), settings));
+    let has_no_pods = !is_drain_needed(&reported(0), &spec(0), &spec(8), settings);
     assert!(has_no_pods, "nobody uses a NIC without virtual functions");
 }
 

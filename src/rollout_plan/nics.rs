@@ -114,7 +114,7 @@ pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> 
     }
     for group in groups(settings) {
         let range = group.vf_range.as_deref().and_then(VfRange::parse);
-        let mut vfs = pf.vfs.iter().filter(|vfs| overlaps(range, vfs));
+        let mut vfs = pf.vfs.iter().filter(|vfs| has_overlap(range, vfs));
         found.extend(vfs.find_map(|vfs| vf_difference(vfs, group)));
     }
     found
@@ -158,12 +158,12 @@ fn has_kernel_driver(pf: &ReportedPf, settings: &Interface) -> bool {
     });
     groups.any(|group| {
         let range = group.vf_range.as_deref().and_then(VfRange::parse);
-        pf.vfs.iter().any(|vfs| overlaps(range, vfs))
+        pf.vfs.iter().any(|vfs| has_overlap(range, vfs))
     })
 }
 
-fn overlaps(range: Option<VfRange>, vfs: &ReportedVfs) -> bool {
-    range.is_some_and(|range| range.overlaps(vfs.range))
+fn has_overlap(range: Option<VfRange>, vfs: &ReportedVfs) -> bool {
+    range.is_some_and(|range| range.has_overlap(vfs.range))
 }
 
 /// Returns the resources of a NIC with their virtual functions.

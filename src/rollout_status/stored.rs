@@ -46,7 +46,7 @@ struct OwnedCondition {
 
 impl OwnedFields {
     /// Returns true if the field manager has written the status of this condition.
-    pub fn has(&self, kind: ConditionKind) -> bool {
+    pub fn has_condition(&self, kind: ConditionKind) -> bool {
         let owned = self.status.conditions.get(&field_of(kind));
         owned.is_some_and(|owned| owned.status.is_some())
     }
@@ -55,7 +55,7 @@ impl OwnedFields {
     fn kinds(&self, manager: &str) -> impl Iterator<Item = ConditionKind> {
         ConditionKind::ALL.into_iter().filter(move |kind| {
             let is_replaced = manager == UPSTREAM_FIELD_MANAGER && kind.is_about_drain();
-            manager != STATUS_MANAGER && !is_replaced && self.has(*kind)
+            manager != STATUS_MANAGER && !is_replaced && self.has_condition(*kind)
         })
     }
 }

@@ -72,7 +72,7 @@ async fn list(client: &Client, resource_keys: &[String], watched: &RwLock<Nads>)
     let listed = metadata.list(client, |objects: Vec<RawObject>| {
         let watched = watched.read();
         for RawObject { key, text, .. } in objects {
-            if !watched.contains(&key.namespace, &key.name)
+            if !watched.has_nad(&key.namespace, &key.name)
                 && let Ok(stored) = StoredNad::decode(&text, resource_keys)
             {
                 unwatched.insert(&key.namespace, &key.name, stored.nad);

@@ -107,7 +107,7 @@ fn warn_about_restarts(
 
 /// Returns the RDMA mode that a pool sets on a node.
 fn mode<'a>(pool: Option<&'a Pool>, node: &Node) -> &'a str {
-    let pool = pool.filter(|pool| pool.selects(|key| node.label(key)));
+    let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
     pool.and_then(Pool::rdma_mode).unwrap_or("none")
 }
 

@@ -141,7 +141,7 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     let mut changes = Vec::new();
 
     // A CA that is not valid now cannot issue. Its certificate stays in the bundle until it expires.
-    let is_invalid = |ca: &CertificateWithKey| !ca.certificate().validity().contains(now);
+    let is_invalid = |ca: &CertificateWithKey| !ca.certificate().validity().is_valid_at(now);
     if let Some(ca) = state.current.take_if(|ca| is_invalid(ca)) {
         state.retired.insert(ca.certificate().clone());
     }
@@ -246,7 +246,8 @@ fn has_working_webhooks(state: &CaState, now: Timestamp, secrets: &[ServingSecre
 }
 
 fn is_in_all(live: &[Bundle], certificate: &Certificate) -> bool {
-    live.iter().all(|bundle| bundle.contains(certificate))
+    live.iter()
+        .all(|bundle| bundle.has_certificate(certificate))
 }
 
 /// The time of the next step, at most [`MAX_CHECK_INTERVAL`] from now.

@@ -177,7 +177,7 @@ mod tests {
             }
             let (read, damage) = CaState::decode(&data);
             assert_eq!(read.current, None);
-            assert!(read.retired.contains(current.certificate()));
+            assert!(read.retired.has_certificate(current.certificate()));
             assert_eq!(damage.len(), 1);
             assert_eq!(read.next, state.next);
         }

@@ -238,7 +238,7 @@ fn an_expired_ca_is_replaced_at_once() {
         SecretAction::Issue(IssueReason::Unusable(_))
     ));
     let current = plan.state.current.unwrap();
-    assert!(current.certificate().validity().contains(at(1000.0)));
+    assert!(current.certificate().validity().is_valid_at(at(1000.0)));
 }
 
 #[test]
@@ -269,7 +269,7 @@ fn a_lost_ca_stays_trusted() {
         damage(&mut secrets.ca);
         let repaired = secrets.carry_out(at(1.0), &live);
         assert_eq!(repaired.phase(), RotationPhase::Publishing);
-        assert!(repaired.bundle.contains(&old));
+        assert!(repaired.bundle.has_certificate(&old));
         assert_eq!(
             repaired.actions,
             [SecretAction::UpdateBundle, SecretAction::UpdateBundle]
@@ -279,7 +279,7 @@ fn a_lost_ca_stays_trusted() {
         let done = secrets.carry_out(at(3.5), &both);
         assert_eq!(done.actions[0], SecretAction::Issue(IssueReason::NewCa));
         assert!(
-            done.bundle.contains(&old),
+            done.bundle.has_certificate(&old),
             "slow replicas may serve its certificates"
         );
     }
@@ -301,7 +301,7 @@ fn if_the_ca_and_a_certificate_are_lost_a_new_ca_issues_at_once() {
         SecretAction::UpdateBundle,
         "a valid certificate waits for the live bundle"
     );
-    assert!(repaired.bundle.contains(&old));
+    assert!(repaired.bundle.has_certificate(&old));
 }
 
 #[test]
@@ -315,7 +315,7 @@ fn after_a_restore_of_the_ca_secret_the_newer_ca_stays_trusted() {
     secrets.ca = backup;
     let second: Bundle = [two.certificates()[1].clone()].into_iter().collect();
     let restored = secrets.carry_out(at(43.0), &[second.clone(), second]);
-    assert!(restored.bundle.contains(&two.certificates()[1]));
+    assert!(restored.bundle.has_certificate(&two.certificates()[1]));
     assert!(
         restored
             .actions
@@ -338,7 +338,7 @@ fn a_certificate_of_an_untrusted_ca_is_replaced() {
         plan.actions[0],
         SecretAction::Issue(IssueReason::Unusable(_))
     ));
-    assert!(!plan.bundle.contains(untrusted_ca.certificate()));
+    assert!(!plan.bundle.has_certificate(untrusted_ca.certificate()));
 }
 
 #[test]

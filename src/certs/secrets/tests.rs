@@ -334,7 +334,7 @@ async fn a_lost_ca_is_replaced_and_stays_trusted() {
             .unwrap();
         assert_eq!(repaired.phase, RotationPhase::Publishing);
         assert_eq!(repaired.bundle.certificates().len(), 2);
-        assert!(repaired.bundle.contains(&first.certificates()[0]));
+        assert!(repaired.bundle.has_certificate(&first.certificates()[0]));
         assert_all_verified(&api, &repaired.bundle, at(1.0));
         let live = [repaired.bundle.clone()];
         reconcile(&reconciler, at(1.5), &live).await.unwrap();
@@ -347,7 +347,7 @@ async fn a_lost_ca_is_replaced_and_stays_trusted() {
         let last = reconcile(&reconciler, at(61.0), &live).await.unwrap();
         assert!(last.bundle.has_all(&kept));
         let lost = &first.certificates()[0];
-        assert!(!last.bundle.contains(lost), "it has expired");
+        assert!(!last.bundle.has_certificate(lost), "it has expired");
     }
 }
 

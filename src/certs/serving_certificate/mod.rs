@@ -141,14 +141,14 @@ impl CertificateChain {
         if bundle.is_empty() {
             return Err(UnusableCertificate::NoBundle);
         }
-        if bundle.contains(&self.certificate) {
+        if bundle.has_certificate(&self.certificate) {
             return Ok(());
         }
         // Unlike rustls, Go checks the dates and the CA bit of a root certificate.
         let roots: Vec<&Certificate> = bundle
             .certificates()
             .iter()
-            .filter(|root| root.can_sign() && root.validity().contains(now))
+            .filter(|root| root.can_sign() && root.validity().is_valid_at(now))
             .collect();
         if roots.is_empty() {
             return Err(self.not_trusted("the bundle has no CA that is valid now and can sign"));
@@ -202,7 +202,7 @@ impl CertificateChain {
         steps > 0
             && self.intermediates.iter().any(|next| {
                 next.can_sign()
-                    && next.validity().contains(now)
+                    && next.validity().is_valid_at(now)
                     && from.is_signed_by(next)
                     && self.has_path(next, roots, now, steps - 1)
             })

@@ -97,7 +97,7 @@ fn is_written_by_operator(metadata: &ObjectMeta, kind: ConditionKind) -> bool {
     own.any(|entry| {
         let fields = entry.fields_v1.as_ref();
         let fields = fields.and_then(|fields| OwnedFields::deserialize(&fields.0).ok());
-        fields.is_some_and(|fields| fields.has(kind))
+        fields.is_some_and(|fields| fields.has_condition(kind))
     })
 }
 

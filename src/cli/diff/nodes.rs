@@ -51,7 +51,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         let warning = format!("these nodes keep their settings: {nodes}: {}", group.text);
         report.warnings.push(warning);
     }
-    let is_held = |name: &str| held.iter().any(|group| group.contains(name));
+    let is_held = |name: &str| held.iter().any(|group| group.has_node(name));
     let mut edits = Vec::new();
     for name in names.into_iter().filter(|name| !is_held(name)) {
         let stored = cluster.state.node_state_spec(name);

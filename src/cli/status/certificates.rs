@@ -130,7 +130,7 @@ fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
     let bundle = Bundle::from_live(&pem.0);
     let ca = bundle.certificates().first()?;
     let validity = ca.validity();
-    let is_expired = !validity.contains(now);
+    let is_expired = !validity.is_valid_at(now);
     Some(CertificateDetails {
         issuer: common_name(ca.common_name()),
         expires: Some(validity.not_after),

@@ -161,7 +161,7 @@ fn webhook_access(pod: &Pod, policies: &[NetworkPolicy]) -> WebhookAccess {
     let mut selecting = policies
         .iter()
         .filter_map(|policy| policy.spec.as_ref())
-        .filter(|policy| has_ingress_limit(policy) && selects(policy, pod))
+        .filter(|policy| has_ingress_limit(policy) && is_pod_selected(policy, pod))
         .peekable();
     let is_open = selecting.peek().is_none()
         || selecting
@@ -189,13 +189,13 @@ fn has_ingress_limit(policy: &NetworkPolicySpec) -> bool {
         .is_none_or(|types| types.iter().any(|type_| type_ == "Ingress"))
 }
 
-fn selects(policy: &NetworkPolicySpec, pod: &Pod) -> bool {
+fn is_pod_selected(policy: &NetworkPolicySpec, pod: &Pod) -> bool {
     // The selector of a pool has the same fields.
     let selector =
         serde_json::from_value(serde_json::json!(policy.pod_selector)).unwrap_or_default();
     let selector = ParsedLabelSelector::parse("spec.podSelector", Option::as_ref(&selector));
     let label = |key: &str| pod.metadata.labels.as_ref()?.get(key).map(String::as_str);
-    selector.is_ok_and(|selector| selector.matches(label))
+    selector.is_ok_and(|selector| selector.is_match(label))
 }
 
 fn has_port(rule: &NetworkPolicyIngressRule, port: Option<i32>) -> bool {

@@ -174,7 +174,7 @@ impl NicQuery {
     }
 
     /// Returns true if the selector matches the NIC. The NIC may still be unsupported.
-    pub fn selects(&self, nic: &Nic) -> bool {
+    pub fn is_match(&self, nic: &Nic) -> bool {
         self.can_match && self.mismatch(nic).is_none()
     }
 
@@ -203,7 +203,7 @@ impl NicQuery {
     /// Returns true if the operator supports the NIC for this selector. The list must contain the NIC as a physical function. On
     /// a virtual machine, the NIC can also be a virtual function in the list, if the `netFilter` selects the NIC and
     /// `provider_id` of the node names the platform.
-    pub fn supports(&self, nic: &Nic, provider_id: &str, ids: &NicIds) -> bool {
+    pub fn is_nic_supported(&self, nic: &Nic, provider_id: &str, ids: &NicIds) -> bool {
         ids.has_pf(&nic.vendor, &nic.device_id)
             || self.net_filter.as_ref().is_some_and(|filter| {
                 Some(filter) == nic.net_filter.as_deref()

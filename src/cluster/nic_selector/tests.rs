@@ -50,7 +50,7 @@ fn all_fields_of_a_selector_must_match() {
     ] {
         let query = query(selector.clone());
         assert_eq!(query.mismatch(&nic()), mismatch, "{selector}");
-        assert_eq!(query.selects(&nic()), mismatch.is_none(), "{selector}");
+        assert_eq!(query.is_match(&nic()), mismatch.is_none(), "{selector}");
     }
 }
 
@@ -63,7 +63,7 @@ fn an_empty_or_invalid_selector_matches_no_nic() {
         json!({"vendor": "8086", "pfNames": ["ens1f0#x"]}),
         json!({"vendor": "8086", "netFilter": "nonsense"}),
     ] {
-        assert!(!query(selector.clone()).selects(&nic()), "{selector}");
+        assert!(!query(selector.clone()).is_match(&nic()), "{selector}");
     }
 }
 
@@ -109,18 +109,18 @@ fn listed_pfs_and_virtual_functions_of_the_selected_network_are_supported() {
     let by_vendor = query(json!({"vendor": "8086"}));
     let by_network = query(json!({"netFilter": "openstack/NetworkID:1"}));
     let other_network = query(json!({"netFilter": "openstack/NetworkID:2"}));
-    assert!(by_vendor.supports(&nic(), "", &ids));
+    assert!(by_vendor.is_nic_supported(&nic(), "", &ids));
     assert!(
-        by_network.supports(&nic(), "", &ids),
+        by_network.is_nic_supported(&nic(), "", &ids),
         "a PF is supported on any platform"
     );
     let mut vf = nic();
     vf.device_id = "154c".into();
-    assert!(!by_vendor.supports(&vf, "openstack://1", &ids));
-    assert!(by_network.supports(&vf, "OpenStack://1", &ids));
-    assert!(!by_network.supports(&vf, "aws://1", &ids));
-    assert!(!by_network.supports(&vf, "", &ids));
-    assert!(!other_network.supports(&vf, "openstack://1", &ids));
+    assert!(!by_vendor.is_nic_supported(&vf, "openstack://1", &ids));
+    assert!(by_network.is_nic_supported(&vf, "OpenStack://1", &ids));
+    assert!(!by_network.is_nic_supported(&vf, "aws://1", &ids));
+    assert!(!by_network.is_nic_supported(&vf, "", &ids));
+    assert!(!other_network.is_nic_supported(&vf, "openstack://1", &ids));
 }
 
 #[test]

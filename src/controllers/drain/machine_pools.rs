@@ -209,5 +209,5 @@ fn selector_of(pool: &MachinePool) -> Option<ParsedLabelSelector> {
 }
 
 fn is_selected(selector: &ParsedLabelSelector, node: &NodeSummary) -> bool {
-    selector.matches(|label| node.labels.get(label))
+    selector.is_match(|label| node.labels.get(label))
 }

@@ -22,7 +22,7 @@ use crate::{
     node_state::{hash_spec, placement::DaemonPlacement},
     rollout_hold::{
         CanaryMark, CurrentHolds, Hold, HoldDecision, HoldReason, MarkChange, PendingChange,
-        RolloutDecisions, RolloutNode, RolloutState, decide, needs_drain, rollout_settings,
+        RolloutDecisions, RolloutNode, RolloutState, decide, is_drain_needed, rollout_settings,
     },
     rollout_plan::ReportedNode,
     rollout_status::DaemonReport,
@@ -53,7 +53,11 @@ impl PolicyController {
         }
         self.cluster.read(|cluster| {
             let node = cluster.nodes().get(node);
-            node.is_some_and(|node| pools.iter().any(|pool| pool.selects(|key| node.label(key))))
+            node.is_some_and(|node| {
+                pools
+                    .iter()
+                    .any(|pool| pool.is_match(|key| node.label(key)))
+            })
         })
     }
 
@@ -254,7 +258,7 @@ impl PolicyController {
         if let (Some((new, spec_hash)), Some(status)) = (new, &read.status) {
             let (reported, stored) = (ReportedNode::from(status), &read.spec);
             let settings = self.cluster.read(Cluster::daemon_settings);
-            let needs_drain = needs_drain(&reported, stored, &new, settings);
+            let needs_drain = is_drain_needed(&reported, stored, &new, settings);
             self.gate.set_needs_drain(&name, spec_hash, needs_drain);
         }
     }

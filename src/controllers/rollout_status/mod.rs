@@ -238,7 +238,7 @@ impl SelectingObjects {
             let policies = policies.map(|policy| StatusKey::Policy(policy.name().into()));
             let pools = pools
                 .iter()
-                .filter(|pool| pool.selects(|key| node.label(key)));
+                .filter(|pool| pool.is_match(|key| node.label(key)));
             let pools = pools.map(|pool| StatusKey::Pool((**pool.name()).into()));
             policies.chain(pools).collect()
         });

@@ -125,7 +125,7 @@ impl RolloutStatusController {
         // A config daemon that starts reports no NICs.
         let has_nic = nics.peek().is_none()
             || nics
-                .any(|nics| nics.is_empty() || nics.iter().any(|nic| policy.nics().selects(nic)));
+                .any(|nics| nics.is_empty() || nics.iter().any(|nic| policy.nics().is_match(nic)));
         let no_nic =
             (!has_nic).then(|| "spec.nicSelector selects no NIC of the selected nodes".to_owned());
         // The node states do not contain these NICs, so that the nodes are ready without them.

@@ -355,7 +355,7 @@ impl Applier {
     /// Reads an object that the operator wants to write.
     pub(super) async fn get(&self, object: &ObjectRef) -> Result<Option<DynamicObject>, Error> {
         match self.calls.get(object).await {
-            Err(Error::UnknownKind(_)) if !self.known.confirm_unknown_kind(object).await => {
+            Err(Error::UnknownKind(_)) if !self.known.is_unknown_kind_confirmed(object).await => {
                 // Another API server knows the kind already, so the next attempt succeeds.
                 Err(CallError::conflict("read", object).into())
             }

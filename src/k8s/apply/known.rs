@@ -232,7 +232,7 @@ impl KnownObjects {
 
     /// Returns whether the cache confirms that the kind of the object is unknown. If not, another API server already knows the kind,
     /// and a later request can succeed.
-    pub(super) async fn confirm_unknown_kind(&self, object: &ObjectRef) -> bool {
+    pub(super) async fn is_unknown_kind_confirmed(&self, object: &ObjectRef) -> bool {
         let caches = self.caches.as_ref();
         let Some(cache) = caches.and_then(|caches| caches.deployed.get(object)) else {
             return true;

@@ -180,7 +180,7 @@ pub enum AdoptedFields {
 }
 
 impl AdoptedFields {
-    fn contains(self, entry: &ManagedFieldsEntry) -> bool {
+    fn has_entry(self, entry: &ManagedFieldsEntry) -> bool {
         let managers: &[&str] = match self {
             Self::None => &[],
             Self::OfUpstream => &[UPSTREAM_FIELD_MANAGER],
@@ -193,14 +193,14 @@ impl AdoptedFields {
 
 /// Returns the patch that adopts fields. `None` if the object has none of them. The patch fails if the object has changed.
 pub fn adoption(metadata: &ObjectMeta, fields: AdoptedFields) -> Option<Patch> {
-    adopt(metadata, |entry| fields.contains(entry))
+    adopt(metadata, |entry| fields.has_entry(entry))
 }
 
 /// Returns the fields that the operator owns after an adoption, and the fields of all others.
 pub(super) fn field_owners(metadata: &ObjectMeta, adopted: AdoptedFields) -> (Value, Value) {
     let (mut own, mut others) = (json!({}), json!({}));
     for entry in entries(metadata) {
-        let is_own = is_apply(entry) || adopted.contains(entry);
+        let is_own = is_apply(entry) || adopted.has_entry(entry);
         let fields = entry.fields_v1.as_ref().map(|fields| fields.0.clone());
         union(if is_own { &mut own } else { &mut others }, fields);
     }

@@ -173,7 +173,7 @@ async fn a_kind_that_the_api_server_learns_is_reported() {
     let api = FakeApi::default();
     api.set_unknown("services", true);
     let scene = Scene::start(api);
-    assert!(scene.known.confirm_unknown_kind(&scene.service).await);
+    assert!(scene.known.is_unknown_kind_confirmed(&scene.service).await);
     let known = Arc::clone(&scene.known);
     let following = tokio::spawn(async move { known.follow_kinds().await });
     assert!(!scene.has_changed().await);

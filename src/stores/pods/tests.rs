@@ -57,7 +57,7 @@ async fn started(api: &FakeApi) -> Arc<PodStores> {
 
 fn is_known(stores: &PodStores, namespace: &str, name: &str) -> bool {
     stores
-        .read(|nads| nads.contains(namespace, name))
+        .read(|nads| nads.has_nad(namespace, name))
         .expect("filled")
 }
 
@@ -103,7 +103,7 @@ async fn nads_that_the_watch_has_not_shown_are_listed() {
         api.put(ALL, nad("a", "net", "vendor/r"));
     });
     let listed = stores.list_unwatched().await.unwrap();
-    assert!(listed.contains("a", "net") && !listed.contains("a", "other"));
+    assert!(listed.has_nad("a", "net") && !listed.has_nad("a", "other"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -34,8 +34,9 @@ pub fn claims(
     let mut claims = Vec::new();
     for node in selected_nodes(policy, view) {
         for nic in cluster.nics(node.name()).unwrap_or_default() {
-            let is_supported = || selector.supports(nic, node.provider_id(), cluster.nic_ids());
-            if !selector.selects(nic) || !(settings.dev_mode || is_supported()) {
+            let is_supported =
+                || selector.is_nic_supported(nic, node.provider_id(), cluster.nic_ids());
+            if !selector.is_match(nic) || !(settings.dev_mode || is_supported()) {
                 continue;
             }
             let claimed = selector.claimed_vfs(nic);

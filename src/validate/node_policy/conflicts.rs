@@ -39,7 +39,7 @@ impl<'a> OtherPolicies<'a> {
 
     /// Returns the policies that select a node.
     pub(crate) fn selecting(&self, node: &Node) -> Vec<&'a ParsedPolicy> {
-        let selecting = self.0.iter().filter(|(nodes, _)| nodes.selects(node));
+        let selecting = self.0.iter().filter(|(nodes, _)| nodes.is_match(node));
         // Allocates once, because growing the list for each node takes a sixth of the time of a validation.
         let mut policies = Vec::with_capacity(self.0.len());
         policies.extend(selecting.map(|(_, policy)| *policy));
@@ -136,7 +136,7 @@ impl<'a> Conflicts<'a> {
         }
         for other in others
             .iter()
-            .filter(|other| other.nics().selects(place.nic))
+            .filter(|other| other.nics().is_match(place.nic))
         {
             let others = other.nics().claimed_vfs(place.nic);
             if let (Some(own), Some(others)) = (&own, &others) {

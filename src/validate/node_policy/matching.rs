@@ -67,7 +67,7 @@ pub(crate) fn check<'a>(
                 // Most nodes have the same NICs and policies as the previous one. If that node has no conflict, they have none either.
                 let is_compared = previous.is_some_and(|previous| previous.is_same(nics, &others))
                     && !conflicts.has_nic_conflict();
-                for nic in nics.iter().filter(|nic| selector.selects(nic)) {
+                for nic in nics.iter().filter(|nic| selector.is_match(nic)) {
                     let place = NicPlace {
                         node: node.name(),
                         nic,
@@ -76,7 +76,7 @@ pub(crate) fn check<'a>(
                         conflicts.compare_nic(&place, &others);
                     }
                     if settings.dev_mode
-                        || selector.supports(nic, node.provider_id(), cluster.nic_ids())
+                        || selector.is_nic_supported(nic, node.provider_id(), cluster.nic_ids())
                     {
                         has_match = true;
                         limits.check(spec, &place);

@@ -79,7 +79,7 @@ pub(crate) fn add_no_nic_errors(
         return;
     }
     // A NIC that the selector matches, but the operator does not support.
-    let unsupported = find_nic(nodes, |nic| policy.nics().selects(nic));
+    let unsupported = find_nic(nodes, |nic| policy.nics().is_match(nic));
     let unsupported = unsupported.map(|(node, nic)| mismatch(policy, node, nic, ids));
     validation.add_error(match policy.nics().net_filter() {
         Some(filter) => FieldError::invalid(

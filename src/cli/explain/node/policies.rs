@@ -52,7 +52,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     for nic in &nics {
         let matching: Vec<&ParsedPolicy> = selecting
             .iter()
-            .filter(|policy| policy.nics().selects(nic))
+            .filter(|policy| policy.nics().is_match(nic))
             .collect();
         if !matching.is_empty() {
             explanations.push(explain_nic(facts, state, nic, &matching));
@@ -62,7 +62,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     if !nics.is_empty() || facts.settled_state().is_some() {
         let unmatched = selecting
             .iter()
-            .filter(|policy| !nics.iter().any(|nic| policy.nics().selects(nic)));
+            .filter(|policy| !nics.iter().any(|nic| policy.nics().is_match(nic)));
         explanations.extend(unmatched.map(|policy| explain_unmatched(facts, policy, &nics)));
     }
     explanations

@@ -59,7 +59,7 @@ impl NodeFacts {
             }),
             events,
             log: None,
-            held: held.into_iter().find(|group| group.contains(name)),
+            held: held.into_iter().find(|group| group.has_node(name)),
         };
         facts.log = facts.read_log(reader).await;
         Ok(facts)

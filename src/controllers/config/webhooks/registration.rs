@@ -53,7 +53,7 @@ impl<'a> DeployedWebhook<'a> {
             let is_earlier = |ca: &&Certificate| match self.ca_bundle {
                 CaBundle::Own(_) => true,
                 // The operator also publishes the CA of cert-manager, if cert-manager has written a Secret too early.
-                CaBundle::Others(issuer) if live.is_own => !issuer.contains(ca),
+                CaBundle::Others(issuer) if live.is_own => !issuer.has_certificate(ca),
                 CaBundle::Others(_) => ca.common_name() == CA_NAME,
             };
             published.extend(bundle.certificates().iter().filter(is_earlier).cloned());
