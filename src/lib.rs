@@ -13,7 +13,7 @@
 //!
 //! | layer | modules |
 //! | --- | --- |
-//! | text and data | [`text`], [`time`], [`fingerprint`], [`names`], [`field_error`], [`json_scan`], [`quantity`], [`api`], [`settings`] |
+//! | text and data | [`text`], [`time`], [`fingerprint`], [`change`], [`names`], [`field_error`], [`json_scan`], [`quantity`], [`api`], [`settings`] |
 //! | pure logic: no tokio, no client, no clock that is not an argument | [`cluster`], [`network_definition`], [`node_state`], [`rollout_plan`], [`rollout_hold`], [`validate`], [`inject`], [`drain`], [`rollout_status`], [`render`], [`machine_config`] |
 //! | observation | [`metrics`], [`health`] |
 //! | everything that talks to the API server | [`k8s`], [`stores`], [`certs`] |
@@ -23,6 +23,7 @@
 pub mod admission;
 pub mod api;
 pub mod certs;
+pub mod change;
 pub mod cli;
 pub mod cluster;
 pub mod controllers;

@@ -94,16 +94,16 @@ impl BodyBudget {
 }
 
 impl MemoryUse {
-    /// Reserves bytes for a client. Returns false if less memory would stay free than the client already uses.
-    fn take(&mut self, client: IpAddr, bytes: usize) -> bool {
-        let used = self.used(client);
+    /// Returns true if at least as much memory stays free as the client already uses.
+    fn can_reserve(&self, client: IpAddr, bytes: usize) -> bool {
         let free = self.free.checked_sub(bytes);
-        let Some(free) = free.filter(|free| used <= *free) else {
-            return false;
-        };
-        self.free = free;
+        free.is_some_and(|free| self.used(client) <= free)
+    }
+
+    /// Reserves bytes for a client. Check [`Self::can_reserve`] first.
+    fn reserve(&mut self, client: IpAddr, bytes: usize) {
+        self.free -= bytes;
         self.by_client.entry(client).or_default().bytes += bytes;
-        true
     }
 
     /// Returns the oldest body of the client that uses the most memory, if `client` uses less even with `bytes` more.
@@ -153,12 +153,13 @@ impl MemoryShare {
         if self.eviction.is_cancelled() {
             return Err(HttpError::Overloaded);
         }
-        while !memory.take(self.client, missing) {
+        while !memory.can_reserve(self.client, missing) {
             let body = memory.find_body_of_others(self.client, missing);
             let body = body.or_else(|| memory.find_larger_body(self.client, size));
             let (client, body) = body.ok_or(HttpError::Overloaded)?;
             memory.evict(client, body);
         }
+        memory.reserve(self.client, missing);
         self.bytes += missing;
         if let Some(number) = self.body {
             let bodies = &mut memory.by_client.entry(self.client).or_default().bodies;

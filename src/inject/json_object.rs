@@ -13,7 +13,7 @@ pub(super) struct JsonObject<'a>(Vec<(&'a str, &'a str)>);
 impl<'a> JsonObject<'a> {
     /// Reads the object at the scanner. Returns `Some(None)` for null.
     pub(super) fn read(scanner: &mut Scanner<'a>) -> Option<Option<Self>> {
-        if scanner.skip_null() {
+        if scanner.skip_null().is_some() {
             return Some(None);
         }
         let mut members = Vec::new();

@@ -177,7 +177,7 @@ pub(super) struct ResourceFields<'a> {
 
 impl<'a> ResourceFields<'a> {
     fn read(scanner: &mut Scanner<'a>) -> Option<Option<Self>> {
-        if scanner.skip_null() {
+        if scanner.skip_null().is_some() {
             return Some(None);
         }
         let (mut requests, mut limits) = (None, None);
@@ -207,7 +207,7 @@ fn list<'a, T>(
     scanner: &mut Scanner<'a>,
     mut read: impl FnMut(&mut Scanner<'a>) -> Option<T>,
 ) -> Option<Option<Vec<T>>> {
-    if scanner.skip_null() {
+    if scanner.skip_null().is_some() {
         return Some(None);
     }
     let mut items = Vec::new();

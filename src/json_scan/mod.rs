@@ -110,9 +110,9 @@ impl<'a> Scanner<'a> {
         self.peek() == Some(b'{')
     }
 
-    /// Moves past a null. Returns false if the value is not null.
-    pub fn skip_null(&mut self) -> bool {
-        self.peek() == Some(b'n') && self.value() == Some("null")
+    /// Moves past a null. Returns `None` if the value is not null.
+    pub fn skip_null(&mut self) -> Option<()> {
+        (self.peek()? == b'n' && self.value()? == "null").then_some(())
     }
 
     /// Returns true if only white space follows.

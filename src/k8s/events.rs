@@ -144,6 +144,9 @@ type EventTopic = (String, Reason);
 /// The notes that still apply, each with the time when it was published.
 type PublishedNotes = HashMap<String, Instant>;
 
+/// Too many Events wait to be sent.
+struct EventQueueFull;
+
 impl Events {
     /// Creates the publisher, and the task that sends the Events. The task ends with the last publisher. `instance` is the
     /// name of this replica.
@@ -173,11 +176,16 @@ impl Events {
 
     /// Publishes something that has just happened to an object.
     pub fn publish(&self, object: &ObjectReference, reason: Reason, note: &str) {
-        self.try_publish(object, reason, note);
+        let _ = self.try_publish(object, reason, note);
     }
 
-    /// Returns false if the Event is dropped, because too many are waiting.
-    fn try_publish(&self, object: &ObjectReference, reason: Reason, note: &str) -> bool {
+    /// Queues an Event. If too many are waiting, drops and counts the Event.
+    fn try_publish(
+        &self,
+        object: &ObjectReference,
+        reason: Reason,
+        note: &str,
+    ) -> Result<(), EventQueueFull> {
         let [name, type_, action] = reason.fields();
         let now = Timestamp::now();
         let about = object.name.as_deref().unwrap_or(CONTROLLER);
@@ -200,11 +208,10 @@ impl Events {
             type_: Some(type_.into()),
             ..Event::default()
         };
-        let is_queued = self.queue.try_send(event).is_ok();
-        if !is_queued {
+        self.queue.try_send(event).map_err(|_| {
             self.dropped.fetch_add(1, Ordering::Relaxed);
-        }
-        is_queued
+            EventQueueFull
+        })
     }
 
     /// Publishes a lasting state of an object, unless it is published already.
@@ -249,7 +256,7 @@ impl Events {
         });
         for note in notes.iter().map(AsRef::as_ref) {
             let is_new = known.len() < MAX_NOTES && !known.contains_key(note);
-            if is_new && self.try_publish(object, reason, note) {
+            if is_new && self.try_publish(object, reason, note).is_ok() {
                 known.insert(note.to_owned(), now);
             }
         }

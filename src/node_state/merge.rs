@@ -56,8 +56,10 @@ pub(crate) fn merge<'a>(
             }
         }
     }
-    merged.retain_mut(MergedNic::limit_to_existing);
     merged
+        .into_iter()
+        .filter_map(MergedNic::limit_to_existing)
+        .collect()
 }
 
 /// Returns the virtual functions of a NIC that a policy names, in order.
@@ -111,10 +113,10 @@ impl<'a> MergedNic<'a> {
     }
 
     /// Limits an externally managed NIC to the virtual functions that exist, because the config daemon fails if some are missing. Returns
-    /// false if none remain.
-    fn limit_to_existing(&mut self) -> bool {
+    /// `None` if none remain.
+    fn limit_to_existing(mut self) -> Option<Self> {
         if !self.externally_managed || self.num_vfs <= self.nic.num_vfs {
-            return true;
+            return Some(self);
         }
         self.num_vfs = self.nic.num_vfs.max(0);
         let existing = u32::try_from(self.num_vfs).ok().and_then(VfRange::whole);
@@ -123,7 +125,7 @@ impl<'a> MergedNic<'a> {
             group.range = common.unwrap_or(group.range);
             common.is_some()
         });
-        !self.groups.is_empty()
+        (!self.groups.is_empty()).then_some(self)
     }
 
     /// Applies a stronger policy.

@@ -102,18 +102,22 @@ impl World {
         for damage in &step.damage {
             self.damage(*damage);
         }
+        self.idle = self.idle.map(|steps| steps + 1);
         for (index, observe) in step.observe.into_iter().enumerate() {
-            if self.happens(index, observe) {
+            if observe || self.is_overdue(index) {
+                self.idle[index] = 0;
                 self.observed[index].clone_from(&self.live[index]);
             }
         }
         for (index, load) in step.load.into_iter().enumerate() {
-            if self.happens(3 + index, load) {
+            if load || self.is_overdue(3 + index) {
+                self.idle[3 + index] = 0;
                 let slot = &mut self.slots[index];
                 slot.set_secret(self.serving[index % 2].as_ref());
             }
         }
-        if self.happens(7, step.reconcile.is_some()) {
+        if step.reconcile.is_some() || self.is_overdue(7) {
+            self.idle[7] = 0;
             self.reconcile(step.reconcile.unwrap_or(usize::MAX));
         }
         for (index, slot) in self.slots.iter_mut().enumerate() {
@@ -131,13 +135,8 @@ impl World {
         }
     }
 
-    fn happens(&mut self, clock: usize, wanted: bool) -> bool {
-        self.idle[clock] += 1;
-        let happens = wanted || self.idle[clock] > MAX_DELAY;
-        if happens {
-            self.idle[clock] = 0;
-        }
-        happens
+    fn is_overdue(&self, clock: usize) -> bool {
+        self.idle[clock] > MAX_DELAY
     }
 
     /// Does what the leader does, one write after the other.

@@ -131,7 +131,7 @@ async fn release_to_issuer(
     reconciler: &SecretReconciler,
     issuer: NewIssuer,
     live: &[Bundle],
-) -> bool {
+) -> Result<bool, SecretError> {
     let (owner, endpoints) = (owner(), endpoints());
     sleep(Duration::from_millis(10)).await;
     let input = SecretInput {
@@ -140,7 +140,7 @@ async fn release_to_issuer(
         endpoints: &endpoints,
         live,
     };
-    reconciler.release_to_issuer(input, issuer).await.unwrap()
+    reconciler.release_to_issuer(input, issuer).await
 }
 
 fn assert_all_verified(api: &FakeApi, bundle: &Bundle, now: Timestamp) {
@@ -374,7 +374,8 @@ async fn a_new_issuer_can_write_to_the_secrets() {
         NewIssuer::UpdatesSecrets,
         std::slice::from_ref(&own),
     )
-    .await;
+    .await
+    .unwrap();
     assert!(!is_done);
     let contents = certificate_of_others();
     for name in [OPERATOR, INJECTOR] {
@@ -384,17 +385,25 @@ async fn a_new_issuer_can_write_to_the_secrets() {
             secret.data = wanted.data;
         });
     }
-    release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[own]).await;
+    release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[own])
+        .await
+        .unwrap();
     let secret = stored(&api, OPERATOR).unwrap();
     assert_eq!(secret.metadata.labels, None);
     assert_eq!(secret.metadata.owner_references, None);
     assert_eq!(secret.data.unwrap()["tls.crt"], contents["tls.crt"]);
     assert!(stored(&api, CA).is_some(), "a live bundle contains it");
     let new = Bundle::from_live(&contents["ca.crt"].0);
-    assert!(release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[new]).await);
+    assert!(
+        release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[new])
+            .await
+            .unwrap()
+    );
     assert_eq!(existing(&api), [INJECTOR, OPERATOR]);
     let writes = count_writes(&api);
-    release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[]).await;
+    release_to_issuer(&reconciler, NewIssuer::UpdatesSecrets, &[])
+        .await
+        .unwrap();
     assert_eq!(count_writes(&api), writes);
 }
 
@@ -417,7 +426,11 @@ async fn the_secrets_are_deleted_for_an_issuer_that_creates_its_own() {
     let api = FakeApi::default();
     let reconciler = start(api.client());
     reconcile(&reconciler, now(), &[]).await.unwrap();
-    assert!(release_to_issuer(&reconciler, NewIssuer::CreatesSecrets, &[]).await);
+    assert!(
+        release_to_issuer(&reconciler, NewIssuer::CreatesSecrets, &[])
+            .await
+            .unwrap()
+    );
     assert_eq!(existing(&api), Vec::<String>::new());
 }
 

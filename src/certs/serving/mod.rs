@@ -152,7 +152,7 @@ impl ServingStore {
         let mut has_changed = false;
         for slot in slots.iter_mut() {
             edit(slot);
-            has_changed |= slot.recheck(now);
+            has_changed |= slot.recheck(now).is_changed();
         }
         has_changed |= !was_filled && slots.iter().all(CertificateSlot::is_filled);
         if has_changed {

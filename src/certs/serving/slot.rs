@@ -11,6 +11,7 @@ use crate::{
         SecretData, bundle::Bundle, key::CertificateWithKey, lifetimes::Validity,
         names::TlsEndpoint, serving_certificate::UnusableCertificate,
     },
+    change::ChangeOutcome,
     time::span,
 };
 
@@ -113,10 +114,10 @@ impl CertificateSlot {
         self.live = live.filter(|bundle| !bundle.is_empty());
     }
 
-    /// Chooses the certificate again. Returns whether the certificate in use or the error has changed.
-    pub fn recheck(&mut self, now: Timestamp) -> bool {
+    /// Chooses the certificate again. The outcome is about the certificate in use and the error.
+    pub fn recheck(&mut self, now: Timestamp) -> ChangeOutcome {
         let Some(offered) = &self.offered else {
-            return false;
+            return ChangeOutcome::Unchanged;
         };
         match self.choose(offered, now) {
             Ok(chosen) => {
@@ -127,7 +128,7 @@ impl CertificateSlot {
                 }
                 let was_error = self.unusable().is_some();
                 self.unusable = None;
-                is_new || was_error
+                ChangeOutcome::from_changed(is_new || was_error)
             }
             Err(error) => {
                 let before = self.unusable().cloned();
@@ -146,7 +147,7 @@ impl CertificateSlot {
                     self.reloads.failed += 1;
                 }
                 self.unusable = Some(unusable);
-                self.unusable() != before.as_ref()
+                ChangeOutcome::from_changed(self.unusable() != before.as_ref())
             }
         }
     }

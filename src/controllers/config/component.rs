@@ -13,6 +13,7 @@ use super::{
 use crate::{
     api::SriovOperatorConfig,
     certs::published::WebhookConfiguration,
+    change::ChangeOutcome,
     cluster::daemon_nodes::default_daemon_nodes,
     controllers::ControllerContext,
     inject,
@@ -55,14 +56,14 @@ impl ComponentDeployer {
         let mut report = KeyReport::default();
         let deployed = match self.render(config, component, &webhook) {
             Ok(DesiredComponent::Off) => {
-                let has_deleted = self.delete_unrendered(component, &[], &mut report).await;
-                Some((false, has_deleted))
+                let outcome = self.delete_unrendered(component, &[], &mut report).await;
+                Some((false, outcome))
             }
             Ok(DesiredComponent::On(rendered)) => {
-                let has_created = self
+                let outcome = self
                     .apply_all(config, component, &webhook, rendered, &mut report)
                     .await;
-                Some((true, has_created))
+                Some((true, outcome))
             }
             Err(ComponentError::Unsupported(reason)) => {
                 report.set_unsupported(reason);
@@ -74,9 +75,9 @@ impl ComponentDeployer {
             }
         };
         // The condition `Ready` says if a component is not finished.
-        if let Some((is_enabled, has_changed)) = deployed.filter(|_| report.is_ready()) {
+        if let Some((is_enabled, outcome)) = deployed.filter(|_| report.is_ready()) {
             self.events
-                .record_component(config, component, is_enabled, has_changed);
+                .record_component(config, component, is_enabled, outcome.is_changed());
         }
         let result = if report.is_ready() {
             "success"
@@ -139,7 +140,7 @@ impl ComponentDeployer {
         }
     }
 
-    /// Applies the objects of an enabled component, and deletes those that it no longer has. Returns whether it created one.
+    /// Applies the objects of an enabled component, and deletes those that it no longer has. Only a created object counts as a change.
     async fn apply_all(
         &self,
         config: &SriovOperatorConfig,
@@ -147,7 +148,7 @@ impl ComponentDeployer {
         webhook: &WebhookPlan,
         rendered: RenderedComponent,
         report: &mut KeyReport,
-    ) -> bool {
+    ) -> ChangeOutcome {
         for warning in &rendered.warnings {
             report.add_warning(warning.to_string());
         }
@@ -188,7 +189,7 @@ impl ComponentDeployer {
         if !has_failed && webhook.can_delete_old_objects() {
             self.delete_unrendered(component, &kept, report).await;
         }
-        has_created
+        ChangeOutcome::from_changed(has_created)
     }
 
     /// Records the result of an apply in the metrics, the Events and the report.
@@ -226,13 +227,13 @@ impl ComponentDeployer {
         }
     }
 
-    /// Deletes the objects of a component that are not in `kept`. Returns whether there was one.
+    /// Deletes the objects of a component that are not in `kept`.
     async fn delete_unrendered(
         &self,
         component: Component,
         kept: &[ObjectRef],
         report: &mut KeyReport,
-    ) -> bool {
+    ) -> ChangeOutcome {
         let cluster_type = self.context.settings.components.cluster_type;
         let mut others = teardown::objects(component, cluster_type);
         others.retain(|object| !kept.contains(object));
@@ -240,6 +241,6 @@ impl ComponentDeployer {
         for error in removal.errors {
             report.add_error(component, error);
         }
-        !removal.removed.is_empty()
+        ChangeOutcome::from_changed(!removal.removed.is_empty())
     }
 }

@@ -1,6 +1,6 @@
 //! Reconciles the keys while there is a config: checks the installation, issues the certificates, and deploys the components.
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use tracing::{Instrument, info_span};
@@ -68,7 +68,7 @@ impl ConfigController {
         if let Some(uid) = &config.metadata.uid {
             self.applier.set_config_uid(uid);
         }
-        if !self.check_only_installation(&mut report).await {
+        if self.check_only_installation(&mut report).await.is_break() {
             return Ok(report);
         }
         let before = {
@@ -81,11 +81,11 @@ impl ConfigController {
         Ok(report)
     }
 
-    /// Returns whether no operator in another namespace owns cluster-scoped objects. This is checked once in each leadership, because
+    /// Returns `Continue` if no operator in another namespace owns cluster-scoped objects. The check runs once in each leadership, because
     /// a later installation finds the objects of this one and deploys nothing.
-    async fn check_only_installation(&self, report: &mut KeyReport) -> bool {
+    async fn check_only_installation(&self, report: &mut KeyReport) -> ControlFlow<()> {
         if self.progress.lock().is_alone {
-            return true;
+            return ControlFlow::Continue(());
         }
         let cluster_type = self.context.settings.components.cluster_type;
         for object in Component::ALL
@@ -98,18 +98,18 @@ impl ConfigController {
                 Ok(None) => {}
                 Ok(Some(error)) => {
                     report.add_lasting_error("operator", error);
-                    return false;
+                    return ControlFlow::Break(());
                 }
                 // The component of the object reports the missing right.
                 Err(error) if error.is_forbidden() => {}
                 Err(error) => {
                     report.add_error("operator", error);
-                    return false;
+                    return ControlFlow::Break(());
                 }
             }
         }
         self.progress.lock().is_alone = true;
-        true
+        ControlFlow::Continue(())
     }
 
     /// Reconciles the certificates. If the result has changed, triggers a reconcile of the webhook components.

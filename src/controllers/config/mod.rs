@@ -216,8 +216,8 @@ impl Controller for ConfigController {
         };
         let outcome = report.outcome();
         if let Some(config) = config {
-            let is_new = self.progress.lock().record_report(*key, config, report);
-            if is_new {
+            let recorded = self.progress.lock().record_report(*key, config, report);
+            if recorded.is_changed() {
                 self.queue.add(ConfigKey::Status);
             }
         }

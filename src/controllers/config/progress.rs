@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{ConfigKey, certificates::IssuedCertificates, report::KeyReport};
-use crate::api::SriovOperatorConfig;
+use crate::{api::SriovOperatorConfig, change::ChangeOutcome};
 
 /// The uid and the generation of a config.
 type ConfigGeneration = (Option<String>, Option<i64>);
@@ -69,9 +69,9 @@ impl ConfigProgress {
         self.issued = None;
     }
 
-    /// Records that a key has deleted everything. Returns whether this is new.
-    pub(crate) fn record_deletion(&mut self, key: ConfigKey) -> bool {
-        self.deleted.insert(key)
+    /// Records that a key has deleted everything.
+    pub(crate) fn record_deletion(&mut self, key: ConfigKey) -> ChangeOutcome {
+        ChangeOutcome::from_changed(self.deleted.insert(key))
     }
 
     /// Returns whether these keys have deleted everything.
@@ -79,16 +79,16 @@ impl ConfigProgress {
         keys.all(|key| self.deleted.contains(&key))
     }
 
-    /// Records the report of a key. Returns whether it differs from the last one.
+    /// Records the report of a key, and compares it with the last one.
     pub(crate) fn record_report(
         &mut self,
         key: ConfigKey,
         config: &SriovOperatorConfig,
         report: KeyReport,
-    ) -> bool {
+    ) -> ChangeOutcome {
         let report = (generation(config), report);
         let before = self.reports.insert(key, report.clone());
-        before != Some(report)
+        ChangeOutcome::from_changed(before != Some(report))
     }
 
     /// Merges the reports about this generation of the config. Also returns the keys that have none yet, and for how long the

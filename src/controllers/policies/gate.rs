@@ -90,11 +90,11 @@ impl RolloutGate {
         nodes.unchecked.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Records that a node has no waiting change. Returns whether it had one.
-    pub(crate) fn forget_change(&self, node: &str) -> bool {
+    /// Records that a node has no waiting change. Returns the change that was waiting.
+    pub(crate) fn forget_change(&self, node: &str) -> Option<WaitingChange> {
         let mut nodes = self.nodes.lock();
         nodes.mark_reconciled(node);
-        nodes.waiting.remove(node).is_some()
+        nodes.waiting.remove(node)
     }
 
     /// Records the change of a node. Returns the permission to apply it, if there is one already.
@@ -183,14 +183,15 @@ impl RolloutGate {
         }
     }
 
-    /// Allows the change of a node, or withdraws the permission. Returns whether the node has to be reconciled.
-    pub(crate) fn set_release(&self, node: &str, release: Option<ChangeRelease>) -> bool {
+    /// Allows the change of a node, or withdraws the permission. Returns the permission that the node has now.
+    pub(crate) fn set_release(
+        &self,
+        node: &str,
+        release: Option<ChangeRelease>,
+    ) -> Option<ChangeRelease> {
         let mut nodes = self.nodes.lock();
-        let Some(waiting) = nodes.waiting.get_mut(node) else {
-            return false;
-        };
-        waiting.release = release;
-        release.is_some()
+        nodes.waiting.get_mut(node)?.release = release;
+        release
     }
 
     /// Replaces the list of the held nodes.
@@ -241,7 +242,7 @@ mod tests {
     fn a_permission_is_for_one_change() {
         let gate = RolloutGate::new(&NodeDelays::default(), &Arc::default());
         assert_eq!(gate.request_release("a", 1, CHANGE), None);
-        assert!(gate.set_release("a", Some(ChangeRelease::Canary)));
+        assert!(gate.set_release("a", Some(ChangeRelease::Canary)).is_some());
         assert_eq!(
             gate.request_release("a", 1, CHANGE),
             Some(ChangeRelease::Canary)
@@ -253,8 +254,8 @@ mod tests {
         );
         gate.set_needs_drain("a", 1, false);
         assert_eq!(gate.get("a").unwrap().change.needs_drain, None);
-        assert!(gate.forget_change("a") && !gate.forget_change("a"));
-        assert!(!gate.set_release("a", Some(ChangeRelease::Normal)));
+        assert!(gate.forget_change("a").is_some() && gate.forget_change("a").is_none());
+        assert!(gate.set_release("a", Some(ChangeRelease::Normal)).is_none());
     }
 
     #[test]

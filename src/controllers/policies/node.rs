@@ -215,7 +215,7 @@ impl PolicyController {
 
     /// Records that no change of a node waits.
     pub(super) fn forget_change(&self, name: &str) {
-        if self.gate.forget_change(name) {
+        if self.gate.forget_change(name).is_some() {
             self.queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
         }
     }

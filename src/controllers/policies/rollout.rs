@@ -277,7 +277,7 @@ impl PolicyController {
                     None
                 }
             };
-            if self.gate.set_release(node, release) {
+            if self.gate.set_release(node, release).is_some() {
                 self.queue.add(PolicyKey::Node((*node).into()));
             }
         }

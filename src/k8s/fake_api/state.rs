@@ -65,7 +65,7 @@ impl ServerState {
     fn send_event(&mut self, collection: &str, kind: &'static str, object: Value) {
         if !self.silent {
             self.watchers
-                .retain(|watcher| watcher.send_event(collection, kind, &object));
+                .retain(|watcher| watcher.send_event(collection, kind, &object).is_ok());
         }
         self.history
             .push((self.version, collection.to_owned(), kind, object));
@@ -127,7 +127,7 @@ impl ServerState {
             };
             for (version, collection, kind, object) in &self.history {
                 if *version > from {
-                    watcher.send_event(collection, kind, object);
+                    let _ = watcher.send_event(collection, kind, object);
                 }
             }
             self.watchers.push(watcher);

@@ -14,17 +14,18 @@ pub(super) struct Watcher {
 }
 
 impl Watcher {
-    /// Returns false if the watch has ended.
-    pub(super) fn send_event(&self, collection: &str, kind: &str, object: &Value) -> bool {
-        let concerned = collection == self.collection && has_name(object, self.name.as_deref());
-        !concerned
-            || self
-                .events
-                .unbounded_send(event_line(
-                    kind,
-                    &requested_part(object, self.metadata_only),
-                ))
-                .is_ok()
+    /// Sends an event if the watch selects the object. Fails if the watch has ended.
+    pub(super) fn send_event(
+        &self,
+        collection: &str,
+        kind: &str,
+        object: &Value,
+    ) -> Result<(), mpsc::TrySendError<Bytes>> {
+        if collection != self.collection || !has_name(object, self.name.as_deref()) {
+            return Ok(());
+        }
+        let part = requested_part(object, self.metadata_only);
+        self.events.unbounded_send(event_line(kind, &part))
     }
 }
 

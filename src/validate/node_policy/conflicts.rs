@@ -91,12 +91,15 @@ impl<'a> Conflicts<'a> {
             && self.settings.is_empty())
     }
 
-    /// Counts an overlap. Returns false if enough overlaps were compared.
-    fn count_overlap(&mut self) -> bool {
+    /// Counts an overlap towards [`MAX_OVERLAPS`].
+    fn count_overlap(&mut self) {
         #[cfg(test)]
         crate::cluster::work::count();
         self.compared += 1;
-        self.compared <= MAX_OVERLAPS
+    }
+
+    fn has_too_many_overlaps(&self) -> bool {
+        self.compared > MAX_OVERLAPS
     }
 
     /// Compares `excludeTopology` with the policies of the same resource on a node, because the device plugin has one setting for
@@ -114,7 +117,7 @@ impl<'a> Conflicts<'a> {
 
     /// Compares the policy with itself and with the others on a NIC that it selects.
     pub(crate) fn compare_nic(&mut self, place: &NicPlace<'_>, others: &[&'a ParsedPolicy]) {
-        if self.compared > MAX_OVERLAPS {
+        if self.has_too_many_overlaps() {
             return;
         }
         let selector = self.policy.nics();
@@ -123,7 +126,8 @@ impl<'a> Conflicts<'a> {
         // names of the NIC match.
         if let Some(Cow::Owned(claims)) = &own {
             for (earlier, later) in claims.overlaps() {
-                if !self.count_overlap() {
+                self.count_overlap();
+                if self.has_too_many_overlaps() {
                     return;
                 }
                 if selector.has_same_name(earlier.entry, later.entry) {
@@ -161,7 +165,8 @@ impl<'a> Conflicts<'a> {
         }
         for claim in others {
             for own in own.overlapping(claim.range) {
-                if !self.count_overlap() {
+                self.count_overlap();
+                if self.has_too_many_overlaps() {
                     return;
                 }
                 let places = self.overlaps.entry((own.entry, other.name())).or_default();
@@ -202,7 +207,8 @@ impl<'a> Conflicts<'a> {
     pub(crate) fn compare_names(&mut self, node: &str, others: &[&'a ParsedPolicy]) {
         for other in others {
             for (own, range) in self.policy.nics().common_claims(other.nics()) {
-                if !self.count_overlap() {
+                self.count_overlap();
+                if self.has_too_many_overlaps() {
                     return;
                 }
                 let places = self.overlaps.entry((own.entry, other.name())).or_default();

@@ -20,7 +20,7 @@ use std::{
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use tracing::info;
+use tracing::{info, warn};
 
 pub(crate) use self::plan::WebhookPlan;
 use self::{
@@ -169,7 +169,10 @@ impl WebhookPlanner {
             if let Some(rest) = rest.filter(|_| !inherited.is_empty()) {
                 if !rest.is_zero() {
                     plan.requeue_within(rest);
-                } else if self.remove_cas(webhook, &inherited, &mut plan).await {
+                } else if let Err(error) = self.remove_cas(webhook, &inherited).await {
+                    warn!(%error, "failed to remove an old CA from caBundle");
+                    plan.requeue_within(old_cas::REMOVAL_INTERVAL);
+                } else {
                     inherited = Bundle::default();
                     state.published = Bundle::default();
                     // An API server keeps its connections to the old backend until the bundle changes.

@@ -5,9 +5,9 @@ use std::time::Duration;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use kube::api::Patch;
 use serde_json::json;
-use tracing::{info, warn};
+use tracing::info;
 
-use super::{WebhookPlanner, plan::WebhookPlan, registration::DeployedWebhook};
+use super::{WebhookPlanner, registration::DeployedWebhook};
 use crate::{
     certs::{bundle::Bundle, published::WebhookConfiguration},
     k8s::{
@@ -17,10 +17,10 @@ use crate::{
 };
 
 /// The pause after a failed attempt to remove a CA from the bundle of another issuer.
-const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
 
 impl WebhookPlanner {
-    /// Removes CAs that no certificate needs any more. Returns whether this has succeeded.
+    /// Removes CAs that no certificate needs any more.
     ///
     /// If the operator writes the bundles, the next apply does it. If another issuer writes them, an apply cannot do it, because
     /// the operator would own the field afterwards.
@@ -28,19 +28,14 @@ impl WebhookPlanner {
         &self,
         webhook: &DeployedWebhook<'_>,
         cas: &Bundle,
-        plan: &mut WebhookPlan,
-    ) -> bool {
+    ) -> Result<(), CallError> {
         if webhook.ca_bundle.is_own() {
-            return true;
+            return Ok(());
         }
         for (configuration, live) in webhook.registered() {
-            if let Err(error) = self.remove_cas_of_others(configuration, live, cas).await {
-                warn!(%error, "failed to remove an old CA from caBundle");
-                plan.requeue_within(REMOVAL_INTERVAL);
-                return false;
-            }
+            self.remove_cas_of_others(configuration, live, cas).await?;
         }
-        true
+        Ok(())
     }
 
     async fn remove_cas_of_others(
