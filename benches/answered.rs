@@ -20,7 +20,7 @@ use tower::ServiceExt;
 /// The injector.
 pub(crate) struct Injector {
     pub(crate) nads: Nads,
-    pub(crate) switches: ControlSwitches,
+    pub(crate) control_switches: ControlSwitches,
 }
 
 impl AdmissionWebhook for Injector {
@@ -41,7 +41,7 @@ impl Injector {
         Decision::from_injection(inject::decide(
             &pod,
             KnownNads::watched(&self.nads),
-            &self.switches,
+            &self.control_switches,
             sriov_operator::settings::MULTUS_NAMESPACE,
         ))
     }

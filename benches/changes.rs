@@ -1,4 +1,4 @@
-//! Measures the start of the operator, the time until a change of its config or of the switches applies, and its requests. An idle
+//! Measures the start of the operator, the time until a change of its config or of `nri-control-switches` applies, and its requests. An idle
 //! operator sends almost no requests.
 
 use std::time::{Duration, Instant};
@@ -102,10 +102,10 @@ pub(crate) async fn measure(report: &mut Report, scene: &mut Scene, extent: Exte
         "op": "add", "path": "/metadata/annotations", "value": { "bench": "injected" },
     } } });
     let begin = Instant::now();
-    let switches = json!({ "data": { "config.json": injection.to_string() } });
+    let control_switches = json!({ "data": { "config.json": injection.to_string() } });
     scene
         .admin()
-        .merge(CONFIG_MAP, "nri-control-switches", &switches)
+        .merge(CONFIG_MAP, "nri-control-switches", &control_switches)
         .await?;
     eventually(Duration::from_secs(10), "the injection", async || {
         let answer = pods.ask(Webhook::Pods.path(), &review).await?;

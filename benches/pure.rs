@@ -134,16 +134,22 @@ fn injector() -> Injector {
         let nad = Nad::new(&keys, |key| annotations[key].as_str());
         nads.insert("default", &world::nad_name(number), nad);
     }
-    let switches = ControlSwitches {
+    let control_switches = ControlSwitches {
         hugepages: true,
         ..ControlSwitches::default()
     };
-    Injector { nads, switches }
+    Injector {
+        nads,
+        control_switches,
+    }
 }
 
 fn inject(networks: Option<&str>) -> Box<dyn Fn()> {
     let pod = world::pod(networks).to_string();
-    let Injector { nads, switches } = injector();
+    let Injector {
+        nads,
+        control_switches,
+    } = injector();
     let patched = networks.is_some();
     Box::new(move || {
         let review = PodReview::new("default", &pod);
@@ -151,7 +157,7 @@ fn inject(networks: Option<&str>) -> Box<dyn Fn()> {
             inject::decide(
                 &pod,
                 KnownNads::watched(&nads),
-                &switches,
+                &control_switches,
                 sriov_operator::settings::MULTUS_NAMESPACE,
             )
         });

@@ -39,10 +39,10 @@ pub(crate) async fn scene() -> Result<Scene> {
     let cluster = Cluster::boot().await?;
     manifests::install(cluster.admin()).await?;
     let scene = Scene::calm(cluster).await?;
-    let definitions = seed::seeds()?
+    let crds = seed::seeds()?
         .into_iter()
         .filter(|object| Kind::of(object).is_ok_and(|kind| kind == CRD));
-    let first: Vec<Value> = definitions
+    let first: Vec<Value> = crds
         .chain([world::nic_ids()])
         .chain((0..2).map(world::nad))
         .collect();

@@ -228,7 +228,7 @@ rules:
     resources: [daemonsets]
     verbs: [get]
   # Networks: they can be in any namespace and target any namespace, so the rights on NetworkAttachmentDefinitions have no names.
-  # The injector also reads these definitions.
+  # The injector also reads the NetworkAttachmentDefinitions.
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list, watch]
@@ -1083,7 +1083,7 @@ spec:
       expression: >-
         request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
         (has(object.spec) && object.spec != oldObject.spec)
-    # Labels and annotations with these domains or keys do not reach the definition.
+    # Labels and annotations with these domains or keys do not reach the NetworkAttachmentDefinition.
     - name: excludedDomains
       expression: >-
         ['applyset.kubernetes.io', 'argoproj.io', 'cli-utils.sigs.k8s.io', 'cni.cncf.io', 'config.k8s.io', 'config.kubernetes.io',
@@ -1108,7 +1108,7 @@ spec:
     # The time for changedKeys grows with the square of this number. With many keys, each change counts.
     - name: keyCount
       expression: size(variables.labels) + size(variables.oldLabels) + size(variables.annotations) + size(variables.oldAnnotations)
-    - name: definitionChanged
+    - name: nadChanged
       expression: >-
         variables.specChanged || (variables.labels != variables.oldLabels || variables.annotations != variables.oldAnnotations) &&
         (variables.keyCount > 1000 || variables.changedKeys.exists(key, !(key in variables.excludedKeys) &&
@@ -1117,7 +1117,7 @@ spec:
       expression: object.?spec.?networkNamespace.orValue('')
     - name: targetNamespace
       expression: "variables.networkNamespace == '' ? request.namespace : variables.networkNamespace"
-    # Where the operator looks for a definition that an older operator has left behind.
+    # The namespace in which the operator looks for a NetworkAttachmentDefinition that an older operator has left behind.
     - name: lastNamespace
       expression: object.metadata.?annotations[?'operator.sriovnetwork.openshift.io/last-network-namespace'].orValue('')
     - name: lastNamespaceChanged
@@ -1126,7 +1126,7 @@ spec:
         oldObject.metadata.?annotations[?'operator.sriovnetwork.openshift.io/last-network-namespace'].orValue('')
   validations:
     - expression: >-
-        !variables.definitionChanged ||
+        !variables.nadChanged ||
         authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
         .namespace(variables.targetNamespace).check('create').allowed()
       messageExpression: >-

@@ -128,16 +128,16 @@ pub(crate) fn selection(text: &str) {
 
 /// Injects resources into any pod. The patch applies to the pod, and the patched pod needs no second patch.
 pub(crate) fn injection(pod: &Value, [hugepages, honor_existing]: [bool; 2]) {
-    let switches = ControlSwitches {
+    let control_switches = ControlSwitches {
         hugepages,
         honor_existing,
-        injections: WORLD.switches.injections.clone(),
+        injections: WORLD.control_switches.injections.clone(),
     };
     let decide = |pod: &Value| {
         let raw = pod.to_string();
         PodReview::new("default", &raw)
             .ok()
-            .map(|pod| WORLD.inject(&pod, &switches))
+            .map(|pod| WORLD.inject(&pod, &control_switches))
     };
     match decide(pod) {
         Some(Injection::Patched { patch, warnings }) => {
@@ -159,7 +159,7 @@ pub(crate) fn injection(pod: &Value, [hugepages, honor_existing]: [bool; 2]) {
         Some(other) => panic!("{other:?}"),
         None => {}
     }
-    assert!(!match_condition(&switches).is_empty());
+    assert!(!match_condition(&control_switches).is_empty());
 }
 
 /// Validates any object as every kind, as a new object and as an update, in a cluster with another changed object.
@@ -219,7 +219,7 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
         operator_registration: &registration,
         validating_registration: &registration,
         injector_registration: &registration,
-        injector_condition: &match_condition(&WORLD.switches),
+        injector_condition: &match_condition(&WORLD.control_switches),
         has_control_plane_nodes: true,
         default_nodes: &BTreeMap::new(),
     };

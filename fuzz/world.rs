@@ -22,7 +22,7 @@ pub(crate) const NAMESPACE: &str = "sriov-network-operator";
 pub(crate) struct World {
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
-    pub(crate) switches: ControlSwitches,
+    pub(crate) control_switches: ControlSwitches,
     pub(crate) rules: ValidationSettings,
 }
 
@@ -31,7 +31,7 @@ impl World {
         let mut world = Self {
             cluster: Cluster::default(),
             nads: Nads::default(),
-            switches: ControlSwitches::default(),
+            control_switches: ControlSwitches::default(),
             rules: ValidationSettings {
                 namespace: NAMESPACE.to_owned(),
                 dev_mode: false,
@@ -48,8 +48,9 @@ impl World {
                 }
                 "ConfigMap" if metadata["name"] == "nri-control-switches" => {
                     let text = object["data"][CONFIG_KEY].as_str();
-                    world.switches =
-                        LoadedControlSwitches::parse(text, &ControlSwitches::default()).switches;
+                    world.control_switches =
+                        LoadedControlSwitches::parse(text, &ControlSwitches::default())
+                            .control_switches;
                 }
                 _ => assert_eq!(world.cluster.insert_object(object, NAMESPACE), []),
             }
@@ -58,12 +59,16 @@ impl World {
     }
 
     /// Returns the injection of a pod if only the recorded networks exist.
-    pub(crate) fn inject(&self, pod: &PodReview<'_>, switches: &ControlSwitches) -> Injection {
+    pub(crate) fn inject(
+        &self,
+        pod: &PodReview<'_>,
+        control_switches: &ControlSwitches,
+    ) -> Injection {
         let nads = KnownNads::listed(&self.nads, &self.nads);
         inject::decide(
             pod,
             nads,
-            switches,
+            control_switches,
             sriov_operator::settings::MULTUS_NAMESPACE,
         )
     }
@@ -104,7 +109,9 @@ impl AdmissionWebhook for Injecting {
         let decision = match admission::new_pod(request) {
             None => Ok(Decision::allow()),
             Some(Err(error)) => Ok(Decision::deny(Denial::bad_request(error.to_string()))),
-            Some(Ok(pod)) => Decision::from_injection(self.0.inject(&pod, &self.0.switches)),
+            Some(Ok(pod)) => {
+                Decision::from_injection(self.0.inject(&pod, &self.0.control_switches))
+            }
         };
         std::future::ready(decision).boxed()
     }

@@ -66,13 +66,13 @@ impl PodWebhook {
             }
             None => return Ok(Injection::Unchanged { warnings }),
         };
-        let switches = self.stores.switches();
+        let loaded = self.stores.control_switches();
         let injection = self.stores.read(|watched| {
             let nads = match listed {
                 None => KnownNads::watched(watched),
                 Some(listed) => KnownNads::listed(watched, listed),
             };
-            inject::decide(&pod, nads, &switches.switches, &self.multus_namespace)
+            inject::decide(&pod, nads, &loaded.control_switches, &self.multus_namespace)
         });
         injection.map_err(DecisionError::Unavailable)
     }

@@ -61,9 +61,9 @@ const ADDITIONS: &[(&str, &str, &[&str])] = &[
     ),
 ];
 
-fn remove_additions(definition: &str, part: &str, schema: &mut Value) {
+fn remove_additions(crd: &str, part: &str, schema: &mut Value) {
     for (resource, added_to, fields) in ADDITIONS {
-        if definition.split('.').next() == Some(resource) && part == *added_to {
+        if crd.split('.').next() == Some(resource) && part == *added_to {
             for field in *fields {
                 remove_field(schema, field);
             }
@@ -88,8 +88,8 @@ fn remove_field(schema: &mut Value, path: &str) {
 
 #[test]
 fn several_field_managers_can_own_conditions_of_each_status() {
-    for definition in crd::all() {
-        let version = &definition["spec"]["versions"][0];
+    for crd in crd::all() {
+        let version = &crd["spec"]["versions"][0];
         let status = &version["schema"]["openAPIV3Schema"]["properties"]["status"];
         let conditions = &status["properties"]["conditions"];
         assert_eq!(conditions["x-kubernetes-list-type"], "map");
@@ -103,10 +103,10 @@ fn several_field_managers_can_own_conditions_of_each_status() {
 fn the_crds_are_equivalent_to_those_of_the_upstream_operator() {
     let upstream: Value = serde_json::from_str(UPSTREAM).unwrap();
     assert_eq!(crd::all().len(), upstream.as_object().unwrap().len());
-    for definition in crd::all() {
-        let name = definition["metadata"]["name"].as_str().unwrap();
+    for crd in crd::all() {
+        let name = crd["metadata"]["name"].as_str().unwrap();
         let expected = &upstream[name];
-        let version = &definition["spec"]["versions"][0];
+        let version = &crd["spec"]["versions"][0];
         let schema = &version["schema"]["openAPIV3Schema"];
         for part in ["spec", "status"] {
             let mut schema = schema["properties"][part].clone();
@@ -131,17 +131,14 @@ fn the_crds_are_equivalent_to_those_of_the_upstream_operator() {
             assert!(columns.contains(&column.as_str().unwrap()), "{name}");
         }
         for key in ["kind", "plural", "singular"] {
-            assert_eq!(
-                definition["spec"]["names"][key], expected["names"][key],
-                "{name}"
-            );
+            assert_eq!(crd["spec"]["names"][key], expected["names"][key], "{name}");
         }
-        assert_eq!(definition["spec"]["scope"], expected["scope"]);
+        assert_eq!(crd["spec"]["scope"], expected["scope"]);
         assert_eq!(version["name"], expected["version"]);
         assert!(version["subresources"]["status"].is_object());
     }
-    for definition in crd::all() {
-        serde_json::from_value::<CustomResourceDefinition>(definition).unwrap();
+    for crd in crd::all() {
+        serde_json::from_value::<CustomResourceDefinition>(crd).unwrap();
     }
 }
 
@@ -161,11 +158,8 @@ fn every_field_has_a_description() {
             walk(&path, &property["items"]);
         }
     }
-    for definition in crd::all() {
-        walk(
-            "",
-            &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"],
-        );
+    for crd in crd::all() {
+        walk("", &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]);
     }
 }
 

@@ -1,4 +1,4 @@
-//! `sriov-operator crds`: prints the custom resource definitions.
+//! `sriov-operator crds`: prints the CRDs.
 
 use std::{fs::File, io::stdout, path::PathBuf};
 
@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use super::output::{self, ObjectFormat};
 use crate::api::crd;
 
-/// Print the custom resource definitions.
+/// Print the CRDs.
 ///
 /// Helm does not upgrade CRDs. Apply them with this command before you upgrade the operator.
 #[derive(Debug, clap::Args)]

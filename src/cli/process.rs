@@ -80,8 +80,12 @@ impl Process {
 
     /// Starts the stores for the webhook of pods.
     pub(crate) fn start_pod_stores(&mut self, injector: &InjectorSettings) -> Arc<PodStores> {
-        let switches = default_control_switches(injector);
-        let stores = PodStores::new(&self.stores.caches, &self.clients.reviews, &switches);
+        let control_switches = default_control_switches(injector);
+        let stores = PodStores::new(
+            &self.stores.caches,
+            &self.clients.reviews,
+            &control_switches,
+        );
         self.stores.pods = Some(Arc::clone(&stores));
         stores
     }

@@ -91,7 +91,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
         serving: serving_certificates,
         published,
         readiness,
-        switches: pods.watch_switches(),
+        control_switches: pods.watch_control_switches(),
     };
     let stopping = process.supervisor.stop_token(ShutdownStage::Writing);
     for (name, controller) in controllers::tasks(&context, &leadership, &stopping) {

@@ -46,7 +46,7 @@ pub struct ControllerContext {
     /// The readiness checks of this process.
     pub readiness: Arc<HealthChecks>,
     /// The `ConfigMap` `nri-control-switches`.
-    pub switches: watch::Receiver<Arc<LoadedControlSwitches>>,
+    pub control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
 }
 
 /// One controller, for one leadership.

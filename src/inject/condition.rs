@@ -5,21 +5,21 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::{
+    control_switches::ControlSwitches,
     selection::{DEFAULT_NETWORK, NETWORKS},
-    switches::ControlSwitches,
 };
 
 /// Returns a CEL expression that is true for a pod with a network annotation, or with the label of a user-defined injection.
 ///
 /// The expression must not fail for any pod, because the API server would deny the pod.
-pub fn match_condition(switches: &ControlSwitches) -> String {
+pub fn match_condition(control_switches: &ControlSwitches) -> String {
     let annotations = "object.metadata.annotations";
     let mut condition = format!(
         "has({annotations}) && ({} in {annotations} || {} in {annotations})",
         literal(NETWORKS),
         literal(DEFAULT_NETWORK)
     );
-    let labels: Vec<String> = labels(&switches.injections).map(literal).collect();
+    let labels: Vec<String> = labels(&control_switches.injections).map(literal).collect();
     if !labels.is_empty() {
         let list = labels.join(", ");
         condition = format!(
@@ -49,22 +49,24 @@ mod tests {
 
     #[test]
     fn the_condition_contains_both_annotations_and_the_labels_of_injections() {
-        let mut switches = ControlSwitches::default();
+        let mut control_switches = ControlSwitches::default();
         let base = "has(object.metadata.annotations) && \
             (\"k8s.v1.cni.cncf.io/networks\" in object.metadata.annotations || \
             \"v1.multus-cni.io/default-network\" in object.metadata.annotations)";
-        assert_eq!(match_condition(&switches), base);
+        assert_eq!(match_condition(&control_switches), base);
 
         let annotations = BTreeMap::from([("a".to_owned(), "b".to_owned())]);
-        switches
+        control_switches
             .injections
             .insert("x/y".to_owned(), annotations.clone());
-        switches.injections.insert("a".to_owned(), annotations);
-        switches
+        control_switches
+            .injections
+            .insert("a".to_owned(), annotations);
+        control_switches
             .injections
             .insert("nothing".to_owned(), BTreeMap::new());
         assert_eq!(
-            match_condition(&switches),
+            match_condition(&control_switches),
             format!(
                 "({base}) || (has(object.metadata.labels) && [\"a\", \"x/y\"].exists(label, \
                 label in object.metadata.labels && object.metadata.labels[label].lowerAscii() == \"true\"))"

@@ -1,7 +1,7 @@
 //! Injects network resources into pods, as pure functions: a pod and a view of the cluster go in, and a patch comes out.
 //!
 //! [`decide`] reads which networks the pod attaches to, counts the devices that they need, and creates the patch that requests
-//! the devices. The caller passes the NADs (network attachment definitions) and the ConfigMap `nri-control-switches`. If the watch of the NADs may lag
+//! the devices. The caller passes the NetworkAttachmentDefinitions (NADs) and the ConfigMap `nri-control-switches`. If the watch of the NADs may lag
 //! behind, the caller lists them and calls [`decide`] again:
 //!
 //! ```text
@@ -9,6 +9,7 @@
 //! ```
 
 mod condition;
+mod control_switches;
 mod json_object;
 mod nad;
 mod networks;
@@ -19,7 +20,6 @@ mod resources;
 pub mod selection;
 mod selector;
 mod spec;
-mod switches;
 #[cfg(test)]
 mod tests;
 
@@ -33,11 +33,11 @@ use crate::{
 
 pub use self::{
     condition::match_condition,
+    control_switches::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
     nad::{KnownNads, NODE_SELECTOR, Nad, NadKey, Nads},
     pod::PodReview,
     resources::INJECTED_RESOURCES,
     selection::{DEFAULT_NETWORK, NETWORKS},
-    switches::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
 };
 use self::{
     networks::{Attachments, SelectedNetworks},
@@ -79,11 +79,11 @@ pub enum Injection {
 pub fn decide(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
-    switches: &ControlSwitches,
+    control_switches: &ControlSwitches,
     multus_namespace: &str,
 ) -> Injection {
     let mut warnings = Vec::new();
-    let result = inject(pod, nads, switches, multus_namespace, &mut warnings);
+    let result = inject(pod, nads, control_switches, multus_namespace, &mut warnings);
     let warnings = limit_warnings(warnings);
     match result {
         Ok(None) => Injection::Unchanged { warnings },
@@ -98,12 +98,12 @@ pub fn decide(
 fn inject(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
-    switches: &ControlSwitches,
+    control_switches: &ControlSwitches,
     multus_namespace: &str,
     warnings: &mut Vec<String>,
 ) -> Result<Option<Vec<u8>>, NoPatch> {
     // The user-defined injections come first, because they can change the networks of the pod.
-    let injected = injected_annotations(pod, switches);
+    let injected = injected_annotations(pod, control_switches);
     let annotation = |key: &str| match injected.get(key) {
         Some(value) => Ok(Some(Cow::Borrowed(*value))),
         None => pod.annotation(key),
@@ -124,7 +124,7 @@ fn inject(
     let spec = if needs_spec { pod.spec()? } else { None };
     if let Some(spec) = &spec {
         if let Some(record) =
-            inject_resources(spec, &attachments, switches, annotation, &mut patch)?
+            inject_resources(spec, &attachments, control_switches, annotation, &mut patch)?
         {
             annotations.insert(INJECTED_RESOURCES, record);
         }
@@ -133,7 +133,7 @@ fn inject(
             let shown = VolumeContent {
                 labels: !pod.labels.is_empty(),
                 annotations: own.is_some_and(|own| !own.is_empty()) || !annotations.is_empty(),
-                hugepages: switches.hugepages,
+                hugepages: control_switches.hugepages,
             };
             podnetinfo::inject(spec, shown, &mut patch)?;
         }
@@ -151,10 +151,10 @@ fn inject(
 /// Returns the annotations that the labels of the pod request. The last injection of a key counts.
 fn injected_annotations<'s>(
     pod: &PodReview<'_>,
-    switches: &'s ControlSwitches,
+    control_switches: &'s ControlSwitches,
 ) -> BTreeMap<&'s str, &'s str> {
     let mut injected = BTreeMap::new();
-    for (label, annotations) in &switches.injections {
+    for (label, annotations) in &control_switches.injections {
         let value = pod.labels.get(label).and_then(string);
         if value.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
             let annotations = annotations.iter();
@@ -168,7 +168,7 @@ fn injected_annotations<'s>(
 fn inject_resources<'p>(
     spec: &PodSpecParts<'_>,
     attachments: &Attachments<'_>,
-    switches: &ControlSwitches,
+    control_switches: &ControlSwitches,
     annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
     patch: &mut Patch,
 ) -> Result<Option<String>, FieldError> {
@@ -179,7 +179,7 @@ fn inject_resources<'p>(
     let Some((index, container)) = container_for_devices(spec, name.as_deref())? else {
         return Ok(None);
     };
-    let (additions, record) = if switches.honor_existing {
+    let (additions, record) = if control_switches.honor_existing {
         let record = annotation(INJECTED_RESOURCES)?;
         resources::missing_in_record(record.as_deref(), &attachments.resources)?
     } else {

@@ -1,4 +1,4 @@
-//! The network attachment definitions (NADs) of the cluster, with the annotations that the injector uses.
+//! The NetworkAttachmentDefinitions (NADs) of the cluster, with the annotations that the injector uses.
 
 use std::{borrow::Cow, collections::HashMap, fmt, sync::Arc};
 

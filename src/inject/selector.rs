@@ -1,4 +1,4 @@
-//! The node selectors of network attachment definitions (NADs). The injector merges them into the node selector of the pod.
+//! The node selectors of NetworkAttachmentDefinitions (NADs). The injector merges them into the node selector of the pod.
 
 use std::collections::{BTreeMap, HashMap, btree_map::Entry};
 

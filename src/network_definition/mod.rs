@@ -2,19 +2,19 @@
 //! a network with the same functions that the controller uses.
 //!
 //! ```text
-//! spec ----> config (CNI configuration, json) -> definition (name, namespace, annotations, owner)
-//! metadata -> passed_metadata -------------------------'
+//! spec ----> config (CNI configuration, json) -> nad (name, namespace, annotations, owner)
+//! metadata -> passed_metadata ------------------'
 //! ```
 
 mod config;
-mod definition;
 mod json;
+mod nad;
 mod passed_metadata;
 
 use std::fmt;
 
 pub use config::{CommonFields, NetworkSpec};
-pub use definition::{
+pub use nad::{
     LAST_NAMESPACE_ANNOTATION, NetworkSettings, OWNER_ANNOTATION, RESOURCE_ANNOTATION, WantedNad,
     check_spec, config_fingerprint,
 };

@@ -60,7 +60,7 @@ pub const VALIDATING_PATH: &str = "/validating-custom-resource";
 
 /// The `ConfigMap` that the operator creates with the injector. The operator keeps it if the injector is disabled, and deletes it with the
 /// config.
-pub const SWITCHES: ObjectName = object(CORE, "ConfigMap", "nri-control-switches");
+pub const CONTROL_SWITCHES: ObjectName = object(CORE, "ConfigMap", "nri-control-switches");
 
 /// The `ConfigMap` of the device plugins. It has no template, because the controller of the node policies writes it.
 pub const DEVICE_PLUGIN_CONFIG: ObjectName = object(CORE, "ConfigMap", "device-plugin-config");

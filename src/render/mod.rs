@@ -21,9 +21,9 @@ mod tests;
 use serde_json::Value;
 
 pub use catalog::{
-    CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE, INJECTOR_PATH,
-    INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
-    OPERATOR_WEBHOOK_CONFIG, ObjectName, SWITCHES, VALIDATING_PATH,
+    CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
+    INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
+    OPERATOR_WEBHOOK_CONFIG, ObjectName, VALIDATING_PATH,
 };
 pub use components::Component;
 pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
@@ -75,7 +75,7 @@ impl Component {
         }
         let (created_once, objects) = objects
             .into_iter()
-            .partition(|object| SWITCHES.is_name_of(object));
+            .partition(|object| CONTROL_SWITCHES.is_name_of(object));
         Ok(DesiredComponent::On(RenderedComponent {
             objects,
             created_once,

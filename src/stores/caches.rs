@@ -28,7 +28,7 @@ use crate::{
         reflectors::Reflectors,
     },
     network_definition::RESOURCE_ANNOTATION,
-    render::{DEVICE_PLUGIN_CONFIG, SWITCHES},
+    render::{CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
 };
 
 impl Cache<SriovOperatorConfig> {
@@ -131,8 +131,8 @@ impl Caches {
     }
 
     /// The `ConfigMap` `nri-control-switches`.
-    pub fn switches(&self) -> Cache<LiveObject> {
-        self.deployed_config_map(SWITCHES.name)
+    pub fn control_switches(&self) -> Cache<LiveObject> {
+        self.deployed_config_map(CONTROL_SWITCHES.name)
     }
 
     /// The `ConfigMap` `device-plugin-config`.
@@ -233,14 +233,14 @@ mod tests {
         caches.daemon_sets();
         caches.services();
         caches.machine_configs();
-        caches.switches();
+        caches.control_switches();
         caches.plugin_config();
         LiveObject::watch_named(&reflectors, webhooks, "", "a");
         let objects = [
             (&Kind::DAEMON_SET, "a"),
             (&Kind::SERVICE, "a"),
             (&Kind::MACHINE_CONFIG, "a"),
-            (&Kind::CONFIG_MAP, SWITCHES.name),
+            (&Kind::CONFIG_MAP, CONTROL_SWITCHES.name),
             (&Kind::CONFIG_MAP, DEVICE_PLUGIN_CONFIG.name),
             (webhooks, "a"),
         ];

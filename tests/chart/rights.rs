@@ -8,7 +8,7 @@ use kube::Config;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use serde_json::{Value, json};
 use sriov_operator::k8s::apply::Kind;
-use sriov_operator::render::{Component, ObjectName, SWITCHES};
+use sriov_operator::render::{CONTROL_SWITCHES, Component, ObjectName};
 
 use super::grant;
 use super::helm::{Objects, RELEASE, render};
@@ -76,7 +76,7 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
             );
             let mut patched = created.clone();
             patched.extend(secrets.clone());
-            patched.insert(right(SWITCHES));
+            patched.insert(right(CONTROL_SWITCHES));
             patched.insert(plugin_config());
             ensure!(
                 granted(&rules, "patch") == patched,
@@ -88,7 +88,7 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
             let mut deleted: BTreeSet<Right> = catalog.iter().copied().map(right).collect();
             deleted.extend(former.copied().map(right));
             deleted.extend(secrets);
-            deleted.insert(right(SWITCHES));
+            deleted.insert(right(CONTROL_SWITCHES));
             deleted.insert(plugin_config());
             deleted.insert((
                 "coordination.k8s.io".to_owned(),

@@ -298,7 +298,8 @@ impl Model {
             }
         }
         let text = state.get(&Fact::ControlSwitches).and_then(Value::as_str);
-        let switches = LoadedControlSwitches::parse(text, &ControlSwitches::default()).switches;
+        let switches =
+            LoadedControlSwitches::parse(text, &ControlSwitches::default()).control_switches;
         let mut object = request.object();
         let raw = object.to_string();
         let pod = PodReview::new("default", &raw).context("the pod is invalid")?;

@@ -42,8 +42,8 @@ pub(crate) struct CheckedObject {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) claims: Option<Vec<NicClaim>>,
     /// The `NetworkAttachmentDefinition` of a network.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) definition: Option<Value>,
+    #[serde(rename = "definition", skip_serializing_if = "Option::is_none")]
+    pub(crate) nad: Option<Value>,
     /// The JSON patch of a pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) patch: Option<Vec<Value>>,
@@ -125,8 +125,8 @@ impl Checker {
         checked.allowed = checked.errors.is_empty();
         if checked.allowed && custom.is_some() {
             self.state.insert(&object);
-            if let Some(definition) = &checked.definition {
-                self.state.insert(definition);
+            if let Some(nad) = &checked.nad {
+                self.state.insert(nad);
             }
         }
         checked
@@ -175,7 +175,7 @@ impl Checker {
         let is_known = |warning: &String| self.state.has_nodes || !warning.contains(ANY_NODE);
         checked.warnings.extend(warnings.filter(is_known));
         if checked.errors.is_empty() {
-            checked.definition = self.definition(kind, object, checked);
+            checked.nad = self.derive_nad(kind, object, checked);
         }
         let is_used = self.state.has_nodes && checked.namespace == self.rules.namespace;
         if kind == ResourceKind::NodePolicy && is_used {
@@ -186,7 +186,7 @@ impl Checker {
     }
 
     /// Returns the `NetworkAttachmentDefinition` that the operator creates for a network.
-    fn definition(
+    fn derive_nad(
         &self,
         kind: ResourceKind,
         object: &Value,
@@ -199,13 +199,13 @@ impl Checker {
         };
         let stored = self.state.stored(object);
         let uid = stored.and_then(|stored| stored["metadata"]["uid"].as_str());
-        let definition = WantedNad::new(&network, uid, &object["spec"], &self.networks);
+        let nad = WantedNad::new(&network, uid, &object["spec"], &self.networks);
         let map = |field: &str| serde_json::from_value(object["metadata"][field].clone());
         let (labels, annotations) = (map("labels"), map("annotations"));
         let metadata =
             PassedMetadata::new(labels.unwrap_or_default(), annotations.unwrap_or_default());
-        match definition {
-            Ok(definition) => Some(definition.with_metadata(metadata, &self.networks).object()),
+        match nad {
+            Ok(nad) => Some(nad.with_metadata(metadata, &self.networks).object()),
             Err(errors) => {
                 checked.warnings.extend(
                     errors
@@ -218,7 +218,11 @@ impl Checker {
     }
 
     fn check_pod(&self, object: &Value, checked: &mut CheckedObject) {
-        let ClusterState { nads, switches, .. } = &self.state;
+        let ClusterState {
+            nads,
+            control_switches,
+            ..
+        } = &self.state;
         let nads = if self.state.is_complete {
             KnownNads::listed(nads, nads)
         } else {
@@ -227,7 +231,7 @@ impl Checker {
         let text = object.to_string();
         let multus_namespace = &self.state.settings.admission.injector.multus_namespace;
         let injection = PodReview::new(&checked.namespace, &text)
-            .map(|pod| inject::decide(&pod, nads, switches, multus_namespace));
+            .map(|pod| inject::decide(&pod, nads, control_switches, multus_namespace));
         match injection {
             Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
             Ok(Injection::Patched { patch, warnings }) => {

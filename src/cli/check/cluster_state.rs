@@ -19,7 +19,7 @@ use crate::{
     },
     cluster::{Cluster, ReportedState, pool::Pool},
     inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
-    render::{CONFIG_DAEMON, DEVICE_PLUGIN_CONFIG, SWITCHES},
+    render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
     rollout_plan::ReportedNode,
     settings::Settings,
     stores::{NodeStateSummary, NodeSummary},
@@ -45,7 +45,7 @@ pub(crate) struct ClusterState {
     pub(crate) plugins: Option<ConfigMap>,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
-    pub(crate) switches: ControlSwitches,
+    pub(crate) control_switches: ControlSwitches,
     stored: HashMap<ResourceId, Value>,
     node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
     reported: HashMap<String, ReportedNode>,
@@ -79,7 +79,7 @@ impl ClusterState {
             cluster: Cluster::default(),
             nads: Nads::default(),
             // The content of the ConfigMap that the operator creates.
-            switches: ControlSwitches {
+            control_switches: ControlSwitches {
                 hugepages: true,
                 ..default_control_switches(&settings.admission.injector)
             },
@@ -135,11 +135,11 @@ impl ClusterState {
                     self.nodes.insert(name.to_owned(), node);
                 }
             }
-            "ConfigMap" if namespace == self.namespace && name == SWITCHES.name => {
+            "ConfigMap" if namespace == self.namespace && name == CONTROL_SWITCHES.name => {
                 let text = object["data"][CONFIG_KEY].as_str();
                 let loaded =
                     LoadedControlSwitches::parse(text, &default_control_switches(injector));
-                self.switches = loaded.switches;
+                self.control_switches = loaded.control_switches;
                 self.ignored
                     .extend(loaded.ignored.iter().map(ToString::to_string));
             }

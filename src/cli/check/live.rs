@@ -14,7 +14,7 @@ use crate::{
     },
     cluster::supported_nics,
     k8s::{apply::Kind, collection::Collection},
-    render::{CONFIG_DAEMON, DEVICE_PLUGIN_CONFIG, SWITCHES},
+    render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
     settings::GivenSettings,
     validate::ResourceKind,
 };
@@ -72,7 +72,7 @@ pub(crate) async fn read_each(
     if has("Pod") {
         let path = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
         collections.push(("NetworkAttachmentDefinition", Collection::new(path)));
-        collections.push(config_map(SWITCHES.name));
+        collections.push(config_map(CONTROL_SWITCHES.name));
     }
     for (kind, collection) in collections {
         let listed = for_each(client, &collection, |mut item: Value| {

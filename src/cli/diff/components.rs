@@ -15,8 +15,8 @@ use crate::{
     inject::{self, CONFIG_KEY, LoadedControlSwitches},
     k8s::apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
     render::{
-        self, CONFIG_DAEMON, Component, DesiredComponent, Owner, Owners, RenderInput, Renderer,
-        SWITCHES, WebhookRegistration,
+        self, CONFIG_DAEMON, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners,
+        RenderInput, Renderer, WebhookRegistration,
     },
     settings::{CertificateMode, Settings},
     stores::node_selector,
@@ -99,8 +99,12 @@ async fn deployment_steps(
     let daemon: Option<DaemonSet> = cluster.connected.get(CONFIG_DAEMON).await?;
     let deployed = daemon.as_ref().and_then(node_selector);
     let [mutating, validating, injector] = registrations(cluster, settings).await?;
-    let switches = cluster.live("ConfigMap", &cluster.connected.namespace, SWITCHES.name);
-    let switches = switches.and_then(|switches| switches["data"][CONFIG_KEY].as_str());
+    let config_map = cluster.live(
+        "ConfigMap",
+        &cluster.connected.namespace,
+        CONTROL_SWITCHES.name,
+    );
+    let text = config_map.and_then(|config_map| config_map["data"][CONFIG_KEY].as_str());
     let start_up = default_control_switches(&settings.admission.injector);
     let platform = &cluster.platform;
     let input = RenderInput {
@@ -114,7 +118,7 @@ async fn deployment_steps(
         validating_registration: &validating,
         injector_registration: &injector,
         injector_condition: &inject::match_condition(
-            &LoadedControlSwitches::parse(switches, &start_up).switches,
+            &LoadedControlSwitches::parse(text, &start_up).control_switches,
         ),
     };
     let renderer = Renderer::new(settings.components.templates_dir.as_deref())?;

@@ -61,7 +61,7 @@ pub(crate) struct StatusObjects {
     /// The networks of all namespaces.
     pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
-    pub(crate) definitions: Readable<Vec<ListedNad>>,
+    pub(crate) nads: Readable<Vec<ListedNad>>,
     pub(crate) machine_pools: Readable<Vec<DynamicObject>>,
     pub(crate) machine_configs: Readable<Vec<PartialObjectMeta>>,
     /// The logs of the config daemons that have failed or make no progress, by node.
@@ -85,15 +85,11 @@ pub(crate) async fn gather(
     });
     let networks = NetworkKind::ALL.map(async |kind| {
         let path = format!("/apis/{API_VERSION}/{}", kind.plural());
-        (
-            kind,
-            list(client, &Collection::new(path).in_small_pages())
-                .await
-                .into(),
-        )
+        let all = Collection::new(path).in_small_pages();
+        (kind, list(client, &all).await.into())
     });
-    let definitions = Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions");
-    let definitions = definitions.metadata_only().in_small_pages();
+    let nads = Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions");
+    let nads = nads.metadata_only().in_small_pages();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
     let (
@@ -109,7 +105,7 @@ pub(crate) async fn gather(
         secrets,
         configurations,
         networks,
-        definitions,
+        nads,
         machine_pools,
         machine_configs,
         held_nodes,
@@ -126,7 +122,7 @@ pub(crate) async fn gather(
         join_all(secrets),
         join_all(configurations),
         join_all(networks),
-        list(client, &definitions).map(Readable::from),
+        list(client, &nads).map(Readable::from),
         list(client, &pools).map(Readable::from),
         list(client, &machine_configs).map(Readable::from),
         held_nodes::read(cluster),
@@ -149,7 +145,7 @@ pub(crate) async fn gather(
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
         networks: networks.into_iter().collect(),
-        definitions,
+        nads,
         machine_pools,
         machine_configs,
         held_nodes: match held_nodes {

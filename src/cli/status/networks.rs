@@ -80,7 +80,8 @@ pub(crate) struct NetworkStatus {
     /// The namespace of its `NetworkAttachmentDefinition`.
     pub network_namespace: String,
     /// Its `NetworkAttachmentDefinition`s, as `namespace/name`.
-    pub definitions: Readable<Vec<String>>,
+    #[serde(rename = "definitions")]
+    pub nads: Readable<Vec<String>>,
     /// The status of the condition `Ready`. Empty if the operator has not reconciled the network.
     pub ready: String,
     /// The message of the condition `Ready`.
@@ -90,13 +91,13 @@ pub(crate) struct NetworkStatus {
 /// Returns the networks of all kinds.
 pub(crate) fn all(
     read: &BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
-    definitions: &Readable<Vec<ListedNad>>,
+    nads: &Readable<Vec<ListedNad>>,
 ) -> Readable<Vec<NetworkStatus>> {
     let mut networks = Vec::new();
     for (kind, part) in read {
         match part {
             Readable::Read(all) => {
-                networks.extend(all.iter().map(|it| network(*kind, it, definitions)));
+                networks.extend(all.iter().map(|it| network(*kind, it, nads)));
             }
             // A user has the same rights for all kinds.
             Readable::Unreadable { .. } => return part.as_ref().map(|_| Vec::new()),
@@ -108,7 +109,7 @@ pub(crate) fn all(
 fn network(
     kind: NetworkKind,
     network: &ListedNetwork,
-    definitions: &Readable<Vec<ListedNad>>,
+    nads: &Readable<Vec<ListedNad>>,
 ) -> NetworkStatus {
     let own = NetworkRef {
         kind,
@@ -121,7 +122,7 @@ fn network(
         kind: kind.as_str(),
         resource_name: network.resource_name.clone(),
         network_namespace: target.unwrap_or(&own.namespace).clone(),
-        definitions: definitions.as_ref().map(|nads| {
+        nads: nads.as_ref().map(|nads| {
             let own = nads.iter().filter(|nad| nad.owner == owner);
             own.map(|nad| nad.key.clone()).collect()
         }),

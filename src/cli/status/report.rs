@@ -79,7 +79,7 @@ impl StatusReport {
             nodes: gathered.node_states.as_ref().map(|it| NodesStatus::new(it)),
             held_nodes: gathered.held_nodes.clone(),
             daemon_logs: gathered.daemon_logs.clone(),
-            networks: networks::all(&gathered.networks, &gathered.definitions),
+            networks: networks::all(&gathered.networks, &gathered.nads),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
         }

@@ -103,11 +103,11 @@ impl ComponentDeployer {
             renderer,
             caches,
             cluster,
-            switches,
+            control_switches,
             ..
         } = &self.context;
         let platform = caches.platform(settings.components.cluster_type);
-        let switches = switches.borrow().clone();
+        let loaded = control_switches.borrow().clone();
         let [mutating, validating, injector] =
             WebhookConfiguration::ALL.map(|configuration| webhook.registration(configuration));
         let daemon = caches.daemon_sets().get(caches.namespace(), CONFIG_DAEMON);
@@ -124,7 +124,7 @@ impl ComponentDeployer {
             operator_registration: &mutating,
             validating_registration: &validating,
             injector_registration: &injector,
-            injector_condition: &inject::match_condition(&switches.switches),
+            injector_condition: &inject::match_condition(&loaded.control_switches),
         };
         component.render(renderer, &input, &self.owners(config))
     }

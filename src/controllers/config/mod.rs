@@ -190,7 +190,7 @@ impl Controller for ConfigController {
                 .follow(|| self.queue.add(ConfigKey::Certificates)),
             self.lists.follow(add_all),
             follow(self.context.serving.changes(), add_all),
-            follow(self.context.switches.clone(), add_all),
+            follow(self.context.control_switches.clone(), add_all),
             pods,
             self.follow_rights()
         );

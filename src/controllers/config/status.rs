@@ -60,7 +60,7 @@ impl ConfigStatusWriter {
         let ControllerContext {
             settings,
             caches,
-            switches,
+            control_switches,
             ..
         } = &self.context;
         let unknown_gates = config.spec.features().warnings();
@@ -71,8 +71,8 @@ impl ConfigStatusWriter {
         for warning in missing_rights.into_iter().chain(unknown_gates) {
             report.add_warning(warning);
         }
-        let switches = switches.borrow().clone();
-        let invalid = switches.ignored.iter();
+        let loaded = control_switches.borrow().clone();
+        let invalid = loaded.ignored.iter();
         let invalid: Vec<String> = invalid
             .map(|entry| format!("ConfigMap nri-control-switches: {entry}"))
             .collect();

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use crate::{
     k8s::apply::{Applier, Error, ObjectRef},
-    render::{Component, DEVICE_PLUGIN_CONFIG, ObjectName, SWITCHES},
+    render::{CONTROL_SWITCHES, Component, DEVICE_PLUGIN_CONFIG, ObjectName},
     settings::ClusterType,
 };
 
@@ -88,7 +88,7 @@ fn created(component: Component, cluster_type: ClusterType) -> impl Iterator<Ite
 
 fn kept(component: Component) -> Option<ObjectRef> {
     match component {
-        Component::Injector => reference(&SWITCHES),
+        Component::Injector => reference(&CONTROL_SWITCHES),
         Component::DevicePlugin => reference(&DEVICE_PLUGIN_CONFIG),
         _ => None,
     }

@@ -7,11 +7,11 @@ use super::*;
 const WORLD: &str = include_str!("../../../tests/data/conformance/world.json");
 const CASES: &str = include_str!("../../../tests/data/conformance/pod.json");
 
-/// Returns the NADs and switches of the recorded cluster.
+/// Returns the NADs and the ConfigMap `nri-control-switches` of the recorded cluster.
 fn world() -> World {
     let data: Value = serde_json::from_str(WORLD).unwrap();
     let mut nads = Nads::default();
-    let mut switches = None;
+    let mut control_switches = None;
     for object in data["objects"].as_array().unwrap() {
         let metadata = &object["metadata"];
         match object["kind"].as_str().unwrap() {
@@ -30,14 +30,14 @@ fn world() -> World {
                     &ControlSwitches::default(),
                 );
                 assert_eq!(loaded.ignored.len(), 4, "{:?}", loaded.ignored);
-                switches = Some(loaded.switches);
+                control_switches = Some(loaded.control_switches);
             }
             _ => {}
         }
     }
     World {
         nads,
-        switches: switches.unwrap(),
+        control_switches: control_switches.unwrap(),
         namespace: "",
     }
 }

@@ -86,7 +86,7 @@ fn values_that_serde_cannot_decode_do_not_matter_in_other_fields() {
         let outcome = decide(
             &pod,
             KnownNads::watched(&world.nads),
-            &world.switches,
+            &world.control_switches,
             MULTUS_NAMESPACE,
         );
         assert!(matches!(outcome, Injection::Patched { .. }), "{outcome:?}");

@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{field_error::join_errors, settings::MULTUS_NAMESPACE};
 
-/// The NADs and switches of a small cluster, and the namespace of new pods.
+/// The NADs and the ConfigMap `nri-control-switches` of a small cluster, and the namespace of new pods.
 struct World {
     nads: Nads,
-    switches: ControlSwitches,
+    control_switches: ControlSwitches,
     namespace: &'static str,
 }
 
@@ -28,7 +28,7 @@ impl World {
     fn new() -> Self {
         let mut world = Self {
             nads: Nads::default(),
-            switches: ControlSwitches {
+            control_switches: ControlSwitches {
                 hugepages: true,
                 ..ControlSwitches::default()
             },
@@ -66,13 +66,13 @@ impl World {
     }
 
     fn honoring(mut self) -> Self {
-        self.switches.honor_existing = true;
+        self.control_switches.honor_existing = true;
         self
     }
 
     fn injecting(mut self, label: &str, key: &str, value: &str) -> Self {
         let annotations = BTreeMap::from([(key.to_owned(), value.to_owned())]);
-        self.switches
+        self.control_switches
             .injections
             .insert(label.to_owned(), annotations);
         self
@@ -85,7 +85,7 @@ impl World {
         decide(
             &review,
             KnownNads::watched(&self.nads),
-            &self.switches,
+            &self.control_switches,
             MULTUS_NAMESPACE,
         )
     }
@@ -95,7 +95,7 @@ impl World {
         let object = pod.to_string();
         let review = PodReview::new(self.namespace, &object).unwrap();
         let nads = KnownNads::listed(&self.nads, &self.nads);
-        decide(&review, nads, &self.switches, MULTUS_NAMESPACE)
+        decide(&review, nads, &self.control_switches, MULTUS_NAMESPACE)
     }
 
     /// Returns the admitted pod and the warnings.

@@ -264,7 +264,8 @@ fn an_unknown_network_is_found_after_a_list() {
     let object = new.to_string();
     let review = PodReview::new("default", &object).unwrap();
     let nads = KnownNads::listed(&world.nads, &listed);
-    let Injection::Patched { patch, .. } = decide(&review, nads, &world.switches, MULTUS_NAMESPACE)
+    let Injection::Patched { patch, .. } =
+        decide(&review, nads, &world.control_switches, MULTUS_NAMESPACE)
     else {
         panic!()
     };

@@ -18,7 +18,7 @@ fn world(honor_existing: bool) -> World {
             ("example.com/second", "d"),
         ],
     );
-    world.switches.honor_existing = honor_existing;
+    world.control_switches.honor_existing = honor_existing;
     world
 }
 

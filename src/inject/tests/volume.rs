@@ -211,7 +211,7 @@ fn an_existing_variable_does_not_change() {
 #[test]
 fn hugepages_can_be_disabled() {
     let mut world = World::new();
-    world.switches.hugepages = false;
+    world.control_switches.hugepages = false;
     let pages = container("c", &json!({"hugepages-1Gi": "1Gi"}), &json!(null));
     let admitted = world.admitted(&pod_with("foo", &json!({"containers": [pages]})));
     assert_eq!(files(&admitted), ["annotations"]);

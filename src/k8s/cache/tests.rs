@@ -170,7 +170,7 @@ async fn a_watch_continues_where_the_last_one_ended() {
 #[tokio::test(start_paused = true)]
 async fn an_unknown_kind_is_an_empty_cache_until_the_kind_exists() {
     const THINGS: &str = "/apis/example.com/v1/things";
-    const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+    const CRDS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
     let api = FakeApi::default();
     api.put(THINGS, node("a", 1));
     api.set_unknown("/things", true);
@@ -184,10 +184,9 @@ async fn an_unknown_kind_is_an_empty_cache_until_the_kind_exists() {
         "unexpected requests"
     );
 
-    scene.api.put(
-        DEFINITIONS,
-        json!({"metadata": {"name": "things.example.com"}}),
-    );
+    scene
+        .api
+        .put(CRDS, json!({"metadata": {"name": "things.example.com"}}));
     sleep(Duration::from_secs(2)).await;
     scene.api.set_unknown("/things", false);
     let created = Instant::now();

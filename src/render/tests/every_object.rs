@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::{
     super::{
-        Component, ComponentError, DesiredComponent, MANAGED_BY, MANAGED_BY_LABEL, ObjectName,
-        Owners, RenderError, Renderer, SWITCHES,
+        CONTROL_SWITCHES, Component, ComponentError, DesiredComponent, MANAGED_BY,
+        MANAGED_BY_LABEL, ObjectName, Owners, RenderError, Renderer,
     },
     World, variants,
 };
@@ -32,7 +32,7 @@ fn a_new_cluster_gets_webhooks_daemon_and_device_plugin() {
 #[test]
 fn the_catalog_lists_exactly_the_rendered_objects() {
     let mut seen: BTreeMap<Component, BTreeSet<(String, String, String)>> = BTreeMap::new();
-    let mut switches = BTreeSet::new();
+    let mut control_switches = BTreeSet::new();
     let key = |object: &Value| {
         let text = |pointer| {
             object
@@ -49,7 +49,7 @@ fn the_catalog_lists_exactly_the_rendered_objects() {
                 seen.entry(component)
                     .or_default()
                     .extend(rendered.objects.iter().map(key));
-                switches.extend(rendered.created_once.iter().map(key));
+                control_switches.extend(rendered.created_once.iter().map(key));
                 let places: Vec<usize> = rendered
                     .objects
                     .iter()
@@ -83,7 +83,7 @@ fn the_catalog_lists_exactly_the_rendered_objects() {
         let listed: BTreeSet<_> = component.objects().iter().map(name).collect();
         assert_eq!(seen.remove(&component), Some(listed), "{component}");
     }
-    assert_eq!(switches, BTreeSet::from([name(&SWITCHES)]));
+    assert_eq!(control_switches, BTreeSet::from([name(&CONTROL_SWITCHES)]));
 }
 
 #[test]

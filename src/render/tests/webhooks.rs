@@ -143,7 +143,7 @@ fn the_match_conditions_gate_adds_a_condition() {
 }
 
 #[test]
-fn the_config_map_with_the_switches_is_created_once() {
+fn the_config_map_nri_control_switches_is_created_once() {
     let rendered = World::new().rendered(Component::Injector);
     assert!(
         !rendered
@@ -151,14 +151,14 @@ fn the_config_map_with_the_switches_is_created_once() {
             .iter()
             .any(|object| object["kind"] == "ConfigMap")
     );
-    let switches: Value = serde_json::from_str(
+    let control_switches: Value = serde_json::from_str(
         rendered.created_once[0]["data"]["config.json"]
             .as_str()
             .unwrap(),
     )
     .unwrap();
     assert_eq!(
-        switches,
+        control_switches,
         json!({"features": {"enableHugePageDownApi": true}})
     );
 }

@@ -28,7 +28,7 @@ pub struct PodStores {
     /// An index of the cache, because a review looks up each network of its pod.
     nads: Arc<RwLock<Nads>>,
     lister: NadLister,
-    switches: watch::Receiver<Arc<LoadedControlSwitches>>,
+    control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
     _subscriptions: [Subscription; 2],
 }
 
@@ -51,10 +51,10 @@ impl PodStores {
             }
         });
 
-        let (sender, switches) =
+        let (sender, control_switches) =
             watch::channel(Arc::new(LoadedControlSwitches::parse(None, start_up)));
-        let config_map = caches.switches();
-        let follow_switches = config_map.subscribe({
+        let config_map = caches.control_switches();
+        let follow_control_switches = config_map.subscribe({
             let (cache, start_up) = (config_map.clone(), start_up.clone());
             move |change| {
                 let data = change
@@ -80,8 +80,8 @@ impl PodStores {
             cache,
             config_map,
             nads,
-            switches,
-            _subscriptions: [follow_nads, follow_switches],
+            control_switches,
+            _subscriptions: [follow_nads, follow_control_switches],
         })
     }
 
@@ -100,13 +100,13 @@ impl PodStores {
     }
 
     /// Returns the current settings from the ConfigMap `nri-control-switches`.
-    pub fn switches(&self) -> Arc<LoadedControlSwitches> {
-        Arc::clone(&self.switches.borrow())
+    pub fn control_switches(&self) -> Arc<LoadedControlSwitches> {
+        Arc::clone(&self.control_switches.borrow())
     }
 
     /// Follows the settings from the ConfigMap `nri-control-switches`.
-    pub fn watch_switches(&self) -> watch::Receiver<Arc<LoadedControlSwitches>> {
-        self.switches.clone()
+    pub fn watch_control_switches(&self) -> watch::Receiver<Arc<LoadedControlSwitches>> {
+        self.control_switches.clone()
     }
 
     /// Checks that every cache has ended its first list.

@@ -7,7 +7,7 @@ use super::*;
 use crate::{
     inject::CONFIG_KEY,
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
-    render::SWITCHES,
+    render::CONTROL_SWITCHES,
 };
 
 const ALL: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
@@ -32,8 +32,8 @@ fn nad(namespace: &str, name: &str, resource: &str) -> Value {
     })
 }
 
-fn switches(text: &str) -> Value {
-    json!({ "metadata": { "name": SWITCHES.name, "namespace": "sriov" }, "data": { CONFIG_KEY: text } })
+fn config_map(text: &str) -> Value {
+    json!({ "metadata": { "name": CONTROL_SWITCHES.name, "namespace": "sriov" }, "data": { CONFIG_KEY: text } })
 }
 
 /// Stores whose caches nobody fills, and the task that would.
@@ -125,38 +125,38 @@ async fn nothing_is_looked_up_before_the_first_list() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_their_config_map_the_switches_have_their_defaults() {
+async fn without_their_config_map_the_features_have_their_defaults() {
     let api = FakeApi::default();
     let stores = started(&api).await;
-    assert!(stores.switches().switches.hugepages);
-    let mut watch = stores.watch_switches();
+    assert!(stores.control_switches().control_switches.hugepages);
+    let mut watch = stores.watch_control_switches();
     watch.mark_unchanged();
 
     let off = r#"{"features":{"enableHugePageDownApi":false},"user-defined-injections":{"l":5}}"#;
-    api.put(CONFIG_MAPS, switches(off));
+    api.put(CONFIG_MAPS, config_map(off));
     let changed = timeout(Duration::from_secs(1), watch.changed());
     changed.await.expect("within a second").unwrap();
     let loaded = Arc::clone(&watch.borrow_and_update());
-    assert!(!loaded.switches.hugepages);
+    assert!(!loaded.control_switches.hugepages);
     assert_eq!(loaded.ignored.len(), 1);
 
-    let mut relabeled = switches(off);
+    let mut relabeled = config_map(off);
     relabeled["metadata"]["labels"] = json!({ "a": "b" });
     api.put(CONFIG_MAPS, relabeled);
     sleep(Duration::from_secs(1)).await;
-    assert!(!watch.has_changed().unwrap(), "the switches did not change");
+    assert!(!watch.has_changed().unwrap(), "the features did not change");
 
-    api.delete(CONFIG_MAPS, SWITCHES.name);
+    api.delete(CONFIG_MAPS, CONTROL_SWITCHES.name);
     sleep(Duration::from_secs(1)).await;
-    assert!(stores.switches().switches.hugepages);
-    assert!(stores.switches().ignored.is_empty());
+    assert!(stores.control_switches().control_switches.hugepages);
+    assert!(stores.control_switches().ignored.is_empty());
 
-    api.put(CONFIG_MAPS, switches(off));
+    api.put(CONFIG_MAPS, config_map(off));
     sleep(Duration::from_secs(1)).await;
-    api.compact(|api| api.delete(CONFIG_MAPS, SWITCHES.name));
+    api.compact(|api| api.delete(CONFIG_MAPS, CONTROL_SWITCHES.name));
     sleep(Duration::from_secs(30)).await;
     assert!(
-        stores.switches().switches.hugepages,
+        stores.control_switches().control_switches.hugepages,
         "deleted during the interruption"
     );
 }
@@ -164,7 +164,7 @@ async fn without_their_config_map_the_switches_have_their_defaults() {
 #[tokio::test(start_paused = true)]
 async fn a_config_map_that_is_partly_ignored_is_counted_once() {
     let api = FakeApi::default();
-    api.put(CONFIG_MAPS, switches("not json"));
+    api.put(CONFIG_MAPS, config_map("not json"));
     let stores = started(&api).await;
     api.compact(|_| ());
     sleep(Duration::from_secs(30)).await;

@@ -22,7 +22,7 @@ rules:
     resources: [daemonsets]
     verbs: [get]
   # Networks: they can be in any namespace and target any namespace, so the rights on NetworkAttachmentDefinitions have no names.
-  # The injector also reads these definitions.
+  # The injector also reads the NetworkAttachmentDefinitions.
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list, watch]

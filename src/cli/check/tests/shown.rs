@@ -88,16 +88,16 @@ fn the_nad_of_a_network_is_shown() {
     let mut denied = network.clone();
     denied["spec"]["ipam"] = "{".into();
     let report = report(&[network, denied]);
-    assert!(report.objects[1].definition.is_none());
+    assert!(report.objects[1].nad.is_none());
     let table = printed(&report, ReportFormat::Text);
     let head = "  NetworkAttachmentDefinition apps/net, resource example.com/fast\n    {\n        \"cniVersion\": \"1.0.0\",\n";
     assert!(table.contains(head), "{table}");
     let json = json(&report);
     assert_eq!(json["nodeStates"], json!([]));
-    let definition = &json["objects"][0]["definition"];
-    assert_eq!(definition["metadata"]["namespace"], "apps");
+    let nad = &json["objects"][0]["definition"];
+    assert_eq!(nad["metadata"]["namespace"], "apps");
     assert!(
-        definition["spec"]["config"]
+        nad["spec"]["config"]
             .as_str()
             .unwrap()
             .contains("\"vlan\": 7")

@@ -155,7 +155,7 @@ fn world() -> StatusObjects {
         networks: NetworkKind::ALL
             .map(|kind| (kind, Readable::Read(Vec::new())))
             .into(),
-        definitions: Readable::Read(Vec::new()),
+        nads: Readable::Read(Vec::new()),
         machine_pools: unreadable(UNKNOWN_KIND),
         machine_configs: denied(),
         daemon_logs: BTreeMap::new(),

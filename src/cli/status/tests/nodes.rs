@@ -71,7 +71,7 @@ fn networks_have_their_nads_and_problems() {
     world
         .networks
         .insert(NetworkKind::Sriov, Readable::Read(networks));
-    world.definitions = Readable::Read(vec![object(json!({"metadata": {
+    world.nads = Readable::Read(vec![object(json!({"metadata": {
         "name": "good", "namespace": "a",
         "annotations": {"sriovnetwork.openshift.io/owner-ref": "SriovNetwork.sriovnetwork.openshift.io/sriov/good"},
     }}))]);

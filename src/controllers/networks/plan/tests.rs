@@ -504,7 +504,7 @@ proptest! {
         let plan = world.plan();
         for doomed in &plan.delete {
             let deleted = world.nads.remove(&doomed.namespace).unwrap();
-            prop_assert!(deleted.marked_network().is_none_or(|owner| *owner == network(NS)), "the definition belongs to others");
+            prop_assert!(deleted.marked_network().is_none_or(|owner| *owner == network(NS)), "the NetworkAttachmentDefinition belongs to others");
         }
         if plan.finalizer == Some(FinalizerChange::Remove) {
             return Ok(());

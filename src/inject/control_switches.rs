@@ -37,7 +37,7 @@ pub struct ControlSwitches {
 /// The settings from the ConfigMap, with the entries that the injector ignores.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LoadedControlSwitches {
-    pub switches: ControlSwitches,
+    pub control_switches: ControlSwitches,
     /// The error of each ignored entry.
     pub ignored: Vec<FieldError>,
 }
@@ -47,7 +47,7 @@ impl LoadedControlSwitches {
     /// the value of `start_up`.
     pub fn parse(text: Option<&str>, start_up: &ControlSwitches) -> Self {
         let mut loaded = Self {
-            switches: ControlSwitches {
+            control_switches: ControlSwitches {
                 hugepages: start_up.hugepages,
                 honor_existing: start_up.honor_existing,
                 injections: BTreeMap::new(),
@@ -73,8 +73,8 @@ impl LoadedControlSwitches {
     fn read_features(&mut self, section: Option<&Value>) {
         for (path, name, value) in self.section(FEATURES, section) {
             match (name.as_str(), value.as_bool()) {
-                (HUGEPAGES, Some(value)) => self.switches.hugepages = value,
-                (HONOR_EXISTING, Some(value)) => self.switches.honor_existing = value,
+                (HUGEPAGES, Some(value)) => self.control_switches.hugepages = value,
+                (HONOR_EXISTING, Some(value)) => self.control_switches.honor_existing = value,
                 (HUGEPAGES | HONOR_EXISTING, None) => {
                     self.ignored
                         .push(FieldError::invalid(path, value, "must be true or false"));
@@ -92,7 +92,9 @@ impl LoadedControlSwitches {
         for (path, label, entry) in self.section(INJECTIONS, section) {
             match parse_injection(&path, label, entry) {
                 Ok(annotations) => {
-                    self.switches.injections.insert(label.clone(), annotations);
+                    self.control_switches
+                        .injections
+                        .insert(label.clone(), annotations);
                 }
                 Err(error) => self.ignored.push(error),
             }
@@ -184,8 +186,8 @@ mod tests {
         let features = |text: &str| {
             let loaded = load(text);
             (
-                loaded.switches.hugepages,
-                loaded.switches.honor_existing,
+                loaded.control_switches.hugepages,
+                loaded.control_switches.honor_existing,
                 loaded.ignored.len(),
             )
         };
@@ -219,7 +221,7 @@ mod tests {
         assert_eq!(
             missing,
             LoadedControlSwitches {
-                switches: START_UP,
+                control_switches: START_UP,
                 ignored: vec![]
             }
         );
@@ -265,7 +267,11 @@ mod tests {
         ] {
             let loaded = load(&format!("{{\"user-defined-injections\":{{{bad},{good}}}}}"));
             assert_eq!(
-                loaded.switches.injections.keys().collect::<Vec<_>>(),
+                loaded
+                    .control_switches
+                    .injections
+                    .keys()
+                    .collect::<Vec<_>>(),
                 ["good"],
                 "{bad}"
             );
@@ -278,7 +284,9 @@ mod tests {
         }
         let loaded =
             load(r#"{"features":{"enableHugePageDownApi":false},"user-defined-injections":[]}"#);
-        assert!(!loaded.switches.hugepages && loaded.switches.injections.is_empty());
+        assert!(
+            !loaded.control_switches.hugepages && loaded.control_switches.injections.is_empty()
+        );
         let ignored: Vec<_> = loaded.ignored.iter().map(ToString::to_string).collect();
         assert_eq!(
             ignored,
@@ -294,7 +302,7 @@ mod tests {
         };
         assert!(
             LoadedControlSwitches::parse(None, &start_up)
-                .switches
+                .control_switches
                 .injections
                 .is_empty()
         );
@@ -304,7 +312,7 @@ mod tests {
         #[test]
         fn any_text_is_parsed_without_panic(text in any::<String>()) {
             let loaded = load(&text);
-            prop_assert!(loaded.switches == START_UP || loaded.ignored.is_empty());
+            prop_assert!(loaded.control_switches == START_UP || loaded.ignored.is_empty());
         }
     }
 }
