@@ -14,7 +14,7 @@ use futures::{
 };
 use http::StatusCode;
 
-/// How long one check may take. A kubelet waits one second for the whole answer.
+/// The time limit of one check. A kubelet waits one second for the whole answer.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// The result of a check. The error is a short sentence without secrets, because every client of the port can read it.

@@ -89,7 +89,7 @@ operator:
   admissionControllers:
     # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates.
     enabled: false
-    # -- Which pods serve the webhooks: `in-process` (the operator) or `dedicated` (DaemonSets of the same image).
+    # -- The pods that serve the webhooks: `in-process` (the operator) or `dedicated` (DaemonSets of the same image).
     serving: in-process
     # -- Port of the webhooks. Empty: 6443, with `operator.hostNetwork` 9643.
     port: null
@@ -167,7 +167,7 @@ sriovOperatorConfig:
   logLevel: 2
   # -- Configure NICs without a drain of the node.
   disableDrain: false
-  # -- When NICs are configured: by the running `daemon`, or by `systemd` before the network starts.
+  # -- The configuration mode: the running `daemon` configures the NICs, or `systemd` does before the network starts.
   configurationMode: daemon
   # -- Plugins of the config daemon to turn off.
   disablePlugins: []

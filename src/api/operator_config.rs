@@ -31,7 +31,7 @@ pub struct SriovOperatorConfigSpec {
     /// Labels of the nodes on which config daemon and device plugin run. Default: Linux nodes with the label
     /// node-role.kubernetes.io/worker, or all Linux nodes if no node has it.
     pub config_daemon_node_selector: Option<BTreeMap<String, String>>,
-    /// Where the config daemon configures a node: in its pod (daemon, the default), or also in systemd services of the host
+    /// The mode of the config daemon. It configures a node in its pod (daemon, the default), or also in systemd services of the host
     /// (systemd).
     #[schemars(extend("enum" = ["daemon", "systemd"]))]
     pub configuration_mode: Option<String>,

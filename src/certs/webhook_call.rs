@@ -34,7 +34,7 @@ use super::{
     serving_certificate::CertificateChain, signatures::verify_signatures,
 };
 
-/// How long a call may take. If no node knows the endpoints yet, there is no answer.
+/// The time limit of a call. If no node knows the endpoints yet, there is no answer.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// The reason why a call failed.

@@ -24,10 +24,10 @@ use crate::{
     text::quote,
 };
 
-/// How long it may take to open a connection, or to answer the first request.
+/// The time limit to open a connection, or to answer the first request.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a connection may be silent while the client waits for an answer or an event. On a watch, the API server sends something
-/// every minute.
+/// The time for which a connection may be silent while the client waits for an answer or an event. On a watch, the API server sends
+/// something every minute.
 const READ_TIMEOUT: Duration = Duration::from_secs(90);
 /// The oldest Kubernetes with match conditions. Without them, a webhook server that is down could block deletions.
 const OLDEST: (u32, u32) = (1, 30);

@@ -1,4 +1,4 @@
-//! How commands print: objects and reports as YAML or JSON, and text for people with tables and colors. Text from files and from
+//! Prints objects and reports as YAML or JSON, and text for people with tables and colors. Text from files and from
 //! the cluster can neither break a line nor control the terminal.
 
 use std::{
@@ -52,7 +52,7 @@ pub(crate) enum ReportFormat {
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct ColorArgs {
-    /// When to use colors. With auto, the command uses them on a terminal, unless the variable NO_COLOR is set.
+    /// The use of colors. With auto, the command uses them on a terminal, unless the variable NO_COLOR is set.
     #[arg(long, value_enum, value_name = "WHEN", default_value_t)]
     color: ColorChoice,
 }

@@ -18,7 +18,7 @@ use crate::{
     telemetry::{self, LevelHandle, Verbosity},
 };
 
-/// How long one stage of the shutdown may take.
+/// The time limit of one stage of the shutdown.
 const TASK_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// A process that runs until a signal or a failure.

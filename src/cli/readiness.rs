@@ -26,7 +26,7 @@ use crate::{
     health::{CheckResult, HealthChecks},
 };
 
-/// How long the check of the webhook listener waits. If nothing listens, the kernel refuses the connection at once.
+/// The time for which the check of the webhook listener waits. If nothing listens, the kernel refuses the connection at once.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A Service that this process serves, and the webhook configurations that call it.

@@ -16,7 +16,7 @@ pub const ALLOWED_VALUES: &str =
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 /// The most windows, because each of them costs time when a node changes.
 const MAX_WINDOWS: usize = 50;
-/// How many days ahead the next opening is searched. A change of the clocks can remove one window.
+/// The number of days in which the operator searches for the next opening. A change of the clocks can remove one window.
 const DAYS_AHEAD: i32 = 15;
 
 /// One or more windows. The text of the user is parsed once.

@@ -8,7 +8,7 @@ use crate::field_error::FieldError;
 pub const FIELD: &str = "spec.maxUnavailable";
 const ALLOWED_VALUES: &str = "must be a number from 0, or a percentage from 1% to 100%";
 
-/// How many nodes of a pool may drain at the same time.
+/// The number of nodes of a pool that may drain at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MaxUnavailable {
     /// A number of nodes. With 0, no node drains.

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{api::SriovNetworkPoolConfigSpec, field_error::FieldError};
 
-/// How many nodes without a pool may drain at the same time.
+/// The number of nodes without a pool that may drain at the same time.
 pub const WITHOUT_POOL: usize = 1;
 /// The most comparisons of nodes with pools in [`common_drain_limit`].
 const MAX_COMPARISONS: usize = 20_000;

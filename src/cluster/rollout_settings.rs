@@ -23,7 +23,7 @@ pub const WINDOW: &str = "sriovnetwork.openshift.io/rollout-window";
 /// Annotation: which changes wait for the window.
 pub const WINDOW_APPLIES_TO: &str = "sriovnetwork.openshift.io/rollout-window-applies-to";
 
-/// How long the first nodes must be ready if no annotation says it.
+/// The time for which the first nodes must be ready if no annotation says it.
 const DEFAULT_READY_FOR: Duration = Duration::from_secs(600);
 const LONGEST_READY_FOR: Duration = Duration::from_secs(30 * 86_400);
 
@@ -44,7 +44,7 @@ pub struct RolloutSettings {
 pub struct CanarySettings {
     /// The number of the nodes, at least 1.
     pub nodes: usize,
-    /// How long they must be ready before the others change.
+    /// The time for which the first nodes must be ready before the others change.
     pub ready_for: Duration,
 }
 

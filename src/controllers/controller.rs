@@ -63,7 +63,7 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The task of the controller, such as "drain nodes". The condition `Degraded` names this if the operator lacks a right.
     const DUTY: &'static str;
 
-    /// How many keys are reconciled side by side.
+    /// The number of keys that are reconciled side by side.
     const WORKERS: usize;
 
     /// The longest pause between two attempts for a key that fails.

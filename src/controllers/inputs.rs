@@ -12,7 +12,7 @@ use crate::k8s::{
     watch::AnyCache,
 };
 
-/// How long a controller waits for a cache before it logs a warning.
+/// The time for which a controller waits for a cache before it logs a warning.
 const LIST_WARNING_AFTER: Duration = Duration::from_secs(10);
 
 /// The caches that a controller reads during one leadership, and its queue.

@@ -49,7 +49,7 @@ struct SharedQueue<K> {
 }
 
 struct QueueState<K> {
-    /// When each waiting key is due, in order of time and by key.
+    /// The due time of each waiting key, in order of time and by key.
     order: BTreeSet<(Instant, K)>,
     due: HashMap<K, Instant>,
     /// The keys whose reconcile runs, and when they are due again if they were added meanwhile.

@@ -1,8 +1,8 @@
 //! Decides how to drain nodes for their config daemons: which node may drain, the next step for a node, and which pods to evict.
 //!
 //! ```text
-//! Node, node state -> protocol: next step -> budget: may it begin? -> pause: its MachineConfigPool (OpenShift)
-//!                                         '-> pods: which are evicted, and are they deleted?
+//! Node, node state -> protocol: next step -> budget: free slot -> pause: its MachineConfigPool (OpenShift)
+//!                                         '-> pods: the pods to evict and to wait for
 //! ```
 //!
 //! The config daemon requests a drain with an annotation of the Node, and waits for an annotation of the node state. All progress is

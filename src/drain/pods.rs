@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use super::DrainRequest;
 
-/// How often the operator looks for new pods, because the scheduler can still place a pod that it assigned before the cordon. After
-/// these rounds, the operator ignores pods that keep coming back.
+/// The number of rounds in which the operator looks for new pods, because the scheduler can still place a pod that it assigned before
+/// the cordon. After these rounds, the operator ignores pods that keep coming back.
 const ROUNDS: u32 = 3;
 
 /// The parts of a pod that decide about its eviction.

@@ -16,7 +16,7 @@ use crate::cluster::Nodes;
 pub struct DrainQueue<'a> {
     /// `None` for the nodes without a pool, and for nodes in several pools.
     pub pool: Option<Arc<str>>,
-    /// How many of the nodes drain at the same time, or why none of them drains. `usize::MAX` means all nodes.
+    /// The number of these nodes that drain at the same time, or why none of them drains. `usize::MAX` means all nodes.
     pub limit: Result<usize, DrainDenial>,
     /// The nodes in their order.
     pub nodes: Vec<&'a str>,

@@ -15,7 +15,7 @@ use crate::{
 pub struct TimeLimit {
     pub pool: Arc<str>,
     pub timeout: DrainTimeout,
-    /// When the drain began, or when the operator gave it up.
+    /// The time when the drain began, or when the operator gave it up.
     pub since: Timestamp,
 }
 

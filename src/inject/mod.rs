@@ -48,7 +48,7 @@ use self::{
 
 /// The annotation of a pod that names the container for the devices of its networks.
 pub const RESOURCES_CONTAINER: &str = "sriovnetwork.openshift.io/network-resources-container";
-/// How many containers an error lists.
+/// The number of containers that an error lists.
 const LISTED_CONTAINERS: usize = 10;
 
 /// The decision about a pod. The warnings are within the limits of the API server.

@@ -24,7 +24,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use crate::text::{error_chain, one_line};
 
-/// How long a call may take. The API server's own limit is 60 s.
+/// The time limit of a call. The API server's own limit is 60 s.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sends a request and waits for the answer, at most [`CALL_TIMEOUT`].

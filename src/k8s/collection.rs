@@ -25,7 +25,7 @@ pub const SMALL_PAGE: u32 = 20;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// After a page that takes less time, a reduced page size doubles again.
 const FAST_PAGE: Duration = Duration::from_secs(2);
-/// How long the API server keeps one watch open. This limits how long a dead connection goes unnoticed.
+/// The time for which the API server keeps one watch open. This limits how long a dead connection goes unnoticed.
 const WATCH_SECONDS: u32 = 60;
 const WATCH_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// A watch that is silent for longer is dead.

@@ -32,7 +32,7 @@ use tracing::warn;
 use super::call::{CallError, call_within};
 use crate::text::{escape_control, shorten};
 
-/// How many Events can wait to be sent. Further Events are dropped.
+/// The number of Events that can wait to be sent. Further Events are dropped.
 const QUEUE: usize = 128;
 const CREATE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest `note` that the API server accepts, in bytes.
@@ -42,11 +42,11 @@ const MAX_INSTANCE: usize = 128;
 /// The longest name of an object in the name of an Event, which also contains the time.
 const MAX_NAME_PREFIX: usize = 230;
 const CONTROLLER: &str = "sriov-operator";
-/// When a note that still holds is published again. The API server deletes an Event after an hour.
+/// The time after which a note that still holds is published again. The API server deletes an Event after an hour.
 const REPEAT_AFTER: Duration = Duration::from_secs(50 * 60);
-/// How many different notes about one object are published for one reason. Thousands of nodes can have the same problem.
+/// The number of different notes about one object that are published for one reason. Thousands of nodes can have the same problem.
 const MAX_NOTES: usize = 50;
-/// How many objects are remembered. If there are more, notes are published again.
+/// The number of objects that are remembered. If there are more, notes are published again.
 const MAX_OBJECTS: usize = 10_000;
 
 /// Defines [`Reason`] from a table: name, type and `action` of the Event.

@@ -15,7 +15,7 @@ use tokio::{sync::watch, time::Instant};
 use super::call::CallError;
 use crate::change::ChangeOutcome;
 
-/// How long a silent watch counts as fresh: longer than a watch lasts before it is renewed.
+/// The time for which a silent watch counts as fresh: longer than a watch lasts before it is renewed.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(90);
 
 /// After an interruption, missed events arrive within this time.
@@ -30,9 +30,9 @@ pub struct WatchHealth {
     /// The tasks that need this cache, such as `drain nodes`.
     duties: Mutex<BTreeSet<&'static str>>,
     unknown_kind: watch::Sender<bool>,
-    /// How many lists were requested by [`Self::refresh`].
+    /// The number of lists that were requested by [`Self::refresh`].
     requests: watch::Sender<u64>,
-    /// How many of these requests the last list answered, and its result.
+    /// The number of these requests that the last list answered, and its result.
     answers: watch::Sender<(u64, Result<(), CallError>)>,
 }
 
@@ -177,7 +177,7 @@ impl WatchHealth {
         self.duties.lock().iter().copied().collect()
     }
 
-    /// How many versions of objects were ignored as malformed, wholly or in part.
+    /// The number of object versions that were ignored as malformed, wholly or in part.
     pub fn ignored(&self) -> u64 {
         self.ignored.load(Ordering::Relaxed)
     }

@@ -1,4 +1,4 @@
-//! Which pods belong to a workload or a node, and why a pod does not run.
+//! Finds out which pods belong to a workload or a node, and why a pod does not run.
 
 use std::collections::BTreeMap;
 

@@ -19,7 +19,7 @@ use crate::change::ChangeOutcome;
 pub(crate) struct CacheVersions {
     /// The cache has every change up to this version.
     shown: u64,
-    /// How many lists were requested.
+    /// The number of lists that were requested.
     lists: u64,
     /// Own writes that the watch has not shown yet, each with the last list that was requested before its answer.
     written: HashMap<ObjectKey, (u64, OwnWrite)>,

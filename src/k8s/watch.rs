@@ -66,7 +66,7 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     fn bookmark(&self, version: u64);
     /// Returns the health of the watch.
     fn health(&self) -> &WatchHealth;
-    /// How many objects the cache has.
+    /// The number of objects that the cache has.
     fn len(&self) -> usize;
 }
 

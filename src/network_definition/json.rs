@@ -8,7 +8,7 @@ use crate::{
     json_scan::{MAX_VALUES, has_more_values},
 };
 
-/// How long a configuration may be, in bytes. The API server stores no object that is much longer.
+/// The maximum length of a configuration, in bytes. The API server stores no object that is much longer.
 pub(crate) const MAX_CONFIG_BYTES: usize = 1024 * 1024;
 
 /// The text of a JSON object. Its members keep their order, and the texts of users keep their spelling.

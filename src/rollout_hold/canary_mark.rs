@@ -9,9 +9,9 @@ pub const CANARY_READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-r
 /// The marks of a node that changed as one of the first nodes of its pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CanaryMark {
-    /// When the node changed.
+    /// The time when the node changed.
     pub since: Timestamp,
-    /// Since when the node is ready.
+    /// The time since which the node is ready.
     pub ready_since: Option<Timestamp>,
 }
 

@@ -26,7 +26,7 @@ struct CurrentHold {
     pool: Option<Arc<str>>,
     /// True if changes without a drain may apply.
     is_for_drains: bool,
-    /// When the window opens or closes.
+    /// The time when the window opens or closes.
     changes_at: Option<Timestamp>,
 }
 

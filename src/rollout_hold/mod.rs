@@ -2,7 +2,7 @@
 //! in a policy or a pool also holds nodes.
 //!
 //! ```text
-//! annotations -> cluster::RolloutSettings -> current: paused? window open? --+
+//! annotations -> cluster::RolloutSettings -> current: pause and window ------+
 //! nodes with a pending change, their canary marks and progress --------------+-> decide -> release or hold, marks, next time
 //! ```
 //!

@@ -11,7 +11,7 @@ use crate::{
     text::non_empty,
 };
 
-/// How long a config daemon may take to read a new spec. Until then, it reports the success of the older one.
+/// The time limit for a config daemon to read a new spec. Until then, it reports the success of the older one.
 pub const READ_WITHIN: Duration = Duration::from_secs(10);
 
 /// Returns the first setting of a node that differs from its spec, such as `ens1f0 numVfs: 0 -> 8`.

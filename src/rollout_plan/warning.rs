@@ -15,7 +15,7 @@ pub struct AffectedNodes {
     /// The nodes that possibly restart.
     unclear: usize,
     failed: usize,
-    /// How many of the nodes drain at the same time, if this is known.
+    /// The number of these nodes that drain at the same time, if this is known.
     limit: Option<usize>,
     /// The first change with the worst effect.
     reason: Option<(NodeEffect, String)>,

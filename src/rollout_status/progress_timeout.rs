@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::STATUS_MANAGER;
 use crate::time::span;
 
-/// How long a config daemon may leave its node state unchanged.
+/// The time for which a config daemon may leave its node state unchanged.
 #[derive(Clone, Copy, Debug)]
 pub struct ProgressTimeout(pub Duration);
 

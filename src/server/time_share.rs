@@ -13,7 +13,7 @@ use futures::future::poll_fn;
 use parking_lot::Mutex;
 use tokio::task::yield_now;
 
-/// How long the connections of one address run before the other tasks.
+/// The time for which the connections of one address run before the other tasks.
 const SLICE: Duration = Duration::from_millis(5);
 
 /// The processor time of one client address.

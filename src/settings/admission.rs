@@ -134,7 +134,7 @@ impl DevMode {
     }
 }
 
-/// How the injector changes pods. The `ConfigMap` `nri-control-switches` overrides the two booleans.
+/// The settings with which the injector changes pods. The `ConfigMap` `nri-control-switches` overrides the two booleans.
 #[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Injector")]
 pub struct InjectorSettings {

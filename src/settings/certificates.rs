@@ -17,7 +17,7 @@ pub const OPERATOR_CA_CRT: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_C
 /// The variable with the CA certificates of the injector.
 pub const INJECTOR_CA_CRT: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_CA_CRT";
 
-/// Who issues the serving certificates and sets `caBundle`.
+/// The party that issues the serving certificates and sets `caBundle`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CertificateMode {
     /// The operator does both.
@@ -121,7 +121,7 @@ fn ca_bundle(text: &str) -> Result<String, &'static str> {
 /// The longest lifetime of a CA, because later dates do not fit into every certificate.
 const LONGEST_LIFETIME: Duration = Duration::from_secs(36_500 * 86_400);
 
-/// How long the certificates of the operator are valid.
+/// The time for which the certificates of the operator are valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Certificates")]
 pub struct Lifetimes {

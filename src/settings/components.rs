@@ -24,7 +24,7 @@ pub enum ClusterType {
     OpenShift,
 }
 
-/// Where the webhooks are served.
+/// The kind of pods that serve the webhooks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
 pub enum AdmissionServing {
     /// The pods of the operator serve the webhooks.

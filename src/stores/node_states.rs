@@ -38,7 +38,7 @@ pub struct NodeStateSummary {
     pub nics: Arc<[Nic]>,
     /// The config daemon is configuring the node. Unlike `report`, this does not change when the operator writes a new spec.
     pub is_in_progress: bool,
-    /// When the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
+    /// The time when the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, because the node reports too many or too long names.
     pub ignored_nics: usize,
@@ -105,7 +105,7 @@ struct NodeStateMetadata {
 struct FieldsEntry {
     manager: Box<str>,
     operation: Box<str>,
-    /// When the manager changed one of its fields last.
+    /// The time when the manager changed one of its fields last.
     time: Option<Timestamp>,
     fields_v1: OwnedFields,
 }
@@ -288,12 +288,12 @@ impl NodeStateSummary {
         self.drain.current.as_deref()
     }
 
-    /// When the operator began to drain the node.
+    /// Returns the time when the operator began to drain the node.
     pub fn drain_started(&self) -> Option<Timestamp> {
         self.drain.started_at
     }
 
-    /// When the operator gave up the last drain of the node.
+    /// Returns the time when the operator gave up the last drain of the node.
     pub fn drain_given_up(&self) -> Option<Timestamp> {
         self.drain.given_up_at
     }

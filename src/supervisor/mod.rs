@@ -41,7 +41,7 @@ impl ShutdownStage {
     ];
 }
 
-/// How long the shutdown may take.
+/// The time limit of the shutdown.
 #[derive(Debug, Clone, Copy)]
 pub struct ShutdownTimes {
     /// Time for which an unready process still serves, so that the endpoints of the Services can change first.

@@ -51,7 +51,7 @@ spec:
                 type: object
               configurationMode:
                 description: |-
-                  Where the config daemon configures a node: in its pod (daemon, the default), or also in systemd services of the host
+                  The mode of the config daemon. It configures a node in its pod (daemon, the default), or also in systemd services of the host
                   (systemd).
                 enum:
                 - daemon

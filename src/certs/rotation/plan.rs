@@ -69,17 +69,17 @@ pub enum RotationPhase {
 pub enum CaChange {
     /// A new CA exists: the first one, or a successor.
     Created {
-        /// When it expires.
+        /// The expiry time.
         expires: Timestamp,
     },
     /// A CA has started to issue certificates.
     Activated {
-        /// When it expires.
+        /// The expiry time.
         expires: Timestamp,
     },
     /// A CA has expired and has left the bundle.
     Expired {
-        /// When it expired.
+        /// The expiry time.
         expires: Timestamp,
     },
     /// A value in the CA Secret was invalid and was replaced.

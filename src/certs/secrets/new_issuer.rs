@@ -9,7 +9,7 @@ use crate::{
     certs::{bundle::Bundle, ca::CA_NAME, names::TlsEndpoint},
 };
 
-/// How the issuer of another mode writes its certificates.
+/// The way in which the issuer of another mode writes its certificates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NewIssuer {
     /// It writes to existing Secrets: cert-manager, or an administrator.

@@ -18,7 +18,7 @@ use crate::{
     settings::{INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 
-/// How often a reconcile starts again because another client has changed a Secret. Each attempt sees that change, so more
+/// The number of times that a reconcile starts again because another client has changed a Secret. Each attempt sees that change, so more
 /// attempts mean that somebody keeps writing.
 pub(super) const ATTEMPTS: usize = 8;
 
@@ -64,7 +64,7 @@ pub enum CertificateChange {
     Issued {
         /// The name of its Secret.
         secret: String,
-        /// When it expires.
+        /// The expiry time.
         expires: Timestamp,
         /// The reason why it was issued.
         reason: IssueReason,

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::stores::Caches;
 
-/// How often certificates are checked again, because they become valid, expire, or stay unusable.
+/// The interval between two checks of the certificates, because they become valid, expire, or stay unusable.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The serving certificates of this replica.

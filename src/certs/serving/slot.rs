@@ -15,7 +15,7 @@ use crate::{
     time::span,
 };
 
-/// How long a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the
+/// The time for which a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the
 /// `caBundle` that verifies it.
 pub const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
 

@@ -1,4 +1,4 @@
-//! Which certificate is served when Secrets and bundles change.
+//! Tests which certificate is served when Secrets and bundles change.
 
 use super::*;
 use crate::{

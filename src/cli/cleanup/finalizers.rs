@@ -26,7 +26,7 @@ use crate::{
     },
 };
 
-/// How often the command tries to change an object that others change at the same time.
+/// The number of times that the command tries to change an object that others change at the same time.
 const ATTEMPTS: usize = 3;
 
 impl Cleaner {

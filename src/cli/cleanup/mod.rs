@@ -52,11 +52,11 @@ use crate::{
 };
 
 const CONFIG: &str = "SriovOperatorConfig";
-/// How many requests run at the same time.
+/// The number of requests that run at the same time.
 const AT_ONCE: usize = 16;
-/// How often the command checks for remaining objects.
+/// The interval at which the command checks for remaining objects.
 const CHECK_EVERY: Duration = Duration::from_millis(500);
-/// How long the command is silent while it waits for an operator.
+/// The time for which the command is silent while it waits for an operator.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Delete what the operator deployed, even if no operator runs.

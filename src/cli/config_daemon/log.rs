@@ -22,7 +22,7 @@ const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 const LINES: i64 = 500;
 /// The most bytes that are read.
 const MAX_BYTES: u32 = 1 << 20;
-/// How many different errors are shown.
+/// The number of different errors that are shown.
 const MAX_ERRORS: usize = 3;
 /// The longest error, in bytes.
 const MAX_ERROR_BYTES: usize = 300;

@@ -22,7 +22,7 @@ use crate::{
     stores::node_selector,
 };
 
-/// How many objects are read at the same time.
+/// The number of objects that are read at the same time.
 const AT_ONCE: usize = 16;
 /// The placeholder for a value that the operator creates when it runs.
 const CREATED: &str = "(created by the operator)";

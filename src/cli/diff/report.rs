@@ -22,7 +22,7 @@ const VOLATILE: [&str; 6] = [
 ];
 /// An annotation that the API server sets.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
-/// How many equal lines surround a difference.
+/// The number of equal lines that surround a difference.
 const CONTEXT: usize = 3;
 
 /// The format of the differences.

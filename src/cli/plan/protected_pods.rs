@@ -16,7 +16,7 @@ use crate::{
     k8s::collection::Collection,
 };
 
-/// How many budgets are compared with their pods at the same time.
+/// The number of budgets that are compared with their pods at the same time.
 const CONCURRENT: usize = 8;
 
 /// A pod that a drain evicts when its budget allows it.
@@ -28,7 +28,7 @@ pub(crate) struct ProtectedPod {
     pub(crate) name: String,
     /// The name of the `PodDisruptionBudget`.
     pub(crate) budget: String,
-    /// How many pods of the budget can be evicted now.
+    /// The number of pods of the budget that can be evicted now.
     pub(crate) allowed_evictions: i32,
 }
 

@@ -67,7 +67,7 @@ struct PlannedNode {
 struct PlannedDrains {
     /// `None` for nodes without a pool.
     pool: Option<String>,
-    /// How many nodes drain at the same time. `None` if no node drains.
+    /// The number of nodes that drain at the same time. `None` if no node drains.
     at_once: Option<usize>,
     /// The reason why no node drains.
     #[serde(skip_serializing_if = "Option::is_none")]

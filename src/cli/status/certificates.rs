@@ -36,7 +36,7 @@ pub(crate) struct CertificateStatus {
 pub(crate) struct CertificateDetails {
     issuer: String,
     pub(crate) expires: Option<Timestamp>,
-    /// When the operator renews the certificate.
+    /// The time when the operator renews the certificate.
     pub(crate) renewal: Option<Timestamp>,
     /// The reason why the API server does not accept the certificate.
     pub(crate) error: Option<String>,

@@ -64,7 +64,7 @@ pub(crate) struct DrainStatus {
     pub asked: String,
     /// The state that the operator reports.
     pub current: String,
-    /// When the drain began.
+    /// The time when the drain began.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
     /// Another controller drains the node.

@@ -58,7 +58,7 @@ pub(crate) struct WebhookBackend {
     pub(crate) ready: usize,
 }
 
-/// Who can connect to the webhooks.
+/// The clients that can connect to the webhooks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum WebhookAccess {

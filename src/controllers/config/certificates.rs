@@ -41,7 +41,7 @@ pub(crate) struct CertificateReconciler {
     metrics: Arc<Metrics>,
 }
 
-/// Who writes the `caBundle` of a webhook.
+/// The writer of the `caBundle` of a webhook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CaBundle {
     /// The operator, with this bundle. The bundle is empty if the CA Secret cannot be read.

@@ -16,7 +16,7 @@ use crate::{
     render::Component,
 };
 
-/// How long the operator waits for the first lists before the condition `Ready` names those that are missing.
+/// The time for which the operator waits for the first lists before the condition `Ready` names those that are missing.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ConfigController {

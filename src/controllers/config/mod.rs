@@ -61,9 +61,9 @@ use crate::{
     settings::{ComponentSettings, Settings},
 };
 
-/// How long the operator waits for the reports of all keys before the condition `Ready` names those that are missing.
+/// The time for which the operator waits for the reports of all keys before the condition `Ready` names those that are missing.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often the operator checks if it lacks a right. This sends no request.
+/// The interval at which the operator checks if it lacks a right. This sends no request.
 const RIGHTS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The controller for one leadership.

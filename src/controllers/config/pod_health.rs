@@ -15,7 +15,7 @@ use crate::{
     time::after,
 };
 
-/// How long a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new
+/// The time for which a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new
 /// node need some time.
 const GRACE: Duration = Duration::from_secs(60);
 /// A container that crashes again within this time is in a crash loop. The kubelet uses the same time.
@@ -41,7 +41,7 @@ pub(super) struct PodHealth {
     is_ready: bool,
     /// True if a container is in a crash loop. The pod can be ready between two crashes.
     is_crashing: bool,
-    /// Since when the pod is ready or not ready.
+    /// The time since which the pod is ready or not ready.
     since: Timestamp,
     /// The reason why it is not ready.
     cause: PodCause,

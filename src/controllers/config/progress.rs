@@ -23,7 +23,8 @@ pub(crate) struct ConfigProgress {
     pub(crate) is_alone: bool,
     /// The uid of the config that passed the checks of [`ConfigKey::Config`].
     pub(crate) accepted_config: Option<String>,
-    /// How the webhook configurations can be registered. None before the first reconcile of [`ConfigKey::Certificates`].
+    /// The certificates with which the webhook configurations can be registered. None before the first reconcile of
+    /// [`ConfigKey::Certificates`].
     pub(crate) issued: Option<Arc<IssuedCertificates>>,
     /// The last report of each key, and the generation that it is about.
     reports: BTreeMap<ConfigKey, (ConfigGeneration, KeyReport)>,

@@ -118,7 +118,7 @@ impl KeyReport {
         }
     }
 
-    /// When the key is reconciled again.
+    /// Returns the outcome, which decides when the key is reconciled again.
     pub(crate) fn outcome(&self) -> ReconcileOutcome {
         if self.has_to_retry {
             return ReconcileOutcome::Retry;

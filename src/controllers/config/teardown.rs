@@ -12,7 +12,7 @@ use crate::{
     settings::ClusterType,
 };
 
-/// How long a webhook backend outlives its configuration. An API server calls the webhook until its watch shows the
+/// The time for which a webhook backend outlives its configuration. An API server calls the webhook until its watch shows the
 /// deletion, and a call without a backend fails.
 const BACKEND_OUTLIVES: Duration = Duration::from_secs(1);
 

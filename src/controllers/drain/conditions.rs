@@ -15,7 +15,7 @@ use crate::{
 const DRAINING: &str = "Draining";
 /// Type of the condition that says if config daemons make no progress.
 const NODES_STALLED: &str = "NodesStalled";
-/// How many blocked nodes a message names.
+/// The number of blocked nodes that a message names.
 const LISTED_NODES: usize = 5;
 
 /// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by node.

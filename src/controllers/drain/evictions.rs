@@ -40,9 +40,9 @@ use crate::{
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
-/// How many evictions of one node run at the same time.
+/// The number of evictions of one node that run at the same time.
 const PARALLEL: usize = 8;
-/// How many pods a message names.
+/// The number of pods that a message names.
 const LISTED_PODS: usize = 3;
 
 /// The progress of the evictions of one node.

@@ -58,7 +58,7 @@ use crate::{
     time::span,
 };
 
-/// How often the controller checks if a request is still for an earlier spec.
+/// The interval at which the controller checks if a request is still for an earlier spec.
 const OUTDATED_CHECK: Duration = Duration::from_secs(2);
 
 /// The controller of drains.

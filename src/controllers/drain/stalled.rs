@@ -28,9 +28,9 @@ use crate::{
     text::{ShortList, node_count},
 };
 
-/// How many stalled nodes the operator describes in the condition and in Events.
+/// The number of stalled nodes that the operator describes in the condition and in Events.
 const LISTED_NODES: usize = 5;
-/// How often the operator reads the pod of the same node.
+/// The interval at which the operator reads the pod of the same node.
 const READ_AGAIN: Duration = Duration::from_secs(600);
 /// The shortest pause between two checks.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ pub(crate) struct StalledNodes {
     pub(crate) count: usize,
     /// The stalled nodes that the condition names, at most [`LISTED_NODES`].
     pub(crate) listed: Vec<StalledNode>,
-    /// When to check again, if no node state changes before.
+    /// The delay before the next check, if no node state changes before.
     pub(crate) check_in: Option<Duration>,
 }
 

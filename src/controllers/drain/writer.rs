@@ -33,7 +33,7 @@ use crate::{
     time::annotation_text,
 };
 
-/// How long the API server may take to write the start of a drain. The next leader starts no drain before this time is over.
+/// The time limit for the API server to write the start of a drain. The next leader starts no drain before this time is over.
 const START_TIMEOUT: Duration = LEADER_SETTLE.saturating_sub(Duration::from_secs(1));
 
 /// The field manager of the conditions. The controller of the config writes its own conditions.

@@ -6,7 +6,7 @@ use std::{collections::HashMap, sync::Arc};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-/// How many reconciles run at the same time in the operator's namespace, and in all other namespaces together.
+/// The number of reconciles that run at the same time in the operator's namespace, and in all other namespaces together.
 const CONCURRENT_RECONCILES: usize = 4;
 
 /// Lets one reconcile of each namespace of users run at a time. The namespaces take turns.

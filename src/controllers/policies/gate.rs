@@ -38,7 +38,7 @@ struct GateNodes {
 /// The report of a canary's config daemon since the node changed.
 #[derive(Default)]
 struct CanaryAttempts {
-    /// When the node changed.
+    /// The time when the node changed.
     since: Timestamp,
     has_begun: bool,
     /// The reason of the first failure.

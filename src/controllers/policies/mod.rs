@@ -73,7 +73,7 @@ use crate::{
     },
 };
 
-/// How long the controller collects changes before it decides.
+/// The time for which the controller collects changes before it decides.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The object whose annotations hold nodes: the name of a pool, or `None` for the config.
 type HoldSource = Option<Arc<str>>;

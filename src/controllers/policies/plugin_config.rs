@@ -33,7 +33,7 @@ use crate::{
 
 /// The name of the `ConfigMap`.
 const NAME: &str = DEVICE_PLUGIN_CONFIG.name;
-/// How many nodes a patch can contain. This limits the size of the annotation.
+/// The number of nodes that a patch can contain. This limits the size of the annotation.
 const MAX_EDITS: usize = 500;
 /// The pause between two writes.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -66,7 +66,7 @@ struct CheckedConfig {
 /// The reason why the operator does not write a MachineConfig.
 struct OffloadProblem {
     text: String,
-    /// When the operator tries again, even if no object changes.
+    /// The delay before the operator tries again, even if no object changes.
     retry_in: Option<Duration>,
 }
 

@@ -40,7 +40,7 @@ use crate::{
     stores::{Cache, ClusterStores, NodeSummary, ObjectKey, StoredPolicy, StoredPool},
 };
 
-/// How long the controller collects the changes of an object before it writes the status.
+/// The time for which the controller collects the changes of an object before it writes the status.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// A new leader changes no conditions for this time, because it does not know yet which nodes are held and which drains are blocked.
 const SETTLE: Duration = LEADER_SETTLE.saturating_add(Duration::from_secs(2));
@@ -53,7 +53,7 @@ pub enum StatusKey {
     Pool(Box<str>),
 }
 
-/// Since when the status of an object waits for pending nodes.
+/// The time since which the status of an object waits for pending nodes.
 type PendingSince = HashMap<StatusKey, Instant>;
 
 /// The controller of the status.

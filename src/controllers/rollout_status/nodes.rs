@@ -32,7 +32,7 @@ pub(super) struct NodeTable {
 pub(super) struct CurrentNode {
     pub(super) state: Arc<Cached<NodeStateSummary>>,
     drain: DrainPhase,
-    /// When the progress changes, even if no object changes.
+    /// The delay until the progress changes, even if no object changes.
     pub(super) check_in: Option<Duration>,
     report: DaemonReport,
     stalled_since: Option<Timestamp>,

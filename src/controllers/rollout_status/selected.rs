@@ -17,11 +17,11 @@ use crate::{
     stores::{Cached, StoredPolicy, StoredPool, StoredStatus},
 };
 
-/// How long a status waits for pending nodes. After this time, they count as progressing.
+/// The time for which a status waits for pending nodes. After this time, they count as progressing.
 const PENDING_LIMIT: Duration = Duration::from_secs(2);
-/// How long a status waits for pending nodes under a new leader, which first compares all nodes.
+/// The time for which a status waits for pending nodes under a new leader, which first compares all nodes.
 const START_LIMIT: Duration = Duration::from_secs(60);
-/// How often the controller asks for pending nodes.
+/// The interval at which the controller asks for pending nodes.
 const PENDING_CHECK: Duration = Duration::from_millis(250);
 
 /// The nodes that an object selects.

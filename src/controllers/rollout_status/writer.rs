@@ -10,7 +10,7 @@ use crate::{
     stores::Cached,
 };
 
-/// How many writes run at the same time. The specs of node states are more urgent.
+/// The number of writes that run at the same time. The specs of node states are more urgent.
 const CONCURRENT_WRITES: usize = 2;
 
 /// Sends the writes of the controller.

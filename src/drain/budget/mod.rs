@@ -16,7 +16,7 @@ use crate::{
     field_error::FieldError,
 };
 
-/// How many names a message lists.
+/// The number of names that a message lists.
 const LISTED_NAMES: usize = 3;
 
 type SharedName = Arc<str>;

@@ -21,7 +21,7 @@ use crate::k8s::{
     reflectors::Reflectors,
 };
 
-/// How long to wait for the first list of a kind that the API server seems not to know.
+/// The time to wait for the first list of a kind that the API server seems not to know.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of the last request about an object.

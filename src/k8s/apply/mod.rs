@@ -1,8 +1,8 @@
 //! Applies objects with server-side apply, and repairs what others change. It does not know what the objects mean.
 //!
 //! ```text
-//! apply(rendering): is it the last rendering, and do the caches still show the operator's last apply? -> nothing to do
-//!                   otherwise: read -> whose object is it? -> adopt the fields of the upstream operator -> apply
+//! apply(rendering): same rendering as before, and the caches still show the operator's last apply -> nothing to do
+//!                   otherwise: read -> check the owner -> adopt the fields of the upstream operator -> apply
 //! ```
 //!
 //! [`Applier`] sends the requests, `known` compares their results with the caches in `live`, and `ownership` decides which objects the operator can

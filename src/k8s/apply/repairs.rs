@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How often an object is repaired without a pause.
+/// The number of times that an object is repaired without a pause.
 const REPAIRS_AT_ONCE: u32 = 5;
 /// The first pause between two repairs. It doubles up to [`LONGEST_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_secs(2);

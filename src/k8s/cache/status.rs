@@ -13,9 +13,9 @@ pub struct CacheStatus {
     pub name: String,
     /// The time since the last sign of life of the watch. None before the first.
     pub silence: Option<Duration>,
-    /// How many objects the cache has.
+    /// The number of objects that the cache has.
     pub objects: usize,
-    /// How many versions of objects were ignored as malformed, wholly or in part.
+    /// The number of object versions that were ignored as malformed, wholly or in part.
     pub ignored: u64,
     /// The reason why the API server does not show the objects at the moment.
     pub error: Option<CallError>,

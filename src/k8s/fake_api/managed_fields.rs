@@ -1,4 +1,4 @@
-//! Which field manager owns which fields, and the result of a server-side apply.
+//! Computes which field manager owns which fields, and the result of a server-side apply.
 
 use std::collections::{BTreeMap, BTreeSet};
 

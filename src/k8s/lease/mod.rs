@@ -36,7 +36,7 @@ use super::{
 };
 use crate::settings::LeaderElection;
 
-/// How long the process waits for its ServiceAccount. Without it, the Lease has no owner reference.
+/// The time for which the process waits for its ServiceAccount. Without it, the Lease has no owner reference.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the Lease in the operator's namespace.
 pub const LEASE_NAME: &str = "sriov-operator";

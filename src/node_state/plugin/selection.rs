@@ -93,7 +93,7 @@ impl SelectorEntry {
     }
 }
 
-/// How the device plugin compares an entry of `pfNames` with a name. This depends on its version.
+/// The way in which the device plugin compares an entry of `pfNames` with a name. This depends on its version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NameMatch {
     Exact,

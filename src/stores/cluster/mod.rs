@@ -29,7 +29,7 @@ use crate::{
     validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
 };
 
-/// How long a review waits for a list of the policies.
+/// The time for which a review waits for a list of the policies.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// No decision is possible at the moment. The API server should ask again.

@@ -1,4 +1,4 @@
-//! Did the node reject the pod, because its device was not there? This happens after a restart of the node.
+//! Checks if the node rejected the pod because its device was missing. This happens after a restart of the node.
 
 use super::facts::PodFacts;
 use crate::cli::explain::explanation::{Evidence, Explanation};

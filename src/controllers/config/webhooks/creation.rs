@@ -19,7 +19,7 @@ use crate::{
     render::{Component, INJECTOR_PATH, VALIDATING_PATH},
 };
 
-/// How long the operator tries to call a webhook. Then it registers the webhook anyway, because the Service may be unreachable
+/// The time for which the operator tries to call a webhook. Then it registers the webhook anyway, because the Service may be unreachable
 /// only from the operator's own pod.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 

@@ -19,7 +19,7 @@ pub(crate) struct WebhookPlan {
     pub(super) step: BackendStep,
     /// The problem of the webhook, for the condition `Ready`.
     pub(crate) waiting_for: Option<String>,
-    /// When to plan again, even if nothing changes.
+    /// The delay before the next plan, even if nothing changes.
     pub(crate) requeue_after: Option<Duration>,
     /// A warning if the operator could not call the webhook and registers it anyway.
     pub(crate) unreachable: Option<String>,

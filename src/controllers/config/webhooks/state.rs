@@ -10,9 +10,9 @@ use crate::certs::bundle::Bundle;
 pub(super) struct WebhookState {
     /// The CAs of the last `caBundle`. At first, those of the live configurations.
     pub(super) published: Bundle,
-    /// Since when the API server accepts the certificate without the CAs of an earlier issuer.
+    /// The time since which the API server accepts the certificate without the CAs of an earlier issuer.
     accepted_since: Option<Instant>,
-    /// When the Service changed to another backend.
+    /// The time when the Service changed to another backend.
     pub(super) moved_at: Option<Instant>,
     /// True if a call through the Service has succeeded, or if the webhook configurations existed before.
     pub(super) is_reachable: bool,

@@ -32,7 +32,7 @@ pub(crate) struct StaleNad {
     pub(crate) uid: String,
 }
 
-/// How to write the `NetworkAttachmentDefinition`.
+/// The way to write the `NetworkAttachmentDefinition`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum NadWrite {
     Create,

@@ -49,9 +49,9 @@ pub(super) struct Election {
     identity: String,
     durations: LeaderElection,
     known: KnownLease,
-    /// When this replica sent its last successful write. `None` if it is not the leader.
+    /// The time when this replica sent its last successful write. `None` if it is not the leader.
     renewed: Option<Instant>,
-    /// When this replica sent the last request, if that has failed.
+    /// The time when this replica sent the last request, if that has failed.
     failed: Option<Instant>,
 }
 
