@@ -1,4 +1,4 @@
-//! Answers a whole review with the routes of the operator, without a socket and with a cluster in memory.
+//! Answers a complete review with the routes of the operator, without a socket and with a cluster in memory.
 
 use std::sync::Arc;
 

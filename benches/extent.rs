@@ -1,4 +1,4 @@
-//! The two extents of the benchmark: the whole one, and a quick one for a few minutes.
+//! The two extents of the benchmark: the full one, and a quick one for a few minutes.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub(crate) struct Extent {
 }
 
 /// Measures every result that has a limit.
-pub(crate) const WHOLE: Extent = Extent {
+pub(crate) const FULL: Extent = Extent {
     sizes: &[100, 1_000, 5_000, 10_000],
     fleet: 5_000,
     networks: 10_000,

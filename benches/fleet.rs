@@ -61,8 +61,13 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     report.add_without_limit(format!("{of}: time until the last write"), took, "s");
     report.add_without_limit(format!("{of}: writes"), count(written.all), "writes");
     let process = scene.operator.process_id()?;
-    let (held, most) = memory(process)?;
-    report.figure(format!("{of}: memory"), held, "MiB", Limit::AtMost(64.0));
+    let (resident, most) = memory(process)?;
+    report.figure(
+        format!("{of}: memory"),
+        resident,
+        "MiB",
+        Limit::AtMost(64.0),
+    );
     report.add_without_limit(format!("{of}: highest memory until now"), most, "MiB");
 
     let mut slowest: f64 = 0.0;
@@ -120,8 +125,8 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
             "{what}: {states} of {expected} node states are written"
         );
     }
-    let (held, most) = memory(process)?;
-    report.figure("memory afterwards", held, "MiB", Limit::AtMost(64.0));
+    let (resident, most) = memory(process)?;
+    report.figure("memory afterwards", resident, "MiB", Limit::AtMost(64.0));
     report.add_without_limit("highest memory", most, "MiB");
     scene.operator.stop().await?;
     let baseline = time_plain_writes(&admin, nodes).await?;

@@ -3,7 +3,7 @@
 //! ```text
 //! report       prints the results, as text and as JSON (BENCH_JSON=file), and writes plots into BENCH_PLOTS
 //! pure         measures the time of pure functions
-//! answered     answers a whole review without a socket, as one of these functions
+//! answered     answers a complete review without a socket, as one of these functions
 //! instructions counts the instructions of these functions
 //! sizes        measures the operator on a real API server while the cluster grows
 //! changes      measures the start, changes of the config, and the requests of an idle operator
@@ -91,7 +91,7 @@ enum Part {
 fn bench(part: &Part) -> Result<bool> {
     let mut report = Report::default();
     let quick = std::env::var_os("BENCH_QUICK").is_some_and(|quick| !quick.is_empty());
-    let extent = if quick { extent::QUICK } else { extent::WHOLE };
+    let extent = if quick { extent::QUICK } else { extent::FULL };
     if matches!(part, Part::All) {
         report.section("Pure functions");
         pure::measure(&mut report)?;

@@ -136,9 +136,9 @@ async fn measure_memory(
         _ => Limit::None,
     };
     let process = scene.operator.process_id()?;
-    let (held, _) = memory(process)?;
-    report.figure(format!("{size} nodes: memory"), held, MIB, limit);
-    curves.memory.push((count(size), held));
+    let (resident, _) = memory(process)?;
+    report.figure(format!("{size} nodes: memory"), resident, MIB, limit);
+    curves.memory.push((count(size), resident));
     forget_peak(process)?;
     let validating = target(scene, Webhook::Validating).await?;
     let review = world::review(&world::asked_policy());
@@ -218,9 +218,9 @@ async fn restart(
         Limit::AtLeast(count(size.div_ceil(MOST_OF_A_PAGE))),
     );
     fill::wait_until_idle(scene).await?;
-    let (held, _) = memory(process)?;
+    let (resident, _) = memory(process)?;
     let name = format!("{size} nodes: memory after the first list");
-    report.figure(name, held, MIB, most(64.0));
+    report.figure(name, resident, MIB, most(64.0));
     Ok(())
 }
 

@@ -757,7 +757,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
-  # The serving certificates and the operator's own CA. In the other certificate modes, the operator hands its Secrets over (patch)
+  # The serving certificates and the operator's own CA. In the other certificate modes, the operator releases its Secrets (patch)
   # or deletes them.
   - apiGroups: [""]
     resources: [secrets]

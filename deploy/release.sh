@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the files of a release in target/release-files. `make release` runs all steps on this machine, without a registry.
+# Creates the files of a release in target/release-files. `make release` runs all steps on this machine, without a registry.
 #
 #   release.sh version TAG       checks that everything names this version, and prints it
 #   release.sh image IMAGE       sets the image of the operator in the chart. Run this before the other steps.

@@ -50,7 +50,7 @@ operator:
   extraEnv: {}
   # -- Replaces `sriov-network-operator` in the names of objects.
   nameOverride: ""
-  # -- Name of the operator's Deployment, ServiceAccount and roles. Empty: made from the names of the release and the
+  # -- Name of the operator's Deployment, ServiceAccount and roles. Empty: derived from the names of the release and the
   # chart.
   fullnameOverride: ""
   # -- Prefix of the SR-IOV resource names.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the bundle for the Operator Lifecycle Manager (OLM) from the chart, and validates it with the tool of the Operator Framework.
+# Creates the bundle for the Operator Lifecycle Manager (OLM) from the chart, and validates it with the tool of the Operator Framework.
 #
 # Usage: bundle.sh DIRECTORY. Build its image with: docker build -f DIRECTORY/bundle.Dockerfile DIRECTORY
 set -euo pipefail

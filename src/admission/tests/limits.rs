@@ -12,7 +12,7 @@ async fn a_review_that_is_too_large_is_denied() {
     let webhooks = webhooks(limits, FailurePolicy::Fail);
     let body = review(&json!({"uid": "u-1", "zobject": "x".repeat(30_000)})).to_string();
     let size = body.len().to_string();
-    let announced = webhooks.post("/mutate", body.clone()).await;
+    let with_length = webhooks.post("/mutate", body.clone()).await;
     let pieces: Vec<_> = body
         .as_bytes()
         .chunks(1000)
@@ -21,7 +21,7 @@ async fn a_review_that_is_too_large_is_denied() {
     let counted = webhooks
         .post("/mutate", Body::from_stream(futures::stream::iter(pieces)))
         .await;
-    for answer in [announced, counted] {
+    for answer in [with_length, counted] {
         let response = answer.response();
         assert_eq!(response["uid"], "u-1");
         assert_eq!(response["allowed"], false);

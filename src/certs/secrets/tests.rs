@@ -90,7 +90,7 @@ fn existing(api: &FakeApi) -> Vec<&'static str> {
     names.filter(|name| stored(api, name).is_some()).collect()
 }
 
-/// Somebody else changes or creates a Secret.
+/// Another client changes or creates a Secret.
 fn change(api: &FakeApi, name: &str, edit: impl FnOnce(&mut Secret)) {
     let mut secret = stored(api, name).unwrap_or_default();
     edit(&mut secret);

@@ -57,7 +57,7 @@ const AT_ONCE: usize = 16;
 /// The interval at which the command checks for remaining objects.
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// The time for which the command is silent while it waits for an operator.
-const PATIENCE: Duration = Duration::from_secs(2);
+const SILENT_WAIT: Duration = Duration::from_secs(2);
 
 /// Delete what the operator deployed, even if no operator runs.
 ///
@@ -255,7 +255,7 @@ impl Cleaner {
                 return problems;
             }
             if !leads {
-                if !has_printed && began.elapsed() > PATIENCE {
+                if !has_printed && began.elapsed() > SILENT_WAIT {
                     output::print_progress(
                         "waiting for the running operator to delete its objects",
                     );

@@ -50,7 +50,7 @@ fn the_catalog_lists_exactly_the_rendered_objects() {
                     .or_default()
                     .extend(rendered.objects.iter().map(key));
                 control_switches.extend(rendered.created_once.iter().map(key));
-                let places: Vec<usize> = rendered
+                let positions: Vec<usize> = rendered
                     .objects
                     .iter()
                     .map(key)
@@ -66,7 +66,7 @@ fn the_catalog_lists_exactly_the_rendered_objects() {
                     })
                     .collect();
                 assert!(
-                    places.is_sorted(),
+                    positions.is_sorted(),
                     "{component} in the order of the catalog"
                 );
             }

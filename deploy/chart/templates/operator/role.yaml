@@ -66,7 +66,7 @@ rules:
     resources: [secrets]
     verbs: [create]
   {{- end }}
-  # The serving certificates and the operator's own CA. In the other certificate modes, the operator hands its Secrets over (patch)
+  # The serving certificates and the operator's own CA. In the other certificate modes, the operator releases its Secrets (patch)
   # or deletes them.
   - apiGroups: [""]
     resources: [secrets]
