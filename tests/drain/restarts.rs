@@ -183,6 +183,9 @@ async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
     };
     eventually(PATIENCE, "the condition", is_blocked).await?;
     scene.operator.kill();
+    let gateway = scene.cluster.gateway(21).await?;
+    gateway.make(Trouble::SlowNodes);
+    scene.operator.reach(&gateway.url())?;
     scene.operator.start()?;
     scene.operator.ready().await?;
     throughout(A_WHILE * 3, "the condition", is_blocked).await

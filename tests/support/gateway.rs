@@ -39,6 +39,8 @@ pub(crate) enum Trouble {
     LastWrite,
     /// The watches of the resources with these plurals stay open and get no events. Other requests are passed on.
     StaleWatch(&'static [&'static str]),
+    /// Each list of the Nodes takes two seconds.
+    SlowNodes,
     /// Responds with 500.
     Broken,
 }
@@ -99,7 +101,7 @@ impl Gateway {
         format!("http://{}", self.address)
     }
 
-    /// Changes the handling of requests. Open watches end, except with `None`, `Silence` and `StaleWatch`. With `Silence`, they stay
+    /// Changes the handling of requests. Open watches end, except with `None`, `Silence`, `SlowNodes` and `StaleWatch`. With `Silence`, they stay
     /// open and get no events.
     pub(crate) fn make(&self, trouble: Trouble) {
         self.trouble.send_replace(trouble);
@@ -167,9 +169,15 @@ impl Handler {
             ),
             Trouble::Broken => status(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", None),
             Trouble::Gone if is_watch => status(StatusCode::GONE, "Expired", None),
-            Trouble::Gone | Trouble::None | Trouble::LastWrite | Trouble::StaleWatch(_) => {
+            Trouble::SlowNodes if !is_watch && request.uri().path().ends_with("/nodes") => {
+                tokio::time::sleep(std::time::Duration::from_secs(2)).await;
                 self.pass_on(request, is_watch).await
             }
+            Trouble::Gone
+            | Trouble::None
+            | Trouble::LastWrite
+            | Trouble::SlowNodes
+            | Trouble::StaleWatch(_) => self.pass_on(request, is_watch).await,
         }
     }
 
@@ -215,7 +223,7 @@ fn watched(
             let frame = loop {
                 let now = *trouble.borrow_and_update();
                 match now {
-                    Trouble::None | Trouble::LastWrite => {}
+                    Trouble::None | Trouble::LastWrite | Trouble::SlowNodes => {}
                     Trouble::StaleWatch(plurals)
                         if !plurals.iter().any(|it| path.ends_with(it)) => {}
                     Trouble::Silence | Trouble::StaleWatch(_) => {

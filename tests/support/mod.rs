@@ -20,6 +20,7 @@
 //! proxy       -> a replacement for kube-proxy
 //! workload    -> a pod of a rendered DaemonSet
 //! old_webhook -> the webhook server of another program
+//! rights      -> the wait for changed roles
 //! scene       -> a cluster with the installed operator, for most tests
 //! cli         -> the commands for users
 //! audit       -> the requests of the operator in the audit log

@@ -13,10 +13,18 @@ use crate::{
 
 /// Type of the condition that says if nodes are draining.
 const DRAINING: &str = "Draining";
+/// Reason of the condition `Draining` while a node cannot drain.
+const BLOCKED: &str = "DrainBlocked";
 /// Type of the condition that says if config daemons make no progress.
 const NODES_STALLED: &str = "NodesStalled";
 /// The number of blocked nodes that a message names.
 const LISTED_NODES: usize = 5;
+
+/// Returns true if the stored conditions say that a node cannot drain.
+pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
+    let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
+    conditions.any(|condition| condition.type_ == DRAINING && condition.reason == BLOCKED)
+}
 
 /// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by node.
 pub(crate) fn changed_conditions(
@@ -40,7 +48,7 @@ pub(crate) fn changed_conditions(
         for (node, reason) in blocked {
             reasons.add(|| format!("{node}: {reason}"));
         }
-        condition(DRAINING, true, "DrainBlocked", &reasons.join("; "))
+        condition(DRAINING, true, BLOCKED, &reasons.join("; "))
     } else if is_draining {
         let message = "The operator drains nodes for their config daemons.";
         condition(DRAINING, true, "DrainsInProgress", message)

@@ -34,7 +34,7 @@ use parking_lot::Mutex;
 pub use self::key::DrainKey;
 use self::{
     caches::DrainCaches,
-    conditions::changed_conditions,
+    conditions::{changed_conditions, has_blocked_drain},
     events::DrainEvents,
     evictions::{EvictionProgress, Evictions, PodCalls},
     key::BATCH_DELAY,
@@ -404,6 +404,13 @@ impl DrainController {
         // A new leader needs this time to find the nodes that cannot drain.
         if let Some(left) = self.new_leader.time_left(LEADER_SETTLE + BATCH_DELAY) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
+        }
+        // It finds them only after its lists, which take seconds in a large cluster.
+        let stored = self.caches.config.current();
+        if stored.is_some_and(|config| has_blocked_drain(&config))
+            && self.new_leader.catch_up().await?.is_some()
+        {
+            return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         let now = Timestamp::now();
         let stalled = self.stalled_nodes.find(now).await;
