@@ -407,7 +407,7 @@ async fn a_right_that_a_controller_lacks_is_named_with_what_does_not_work() -> R
     set_rules(&less).await?;
     let list =
         json!({ "verb": "list", "group": "sriovnetwork.openshift.io", "resource": NETWORK.plural });
-    wait_until_denied(admin, &list).await?;
+    wait_until_denied(&admin, &list).await?;
     let network = json!({ "resourceName": "fast_nics", "networkNamespace": "default" });
     let network = world::custom(NETWORK, "late", &network);
     admin.create(&network).await?;

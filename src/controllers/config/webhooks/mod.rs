@@ -45,6 +45,8 @@ use crate::{
 
 /// The pause between two calls through the Service, and between two checks if this process is ready.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// The pause after a failed attempt to remove a CA from the bundle of another issuer.
+const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Plans the registration of the webhooks for one leadership.
 pub(crate) struct WebhookPlanner {
@@ -171,7 +173,7 @@ impl WebhookPlanner {
                     plan.requeue_within(rest);
                 } else if let Err(error) = self.remove_cas(webhook, &inherited).await {
                     warn!(%error, "failed to remove an old CA from caBundle");
-                    plan.requeue_within(old_cas::REMOVAL_INTERVAL);
+                    plan.requeue_within(REMOVAL_INTERVAL);
                 } else {
                     inherited = Bundle::default();
                     state.published = Bundle::default();

@@ -1,7 +1,5 @@
 //! Removes the CAs of an earlier issuer from the bundles that another issuer writes.
 
-use std::time::Duration;
-
 use base64::{Engine, engine::general_purpose::STANDARD};
 use kube::api::Patch;
 use serde_json::json;
@@ -15,9 +13,6 @@ use crate::{
         call::{CallError, call},
     },
 };
-
-/// The pause after a failed attempt to remove a CA from the bundle of another issuer.
-pub(super) const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
 
 impl WebhookPlanner {
     /// Removes CAs that no certificate needs any more.
