@@ -64,7 +64,8 @@ impl ReportedState {
 /// The parts of the cluster that admission and the controllers need.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
-    nodes: Nodes,
+    /// Clones of the cluster share the nodes, because they are its largest part and rarely change.
+    nodes: Arc<Nodes>,
     /// The NICs of each node with a node state.
     states: BTreeMap<Box<str>, Arc<[Nic]>>,
     in_progress: BTreeSet<Box<str>>,
@@ -83,11 +84,11 @@ impl Cluster {
         labels: impl IntoIterator<Item = (&'a str, &'a str)>,
         provider_id: &str,
     ) {
-        self.nodes.insert(name, labels, provider_id);
+        Arc::make_mut(&mut self.nodes).insert(name, labels, provider_id);
     }
 
     pub fn remove_node(&mut self, name: &str) {
-        self.nodes.remove(name);
+        Arc::make_mut(&mut self.nodes).remove(name);
     }
 
     /// Adds or replaces a node state.

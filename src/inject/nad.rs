@@ -60,7 +60,7 @@ fn shortened(annotation: &str) -> Cow<'_, str> {
 }
 
 /// The NADs of a cluster.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Nads {
     by_namespace: HashMap<Box<str>, HashMap<Box<str>, Nad>>,
 }

@@ -8,6 +8,7 @@
 mod caches;
 mod cluster;
 mod daemon_progress;
+mod index;
 mod matched_nodes;
 mod nad_list;
 mod namespaces;

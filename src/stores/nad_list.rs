@@ -6,11 +6,11 @@
 use std::{sync::Arc, time::Duration};
 
 use kube::Client;
-use parking_lot::RwLock;
 use tokio::sync::Semaphore;
 
 use super::{
     caches::Caches,
+    index::SharedIndex,
     stored_nad::{StoredNad, collection},
 };
 use crate::{
@@ -44,12 +44,12 @@ pub(super) struct NadLister {
 
 impl NadLister {
     /// Sends the requests with `client`. `watched` contains the NADs that the watch has shown.
-    pub(super) fn new(client: &Client, caches: &Caches, watched: &Arc<RwLock<Nads>>) -> Self {
-        let (client, watched) = (client.clone(), Arc::clone(watched));
+    pub(super) fn new(client: &Client, caches: &Caches, watched: &SharedIndex<Nads>) -> Self {
+        let (client, watched) = (client.clone(), watched.clone());
         let resource_keys = Arc::clone(&caches.resource_keys);
         Self {
             list: SharedCall::new(move || {
-                let (client, watched) = (client.clone(), Arc::clone(&watched));
+                let (client, watched) = (client.clone(), watched.clone());
                 let resource_keys = Arc::clone(&resource_keys);
                 async move { list(&client, &resource_keys, &watched).await }
             }),
@@ -66,11 +66,15 @@ impl NadLister {
     }
 }
 
-async fn list(client: &Client, resource_keys: &[String], watched: &RwLock<Nads>) -> ListedNads {
+async fn list(
+    client: &Client,
+    resource_keys: &[String],
+    watched: &SharedIndex<Nads>,
+) -> ListedNads {
     let mut unwatched = Nads::default();
     let metadata = collection().metadata_only();
     let listed = metadata.list(client, |objects: Vec<RawObject>| {
-        let watched = watched.read();
+        let watched = watched.snapshot();
         for RawObject { key, text, .. } in objects {
             if !watched.has_nad(&key.namespace, &key.name)
                 && let Ok(stored) = StoredNad::decode(&text, resource_keys)
@@ -119,11 +123,11 @@ mod tests {
 
     /// A lister whose watch has shown one of two NADs.
     fn lister(api: &FakeApi) -> NadLister {
-        let mut watched = Nads::default();
-        watched.insert("ns", "watched", Nad::default());
+        let watched = SharedIndex::<Nads>::default();
+        watched.update(|nads| nads.insert("ns", "watched", Nad::default()));
         let (reflectors, _) = Reflectors::new(api.client());
         let caches = Caches::new(reflectors, "sriov");
-        NadLister::new(&api.client(), &caches, &Arc::new(RwLock::new(watched)))
+        NadLister::new(&api.client(), &caches, &watched)
     }
 
     #[tokio::test(start_paused = true)]

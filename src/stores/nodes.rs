@@ -2,10 +2,15 @@
 
 use serde::Deserialize;
 
-use crate::drain::{DrainNodeView, budget::LabelList};
+use crate::{
+    drain::{DrainNodeView, budget::LabelList},
+    text::shorten,
+};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const OPERATOR: &str = "sriov-operator";
+/// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review would search for each NIC.
+const MAX_PROVIDER_ID: usize = 512;
 
 /// The parts of a Node that are used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -73,7 +78,7 @@ impl From<NodeBody> for NodeSummary {
         let annotations = metadata.annotations.unwrap_or_default();
         Self {
             labels: metadata.labels,
-            provider_id: spec.provider_id.unwrap_or_default(),
+            provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
             is_down: conditions.any(|one| one.r#type == "Ready" && one.status != "True"),
             unschedulable: spec.unschedulable.unwrap_or_default(),
             annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
@@ -136,5 +141,12 @@ mod tests {
         assert_eq!(&*node.provider_id, "p://a");
         let bare: NodeSummary = serde_json::from_value(json!({"metadata": {}})).unwrap();
         assert_eq!(bare, NodeSummary::default());
+    }
+
+    #[test]
+    fn a_long_provider_id_is_shortened() {
+        let node = json!({"metadata": {}, "spec": {"providerID": "o".repeat(100_000)}});
+        let node: NodeSummary = serde_json::from_value(node).unwrap();
+        assert_eq!(node.provider_id.len(), MAX_PROVIDER_ID);
     }
 }

@@ -4,12 +4,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use parking_lot::RwLock;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::{Instrument as _, debug_span};
 
 use super::{
     caches::Caches,
+    index::SharedIndex,
     node_states::NodeStateSummary,
     nodes::NodeSummary,
     policies::{StoredPolicy, SupportedNics},
@@ -49,8 +50,10 @@ pub struct ClusterStores {
     states: Cache<NodeStateSummary>,
     policies: Cache<StoredPolicy>,
     nics: Cache<SupportedNics>,
-    cluster: Arc<RwLock<Cluster>>,
+    cluster: SharedIndex<Cluster>,
     recent: Arc<RecentPolicies>,
+    /// Makes two reviews of policies at the same time see each other. No watch takes this lock.
+    policy_review: Mutex<()>,
     policy_list: SharedCall<Result<(), String>>,
     _subscriptions: [Subscription; 6],
 }
@@ -58,17 +61,17 @@ pub struct ClusterStores {
 impl ClusterStores {
     /// Creates the stores, and subscribes them to the caches.
     pub fn new(caches: &Caches) -> Arc<Self> {
-        let cluster: Arc<RwLock<Cluster>> = Arc::default();
+        let cluster: SharedIndex<Cluster> = SharedIndex::default();
         let recent = Arc::new(RecentPolicies::default());
         let (nodes, states) = (caches.nodes(), caches.node_states());
         let (policies, nics) = (caches.policies(), caches.supported_nics());
         let subscriptions = [
-            follow_nodes(&nodes, Arc::clone(&cluster)),
-            follow_states(&states, Arc::clone(&cluster)),
-            follow_policies(&policies, Arc::clone(&cluster), Arc::clone(&recent)),
-            follow_nics(&nics, Arc::clone(&cluster)),
-            follow_pools(&caches.pools(), Arc::clone(&cluster)),
-            follow_config(&caches.config(), Arc::clone(&cluster)),
+            follow_nodes(&nodes, cluster.clone()),
+            follow_states(&states, cluster.clone()),
+            follow_policies(&policies, cluster.clone(), Arc::clone(&recent)),
+            follow_nics(&nics, cluster.clone()),
+            follow_pools(&caches.pools(), cluster.clone()),
+            follow_config(&caches.config(), cluster.clone()),
         ];
         let listed = policies.clone();
         let policy_list = SharedCall::new(move || {
@@ -87,6 +90,7 @@ impl ClusterStores {
             nics,
             cluster,
             recent,
+            policy_review: Mutex::default(),
             _subscriptions: subscriptions,
         })
     }
@@ -110,37 +114,32 @@ impl ClusterStores {
         ) {
             self.check_filled().map_err(StoreUnavailable::NotFilled)?;
         }
+        let compare = |cluster: &Cluster, admitted: &[Arc<ParsedPolicy>]| {
+            validate::validate(subject, ClusterView { cluster, admitted }, settings)
+        };
         if subject.kind != ResourceKind::NodePolicy {
-            return Ok(Some(self.compare(subject, settings, &[])));
+            return Ok(Some(compare(&self.cluster.snapshot(), &[])));
         }
         if !is_listed && !self.policies.health().is_live(Instant::now()) {
             return Ok(None);
         }
-        // The lock makes two reviews at the same time see each other.
-        let mut recent = self.recent.lock();
-        let validation = self.compare(subject, settings, &[]);
-        let admitted = recent.at(Instant::now());
+        let _only_review = self.policy_review.lock();
+        // The admitted policies come first, because the watch adds a policy to the cluster before it removes it from them.
+        let admitted = self.recent.lock().at(Instant::now()).to_vec();
+        let cluster = self.cluster.snapshot();
+        let validation = compare(&cluster, &[]);
         let is_certain = is_listed
             || admitted.is_empty()
-            || self.compare(subject, settings, admitted).is_allowed() == validation.is_allowed();
+            || compare(&cluster, &admitted).is_allowed() == validation.is_allowed();
         if !is_certain {
             return Ok(None);
         }
         if !dry_run && let Some(policy) = validation.admitted() {
-            recent.record(Arc::clone(policy), Instant::now());
+            self.recent
+                .lock()
+                .record(Arc::clone(policy), Instant::now());
         }
         Ok(Some(validation))
-    }
-
-    /// Validates an object against the caches and these policies.
-    fn compare(
-        &self,
-        subject: &ValidationSubject<'_>,
-        settings: &ValidationSettings,
-        admitted: &[Arc<ParsedPolicy>],
-    ) -> Validation {
-        let cluster = &self.cluster.read();
-        validate::validate(subject, ClusterView { cluster, admitted }, settings)
     }
 
     /// Waits until the cache has a new list of the policies. Reviews that wait at the same time share a list.
@@ -154,7 +153,7 @@ impl ClusterStores {
 
     /// Calls `read` with the cluster, which does not change meanwhile.
     pub fn read<R>(&self, read: impl FnOnce(&Cluster) -> R) -> R {
-        read(&self.cluster.read())
+        self.cluster.read(read)
     }
 
     /// Checks that every cache has ended its first list.
@@ -166,28 +165,27 @@ impl ClusterStores {
     }
 }
 
-fn follow_nodes(nodes: &Cache<NodeSummary>, cluster: Arc<RwLock<Cluster>>) -> Subscription {
+fn follow_nodes(nodes: &Cache<NodeSummary>, cluster: SharedIndex<Cluster>) -> Subscription {
     nodes.subscribe(move |change| {
         let name = &change.key.name;
-        match change.after {
-            Some(node) => {
-                let mut cluster = cluster.write();
-                cluster.insert_node(name, node.labels.iter(), &node.provider_id);
-            }
-            None => cluster.write().remove_node(name),
+        // Most changes of a Node are in its status, and must not cause a copy of the index.
+        if !change.has_changed(|node| (&node.labels, &node.provider_id)) {
+            return;
         }
+        cluster.update(|cluster| match change.after {
+            Some(node) => cluster.insert_node(name, node.labels.iter(), &node.provider_id),
+            None => cluster.remove_node(name),
+        });
     })
 }
 
-fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>) -> Subscription {
+fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>) -> Subscription {
     let cache = states.clone();
     states.subscribe(move |change| {
         let name = &change.key.name;
         match change.after {
             Some(state) => {
-                cluster
-                    .write()
-                    .set_nics(name, &state.nics, state.is_in_progress);
+                cluster.update(|cluster| cluster.set_nics(name, &state.nics, state.is_in_progress));
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!(
@@ -196,24 +194,24 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: Arc<RwLock<Cluster>>
                     cache.report_ignored(change.key, &reason);
                 }
             }
-            None => cluster.write().remove_state(name),
+            None => cluster.update(|cluster| cluster.remove_state(name)),
         }
     })
 }
 
 fn follow_policies(
     policies: &Cache<StoredPolicy>,
-    cluster: Arc<RwLock<Cluster>>,
+    cluster: SharedIndex<Cluster>,
     recent: Arc<RecentPolicies>,
 ) -> Subscription {
     let cache = policies.clone();
     policies.subscribe(move |change| {
         let name = &change.key.name;
         let Some(policy) = change.after else {
-            cluster.write().remove_policy(name);
+            cluster.update(|cluster| cluster.remove_policy(name));
             return;
         };
-        cluster.write().set_policy(name, policy.parsed.clone());
+        cluster.update(|cluster| cluster.set_policy(name, policy.parsed.clone()));
         // A new status says nothing about an admitted policy. It can belong to a deleted policy with the same name and spec.
         if !change.has_changed(|policy| &policy.parsed) {
             return;
@@ -225,13 +223,13 @@ fn follow_policies(
     })
 }
 
-fn follow_nics(nics: &Cache<SupportedNics>, cluster: Arc<RwLock<Cluster>>) -> Subscription {
+fn follow_nics(nics: &Cache<SupportedNics>, cluster: SharedIndex<Cluster>) -> Subscription {
     let cache = nics.clone();
     nics.subscribe(move |change| {
         let ids = change
             .after
             .map_or_else(NicIds::default, |nics| nics.ids.clone());
-        cluster.write().set_nic_ids(ids);
+        cluster.update(|cluster| cluster.set_nic_ids(ids));
         if let Some(nics) = change.after
             && !nics.ignored.is_empty()
         {
@@ -241,11 +239,11 @@ fn follow_nics(nics: &Cache<SupportedNics>, cluster: Arc<RwLock<Cluster>>) -> Su
 }
 
 /// Follows the pools. No review waits for their first list, because they only affect warnings.
-fn follow_pools(pools: &Cache<StoredPool>, cluster: Arc<RwLock<Cluster>>) -> Subscription {
+fn follow_pools(pools: &Cache<StoredPool>, cluster: SharedIndex<Cluster>) -> Subscription {
     pools.subscribe(move |change| {
         if change.has_changed(|pool| &pool.nodes) {
             let pool = change.after.and_then(|pool| pool.nodes.clone());
-            cluster.write().set_pool(&change.key.name, pool);
+            cluster.update(|cluster| cluster.set_pool(&change.key.name, pool));
         }
     })
 }
@@ -253,15 +251,13 @@ fn follow_pools(pools: &Cache<StoredPool>, cluster: Arc<RwLock<Cluster>>) -> Sub
 /// Follows the settings of the config daemon. No review waits for the first list, because they only affect warnings.
 fn follow_config(
     config: &Cache<SriovOperatorConfig>,
-    cluster: Arc<RwLock<Cluster>>,
+    cluster: SharedIndex<Cluster>,
 ) -> Subscription {
     config.subscribe(move |change| {
         let config = change
             .after
             .map(|config| DaemonSettings::from(&config.spec));
-        cluster
-            .write()
-            .set_daemon_settings(config.unwrap_or_default());
+        cluster.update(|cluster| cluster.set_daemon_settings(config.unwrap_or_default()));
     })
 }
 

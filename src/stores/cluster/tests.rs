@@ -312,7 +312,11 @@ async fn a_node_state_without_a_status_has_no_nics() {
     let metadata = json!({ "name": "bm-1", "namespace": NS });
     api.put(&states(), json!({ "metadata": metadata }));
     let world = World::start(api).await;
-    let nics = |name: &str| world.stores.cluster.read().nics(name).map(<[_]>::len);
+    let nics = |name: &str| {
+        world
+            .stores
+            .read(|cluster| cluster.nics(name).map(<[_]>::len))
+    };
     assert_eq!(nics("bm-0"), Some(1));
     assert_eq!(nics("bm-1"), Some(0));
     assert_eq!(nics("bm-2"), None);

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use kube::Client;
-use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use super::{
     caches::Caches,
+    index::SharedIndex,
     nad_list::{NadListError, NadLister},
     stored_nad::StoredNad,
 };
@@ -26,7 +26,7 @@ pub struct PodStores {
     cache: Cache<StoredNad>,
     config_map: Cache<LiveObject>,
     /// An index of the cache, because a review looks up each network of its pod.
-    nads: Arc<RwLock<Nads>>,
+    nads: SharedIndex<Nads>,
     lister: NadLister,
     control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
     _subscriptions: [Subscription; 2],
@@ -36,17 +36,17 @@ impl PodStores {
     /// Creates the stores, and subscribes them to the caches. Requests that a review waits for use `review_client`. `start_up` has the
     /// values that the `ConfigMap` does not set.
     pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
-        let nads: Arc<RwLock<Nads>> = Arc::default();
+        let nads: SharedIndex<Nads> = SharedIndex::default();
         let cache = caches.nads();
         let follow_nads = cache.subscribe({
-            let nads = Arc::clone(&nads);
+            let nads = nads.clone();
             move |change| {
                 let (namespace, name) = (&change.key.namespace, &change.key.name);
-                match change.after {
-                    Some(stored) => {
-                        nads.write().insert(namespace, name, stored.nad.clone());
-                    }
-                    None => nads.write().remove(namespace, name),
+                if change.has_changed(|stored| &stored.nad) {
+                    nads.update(|nads| match change.after {
+                        Some(stored) => nads.insert(namespace, name, stored.nad.clone()),
+                        None => nads.remove(namespace, name),
+                    });
                 }
             }
         });
@@ -88,7 +88,7 @@ impl PodStores {
     /// Calls `read` with the NADs that the watch has shown. They do not change meanwhile.
     pub fn read<R>(&self, read: impl FnOnce(&Nads) -> R) -> Result<R, String> {
         self.check_filled()?;
-        Ok(read(&self.nads.read()))
+        Ok(read(&self.nads.snapshot()))
     }
 
     /// Lists the NADs, and returns those that the watch has not shown. The reviews that wait at the same time share a list.

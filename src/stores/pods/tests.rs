@@ -171,3 +171,22 @@ async fn a_config_map_that_is_partly_ignored_is_counted_once() {
     let status = stores.config_map.status();
     assert_eq!((status.objects, status.ignored), (1, 1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_watch_does_not_wait_for_a_review_of_a_pod() {
+    let api = FakeApi::default();
+    api.put(ALL, nad("a", "net", "vendor/r"));
+    let stores = started(&api).await;
+    let (cache, (sender, changed)) = (stores.cache.clone(), std::sync::mpsc::channel());
+    let uid = cache.get("a", "net").unwrap().uid.clone();
+    let review = stores.read(|nads| {
+        std::thread::spawn(move || {
+            cache.record_deletion("a", "net", &uid);
+            sender.send(())
+        });
+        let changed = changed.recv_timeout(Duration::from_secs(20));
+        (changed, nads.has_nad("a", "net"))
+    });
+    assert_eq!(review, Ok((Ok(()), true)));
+    assert!(!is_known(&stores, "a", "net"));
+}
