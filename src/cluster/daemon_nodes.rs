@@ -47,13 +47,23 @@ mod tests {
     fn without_workers_all_linux_nodes_are_selected_and_the_default_stays() {
         let mut nodes = Nodes::default();
         assert_eq!(default_daemon_nodes(&nodes, None), linux_workers());
-        nodes.insert("a", [("kubernetes.io/os", "linux")], "");
+        nodes.insert(
+            "a",
+            [("kubernetes.io/os", "linux")].into_iter().collect(),
+            "",
+        );
         assert_eq!(default_daemon_nodes(&nodes, None), linux_nodes());
         assert_eq!(
             default_daemon_nodes(&nodes, Some(&linux_workers())),
             linux_workers()
         );
-        nodes.insert("b", [("kubernetes.io/os", "linux"), (WORKER, "")], "");
+        nodes.insert(
+            "b",
+            [("kubernetes.io/os", "linux"), (WORKER, "")]
+                .into_iter()
+                .collect(),
+            "",
+        );
         assert_eq!(default_daemon_nodes(&nodes, None), linux_workers());
         assert_eq!(
             default_daemon_nodes(&nodes, Some(&linux_nodes())),

@@ -9,6 +9,7 @@ pub mod drain_timeout;
 pub(crate) mod from_objects;
 mod ignored_object;
 pub mod label_selector;
+mod labels;
 pub mod maintenance_window;
 pub mod max_unavailable;
 pub mod net_filter;
@@ -35,6 +36,7 @@ use self::{
 };
 pub use self::{
     ignored_object::IgnoredObject,
+    labels::LabelList,
     node_policy::ParsedPolicy,
     nodes::{Node, NodeSelection, Nodes},
 };
@@ -84,6 +86,11 @@ impl Cluster {
         labels: impl IntoIterator<Item = (&'a str, &'a str)>,
         provider_id: &str,
     ) {
+        self.set_node(name, labels.into_iter().collect(), provider_id);
+    }
+
+    /// Adds or replaces a node, and shares the text of its labels.
+    pub(crate) fn set_node(&mut self, name: &str, labels: LabelList, provider_id: &str) {
         Arc::make_mut(&mut self.nodes).insert(name, labels, provider_id);
     }
 

@@ -6,6 +6,8 @@ use std::{
     sync::Arc,
 };
 
+use super::labels::LabelList;
+
 /// A label as `key=value`, which is unambiguous because keys contain no `=`.
 ///
 /// All nodes with a label share its text, so that two labels are equal if their memory addresses are.
@@ -16,8 +18,9 @@ type Label = Arc<str>;
 pub struct Node {
     name: Arc<str>,
     provider_id: Box<str>,
-    /// Sorted by memory address.
-    labels: Box<[Label]>,
+    labels: LabelList,
+    /// The same labels in the index, sorted by memory address.
+    indexed: Box<[Label]>,
 }
 
 impl Node {
@@ -32,8 +35,7 @@ impl Node {
 
     /// Returns the value of a label, if the node has the label.
     pub fn label(&self, key: &str) -> Option<&str> {
-        let mut labels = self.labels.iter();
-        labels.find_map(|label| label.strip_prefix(key)?.strip_prefix('='))
+        self.labels.get(key)
     }
 
     /// Returns true if the node has all labels of a node selector.
@@ -44,7 +46,7 @@ impl Node {
 
     fn has_label(&self, label: &Label) -> bool {
         let found = self
-            .labels
+            .indexed
             .binary_search_by_key(&label.as_ptr(), |own| own.as_ptr());
         found.is_ok()
     }
@@ -79,28 +81,24 @@ impl Nodes {
     ];
 
     /// Adds or replaces a node.
-    pub(crate) fn insert<'a>(
-        &mut self,
-        name: &str,
-        labels: impl IntoIterator<Item = (&'a str, &'a str)>,
-        provider_id: &str,
-    ) {
+    pub(crate) fn insert(&mut self, name: &str, labels: LabelList, provider_id: &str) {
         let old = self.by_name.remove(name);
         let name = old
             .as_ref()
             .map_or_else(|| name.into(), |old| Arc::clone(&old.name));
         // The new labels come first, so that the text of a label that stays is not replaced.
-        let labels = labels.into_iter();
-        let mut labels: Vec<Label> = labels
+        let mut indexed: Vec<Label> = labels
+            .iter()
             .map(|(key, value)| self.add_label(&name, &label_text(key, value)))
             .collect();
-        labels.sort_unstable_by_key(|label| label.as_ptr());
+        indexed.sort_unstable_by_key(|label| label.as_ptr());
         let node = Node {
             name: Arc::clone(&name),
             provider_id: provider_id.into(),
-            labels: labels.into(),
+            labels,
+            indexed: indexed.into(),
         };
-        for label in old.iter().flat_map(|old| old.labels.iter()) {
+        for label in old.iter().flat_map(|old| old.indexed.iter()) {
             if !node.has_label(label) {
                 self.remove_label(&name, label);
             }
@@ -110,7 +108,7 @@ impl Nodes {
 
     pub(crate) fn remove(&mut self, name: &str) {
         if let Some(node) = self.by_name.remove(name) {
-            for label in &*node.labels {
+            for label in &*node.indexed {
                 self.remove_label(name, label);
             }
         }

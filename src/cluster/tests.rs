@@ -167,7 +167,7 @@ fn only_invalid_objects_of_the_operator_are_reported() {
     assert!(cluster.nic_ids().has_pf("8086", "158b"));
 }
 
-type LabelList = BTreeSet<(u8, u8)>;
+type NumberedLabels = BTreeSet<(u8, u8)>;
 
 proptest! {
     #[test]
@@ -175,7 +175,7 @@ proptest! {
         steps in prop::collection::vec((0u8..6, prop::option::of(prop::collection::btree_set((0u8..3, 0u8..3), 0..4))), 0..30),
         wanted in prop::collection::btree_set((0u8..3, 0u8..3), 0..3),
     ) {
-        let text = |labels: &LabelList| -> Vec<(String, String)> {
+        let text = |labels: &NumberedLabels| -> Vec<(String, String)> {
             let map: BTreeMap<u8, u8> = labels.iter().copied().collect();
             map.iter().map(|(k, v)| (format!("k{k}"), format!("v{v}"))).collect()
         };

@@ -9,7 +9,8 @@ use std::{
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::{DrainBudget, Pool, budget::LabelList};
+use super::{DrainBudget, Pool};
+use crate::cluster::LabelList;
 
 const NODES: usize = 6;
 

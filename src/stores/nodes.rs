@@ -2,10 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::{
-    drain::{DrainNodeView, budget::LabelList},
-    text::shorten,
-};
+use crate::{cluster::LabelList, drain::DrainNodeView, text::shorten};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const OPERATOR: &str = "sriov-operator";

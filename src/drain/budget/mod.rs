@@ -9,10 +9,11 @@ use std::{
     sync::Arc,
 };
 
-use serde::{Deserialize, Deserializer};
-
 use crate::{
-    cluster::pool::{Pool, WITHOUT_POOL, selecting_pools},
+    cluster::{
+        LabelList,
+        pool::{Pool, WITHOUT_POOL, selecting_pools},
+    },
     field_error::FieldError,
 };
 
@@ -20,36 +21,6 @@ use crate::{
 const LISTED_NAMES: usize = 3;
 
 type SharedName = Arc<str>;
-
-/// The labels of a node, as one text with a sorted line `key=value` per label. This saves memory, because the operator keeps the
-/// labels of all nodes. Clones share the text.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LabelList(Arc<str>);
-
-impl LabelList {
-    /// Returns the value of a label.
-    pub fn get(&self, key: &str) -> Option<&str> {
-        self.0
-            .lines()
-            .find_map(|label| label.strip_prefix(key)?.strip_prefix('='))
-    }
-
-    /// The labels by key.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.lines().filter_map(|label| label.split_once('='))
-    }
-}
-
-impl<'de> Deserialize<'de> for LabelList {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let labels = Option::<BTreeMap<String, String>>::deserialize(deserializer)?;
-        let mut text = String::new();
-        for (key, value) in labels.unwrap_or_default() {
-            text.extend([&*key, "=", &*value, "\n"]);
-        }
-        Ok(Self(text.into()))
-    }
-}
 
 /// The reason why a node may not drain now.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -15,31 +15,6 @@ fn role(role: &str) -> LabelList {
     serde_json::from_value(json!({"role": role})).unwrap()
 }
 
-#[test]
-fn a_label_is_found_by_its_whole_key() {
-    let labels: LabelList = serde_json::from_str(
-        r#"{"role": "bm", "ro": "", "example.com/role": "vm", "r\u006flle": "x"}"#,
-    )
-    .unwrap();
-    for (key, value) in [
-        ("role", Some("bm")),
-        ("ro", Some("")),
-        ("example.com/role", Some("vm")),
-        ("rolle", Some("x")),
-        ("rol", None),
-        ("", None),
-    ] {
-        assert_eq!(labels.get(key), value, "{key}");
-    }
-    let in_another_order: LabelList =
-        serde_json::from_str(r#"{"example.com/role": "vm", "rolle": "x", "role": "bm", "ro": ""}"#)
-            .unwrap();
-    assert_eq!(labels, in_another_order);
-    let none: LabelList = serde_json::from_str("null").unwrap();
-    assert_eq!(none, LabelList::default());
-    assert_eq!(none.get("role"), None);
-}
-
 fn of(role: &str, most: Value) -> Value {
     let mut spec = json!({"nodeSelector": {"matchLabels": {"role": role}}});
     if !most.is_null() {

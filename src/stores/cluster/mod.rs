@@ -173,7 +173,7 @@ fn follow_nodes(nodes: &Cache<NodeSummary>, cluster: SharedIndex<Cluster>) -> Su
             return;
         }
         cluster.update(|cluster| match change.after {
-            Some(node) => cluster.insert_node(name, node.labels.iter(), &node.provider_id),
+            Some(node) => cluster.set_node(name, node.labels.clone(), &node.provider_id),
             None => cluster.remove_node(name),
         });
     })
