@@ -209,8 +209,23 @@ pub fn string(json: &str) -> Option<Cow<'_, str>> {
 
 /// Returns true if a JSON text can have more than `max` values: if it has more opening brackets and commas outside of strings.
 pub fn has_more_values(json: &str, max: usize) -> bool {
+    json.len() > max && count_values(json) > max
+}
+
+/// Returns the number of opening brackets and commas outside of strings, which limits the number of values.
+pub fn count_values(json: &str) -> usize {
     let values = outside_of_strings(json).filter(|byte| matches!(byte, b'[' | b'{' | b','));
-    json.len() > max && values.count() > max
+    values.count()
+}
+
+/// Decodes a whole object that a node or a user has written. Fails if it has more than [`MAX_VALUES`] values.
+pub fn decode_limited<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
+    if has_more_values(json, MAX_VALUES) {
+        return Err(serde_json::Error::custom(format!(
+            "more than {MAX_VALUES} values"
+        )));
+    }
+    serde_json::from_str(json)
 }
 
 /// Returns true if a JSON text has more than `max` levels of lists and objects.
@@ -269,6 +284,13 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
+
+    #[test]
+    fn an_object_with_too_many_values_is_not_decoded() {
+        let list = |count| format!("[{}0]", "0,".repeat(count - 1));
+        assert!(decode_limited::<Vec<u8>>(&list(MAX_VALUES)).is_ok());
+        assert!(decode_limited::<Vec<u8>>(&list(MAX_VALUES + 1)).is_err());
+    }
 
     /// Returns the keys and the texts of the members.
     fn members(text: &str) -> Option<Vec<(&str, &str)>> {

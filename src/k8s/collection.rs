@@ -21,7 +21,7 @@ use super::{
 /// caches are filled at the same time.
 const PAGE_SIZE: u32 = 100;
 /// The page size for objects that untrusted users can create, because each can have more than a megabyte.
-pub const SMALL_PAGE: u32 = 20;
+const SMALL_PAGE: u32 = 20;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// After a page that takes less time, a reduced page size doubles again.
 const FAST_PAGE: Duration = Duration::from_secs(2);
@@ -42,6 +42,8 @@ pub struct Collection {
     has_metadata_only: bool,
     pub(super) is_required: bool,
     page_size: u32,
+    /// A list ends after the page that reaches this number of objects.
+    enough: usize,
 }
 
 impl Collection {
@@ -56,6 +58,7 @@ impl Collection {
             has_metadata_only: false,
             is_required: false,
             page_size: PAGE_SIZE,
+            enough: usize::MAX,
         }
     }
 
@@ -119,6 +122,13 @@ impl Collection {
         self
     }
 
+    /// Lists only about the first `count` objects, in pages of `page_size`. Do not use this for a cache.
+    #[must_use]
+    pub fn only_first(mut self, count: usize, page_size: u32) -> Self {
+        (self.enough, self.page_size) = (count, page_size);
+        self
+    }
+
     /// The name in logs and metrics.
     pub fn name(&self) -> &str {
         &self.name
@@ -162,6 +172,7 @@ impl Collection {
         mut take: impl FnMut(Vec<RawObject>),
     ) -> Result<u64, CallError> {
         let (mut size, mut continue_token) = (self.page_size, None);
+        let mut missing = self.enough;
         loop {
             let started = Instant::now();
             let page = self.page(client, size, continue_token.clone());
@@ -181,9 +192,10 @@ impl Collection {
             if started.elapsed() < FAST_PAGE {
                 size = self.page_size.min(size * 2);
             }
+            missing = missing.saturating_sub(page.items.len());
             take(page.items);
             continue_token = page.metadata.next.filter(|token| !token.is_empty());
-            if continue_token.is_none() {
+            if continue_token.is_none() || missing == 0 {
                 return Ok(page.metadata.resource_version);
             }
         }
@@ -296,6 +308,16 @@ mod tests {
         ] {
             assert_eq!(Collection::new(path).named("x").right("list"), expected);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_list_can_end_early() {
+        let mut sizes = Vec::new();
+        let collection = Collection::new("/api/v1/pods").only_first(5, 2);
+        let listed = collection
+            .list(&slow_server(), |page| sizes.push(page.len()))
+            .await;
+        assert_eq!((listed.unwrap(), sizes), (1, vec![2, 2, 2]));
     }
 
     #[tokio::test(start_paused = true)]

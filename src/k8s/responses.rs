@@ -2,7 +2,8 @@
 //!
 //! Everybody who may write an object can put invalid UTF-8, very deep JSON or the last second of the year 9999 into its
 //! `managedFields`. One such object would break a list or a watch of all objects, or hide a pod from a drain. So each client replaces
-//! invalid bytes, and ignores the entries of `managedFields` that it cannot decode.
+//! invalid bytes, and ignores the entries of `managedFields` that it cannot decode. It also limits the values in all entries of an
+//! object, because a megabyte of them needs a hundred megabytes after decoding.
 
 use std::mem;
 
@@ -13,7 +14,7 @@ use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 
-use crate::json_scan::{MAX_VALUES, Scanner, elements, has_more_levels, has_more_values};
+use crate::json_scan::{MAX_VALUES, Scanner, count_values, elements, has_more_levels};
 
 /// No string contains this text, because its quotes would be escaped.
 const KEY: &str = "\"managedFields\":";
@@ -71,6 +72,9 @@ fn clean(bytes: Vec<u8>) -> String {
         };
         let mut entries = elements(list).unwrap_or_default();
         let count = entries.len();
+        if list.len() > MAX_VALUES {
+            limit_values(&mut entries);
+        }
         entries.retain(|entry| is_decodable(entry));
         if entries.len() < count {
             cleaned.extend([&text[copied..at], "[", &entries.join(","), "]"]);
@@ -84,10 +88,18 @@ fn clean(bytes: Vec<u8>) -> String {
     cleaned + &text[copied..]
 }
 
+/// Keeps the entries that have at most [`MAX_VALUES`] values together.
+fn limit_values(entries: &mut Vec<&str>) {
+    let mut left = MAX_VALUES;
+    entries.retain(|entry| {
+        let rest = left.checked_sub(count_values(entry));
+        left = rest.unwrap_or(left);
+        rest.is_some()
+    });
+}
+
 fn is_decodable(entry: &str) -> bool {
-    !has_more_values(entry, MAX_VALUES)
-        && !has_more_levels(entry, MAX_DEPTH)
-        && serde_json::from_str::<ManagedFieldsEntry>(entry).is_ok()
+    !has_more_levels(entry, MAX_DEPTH) && serde_json::from_str::<ManagedFieldsEntry>(entry).is_ok()
 }
 
 #[cfg(test)]
@@ -123,6 +135,15 @@ mod tests {
             let cleaned = clean(object(&format!("{invalid},{valid}")).into());
             assert_eq!(cleaned, object(&valid));
         }
+    }
+
+    #[test]
+    fn the_entries_of_an_object_share_one_limit() {
+        let large = format!(r#"{{"fieldsV1":[{}0]}}"#, "0,".repeat(MAX_VALUES * 2 / 3));
+        let object = |entries: &[&str]| format!(r#"{{"managedFields":[{}]}}"#, entries.join(","));
+        let small = r#"{"manager":"operator"}"#;
+        let cleaned = clean(object(&[&large, &large, &large, small]).repeat(2).into());
+        assert!(cleaned == object(&[&large, small]).repeat(2));
     }
 
     /// Moving the rest of the text for each list would copy a terabyte.

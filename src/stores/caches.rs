@@ -20,6 +20,7 @@ use crate::{
         SriovOperatorConfig,
     },
     cluster::{nics::NicPool, supported_nics},
+    json_scan::decode_limited,
     k8s::{
         apply::{Kind, LiveObject},
         cache::{Cache, CacheStatus, Cached},
@@ -189,6 +190,15 @@ impl Caches {
         T: DeserializeOwned + Send + Sync + 'static,
     {
         self.reflectors.cache(collection)
+    }
+
+    /// Like [`Self::get`], for a `T` that is decoded from the whole object, which an untrusted node can write.
+    pub fn get_limited<T>(&self, collection: Collection) -> Cache<T>
+    where
+        T: DeserializeOwned + Send + Sync + 'static,
+    {
+        let decode = |text: &str| decode_limited(text).map_err(|error| error.to_string());
+        self.reflectors.cache_with(collection, decode)
     }
 
     /// The status of each cache, for metrics.

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, Pod};
-use kube::{Api, Client, api::ListParams};
+use kube::Client;
 use parking_lot::Mutex;
 use tracing::debug;
 
@@ -18,11 +18,12 @@ use super::{
 };
 use crate::{
     controllers::Queue,
+    json_scan::decode_limited,
     k8s::{
         apply::LiveObject,
         cache::Subscription,
-        call::call,
-        collection::{Collection, SMALL_PAGE},
+        call::{CALL_TIMEOUT, limit_time},
+        collection::Collection,
         event_time::last_seen,
     },
     render::Component,
@@ -35,6 +36,10 @@ use crate::{
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The pause before the operator reads the Events of a pod again, while the cause of its failure is unknown.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
+/// The number of Events that are read about one object. A pod has few different warnings, but its node can create many.
+const MAX_EVENTS: usize = 20;
+/// The number of Events in memory at the same time. The text of one Event can have 8 MB.
+const EVENTS_PER_PAGE: u32 = 2;
 
 /// Returns whether a DaemonSet of the operator has nodes, but no pod.
 fn has_no_pods(live: &LiveObject) -> bool {
@@ -61,7 +66,7 @@ pub(crate) struct ComponentPods {
     cache: Cache<ComponentPod>,
     daemon_sets: Cache<LiveObject>,
     namespace: String,
-    events: Api<Event>,
+    client: Client,
     /// The causes that the condition shows.
     causes: Mutex<BTreeMap<Component, PodCause>>,
     _subscriptions: [Subscription; 2],
@@ -77,7 +82,7 @@ impl ComponentPods {
             .collect();
         let pods = Collection::of::<Pod>(Some(namespace));
         let cache: Cache<ComponentPod> =
-            caches.get(pods.selected_by(format!("app in ({})", apps.join(","))));
+            caches.get_limited(pods.selected_by(format!("app in ({})", apps.join(","))));
         let daemon_sets = caches.daemon_sets();
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();
@@ -97,7 +102,7 @@ impl ComponentPods {
             cache,
             daemon_sets,
             namespace: namespace.to_owned(),
-            events: Api::namespaced(client.clone(), namespace),
+            client: client.clone(),
             causes: Mutex::default(),
         }
     }
@@ -140,8 +145,6 @@ impl ComponentPods {
         for (component, name) in self.find_components_without_pods() {
             // Without a warning, Kubernetes is about to create the pods.
             if let Some(warning) = self.last_warning("DaemonSet", name).await {
-                let warning = one_line(&warning);
-                let warning = shorten(&warning, MAX_CAUSE_BYTES);
                 let text = format!("DaemonSet {name} has no pods: {warning}");
                 findings.failing.push((component, text));
             } else {
@@ -168,11 +171,26 @@ impl ComponentPods {
     async fn last_warning(&self, kind: &str, name: &str) -> Option<String> {
         let selector =
             format!("involvedObject.kind={kind},involvedObject.name={name},type=Warning");
-        // A pod has few different warnings, but its node can create many large ones.
-        let params = ListParams::default().fields(&selector).limit(SMALL_PAGE);
-        let warnings = call("list the Events of", name, self.events.list(&params)).await;
-        let warnings = warnings.inspect_err(|error| debug!(%error, "failed to list Events"));
-        let last = warnings.ok()?.items.into_iter().max_by_key(last_seen);
-        last?.message
+        let events = Collection::of::<Event>(Some(&self.namespace)).with_fields(selector);
+        let events = events.only_first(MAX_EVENTS, EVENTS_PER_PAGE);
+        let mut warnings = Vec::new();
+        let listed = events.list(&self.client, |page| {
+            let events = page
+                .iter()
+                .filter_map(|event| decode_limited(&event.text).ok());
+            warnings.extend(events.filter_map(|event: Event| {
+                let message = one_line(event.message.as_deref()?);
+                Some((
+                    last_seen(&event),
+                    shorten(&message, MAX_CAUSE_BYTES).into_owned(),
+                ))
+            }));
+        });
+        let listed = limit_time(CALL_TIMEOUT, "list the Events of", name, listed).await;
+        listed
+            .inspect_err(|error| debug!(%error, "failed to list Events"))
+            .ok()?;
+        let (_, last) = warnings.into_iter().max_by_key(|(seen, _)| *seen)?;
+        Some(last)
     }
 }

@@ -101,7 +101,7 @@ impl Controller for DrainController {
             pod_calls: PodCalls::new(context, &slots),
             machine_pools: MachinePools::new(&caches, &writer, &context.delays),
             events: DrainEvents::new(context, queue),
-            stalled_nodes: StalledNodeFinder::new(context, &slots, &caches),
+            stalled_nodes: StalledNodeFinder::new(context, &caches),
             delays: context.delays.clone(),
             evictions: Mutex::default(),
             new_leader: NewLeader::new(&context.caches),

@@ -8,7 +8,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
-use kube::{Api, ResourceExt, api::ListParams};
+use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::debug;
@@ -17,8 +17,9 @@ use super::caches::DrainCaches;
 use crate::{
     controllers::{ControllerContext, Error},
     drain::protocol::is_draining_or_drained,
+    json_scan::decode_limited,
     k8s::{
-        call::CallSlots,
+        collection::Collection,
         pod::{is_for_node, why_not_running},
     },
     metrics::Metrics,
@@ -67,8 +68,9 @@ impl StalledNodes {
 /// Finds stalled nodes, and counts them in the metrics while this replica is the leader.
 pub(crate) struct StalledNodeFinder {
     caches: Arc<DrainCaches>,
-    pods: Api<Pod>,
-    slots: CallSlots,
+    client: Client,
+    /// The pods of the config daemon.
+    pods: Collection,
     timeout: ProgressTimeout,
     metrics: Arc<Metrics>,
     /// The reasons that the pods of the listed nodes gave, with the time.
@@ -83,15 +85,12 @@ impl Drop for StalledNodeFinder {
 }
 
 impl StalledNodeFinder {
-    pub(crate) fn new(
-        context: &ControllerContext,
-        slots: &CallSlots,
-        caches: &Arc<DrainCaches>,
-    ) -> Self {
+    pub(crate) fn new(context: &ControllerContext, caches: &Arc<DrainCaches>) -> Self {
         Self {
             caches: Arc::clone(caches),
-            pods: Api::namespaced(context.client.clone(), context.caches.namespace()),
-            slots: slots.clone(),
+            client: context.client.clone(),
+            pods: Collection::of::<Pod>(Some(context.caches.namespace()))
+                .with_label("app", CONFIG_DAEMON),
             timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
             metrics: Arc::clone(&context.metrics),
             reasons: Mutex::default(),
@@ -196,19 +195,18 @@ impl StalledNodeFinder {
 
     /// Reads the pod of the config daemon on a node, or the one that waits for this node.
     async fn pod(&self, node: &str) -> Result<Option<Pod>, Error> {
-        for field in [node, ""] {
-            let mut params = ListParams::default()
-                .labels(&format!("app={CONFIG_DAEMON}"))
-                .fields(&format!("spec.nodeName={field}"));
-            // A compromised node can create many large pods with its own name.
-            params.limit = (!field.is_empty()).then_some(1);
-            let listed = self.pods.list(&params);
-            let listed = self
-                .slots
-                .call("list", "the config daemons", listed)
-                .await?;
-            let mut pods = listed.items.into_iter();
-            let pod = pods.find(|pod| is_for_node(pod, node));
+        // A compromised node can make its pods very large. It cannot change the pods without a node.
+        let placed = self.pods.clone().with_field("spec.nodeName", node);
+        let unplaced = self.pods.clone().with_field("spec.nodeName", "");
+        for pods in [placed.only_first(1, 1), unplaced] {
+            let mut pod = None;
+            let listed = pods.list(&self.client, |page| {
+                let mut pods = page.iter().filter_map(|pod| decode_limited(&pod.text).ok());
+                pod = pod
+                    .take()
+                    .or_else(|| pods.find(|pod| is_for_node(pod, node)));
+            });
+            listed.await?;
             if pod.is_some() {
                 return Ok(pod);
             }
