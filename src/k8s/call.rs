@@ -103,6 +103,7 @@ pub struct CallError {
     message: String,
     /// The answer of the API server, if there is one.
     status: Option<Box<Status>>,
+    has_timed_out: bool,
 }
 
 impl CallError {
@@ -115,6 +116,7 @@ impl CallError {
                 object: object.to_string(),
                 message: error_chain(&other),
                 status: None,
+                has_timed_out: false,
             },
         }
     }
@@ -125,6 +127,7 @@ impl CallError {
             object: object.to_string(),
             message: format!("no answer within {limit:?}"),
             status: None,
+            has_timed_out: true,
         }
     }
 
@@ -135,6 +138,7 @@ impl CallError {
             object: object.to_string(),
             message: message_of(&status),
             status: Some(status),
+            has_timed_out: false,
         }
     }
 
@@ -194,6 +198,11 @@ impl CallError {
     /// The API server may have written the object although the call failed.
     pub fn is_result_unknown(&self) -> bool {
         self.status.as_ref().is_none_or(|status| status.code >= 500)
+    }
+
+    /// The time limit of the caller or of the API server has ended the call.
+    pub fn is_timeout(&self) -> bool {
+        self.has_timed_out || self.has_status(|status| status.code == 504)
     }
 
     /// The API server has not answered, so the next call will probably fail too.

@@ -77,7 +77,7 @@ impl Cleaner {
                 // Otherwise, a user who keeps changing a large object could make each uninstallation fail.
                 Err(error)
                     if namespace != self.namespace
-                        && (error.is_conflict() || error.is_result_unknown()) =>
+                        && (error.is_conflict() || error.is_timeout()) =>
                 {
                     output::print_to_stderr(format_args!(
                         "warning: {what} keeps finalizer {finalizer}: {}",
@@ -162,9 +162,10 @@ mod tests {
                 );
             }
         }
-        for (status, attempts) in [
-            (StatusCode::CONFLICT, ATTEMPTS),
-            (StatusCode::GATEWAY_TIMEOUT, 1),
+        for (status, attempts, failed) in [
+            (StatusCode::CONFLICT, ATTEMPTS, 1),
+            (StatusCode::GATEWAY_TIMEOUT, 1, 1),
+            (StatusCode::INTERNAL_SERVER_ERROR, 1, 2),
         ] {
             let before = api.requests("PATCH").len();
             api.fail("PATCH", Some(status));
@@ -175,7 +176,7 @@ mod tests {
             assert_eq!(api.requests("PATCH").len() - before, 2 * attempts);
             let problems = cleaner.problems;
             assert!(
-                problems.len() == 1 && problems[0].text.contains("sriov/sriov"),
+                problems.len() == failed && problems[0].text.contains("sriov/sriov"),
                 "{problems:?}"
             );
         }

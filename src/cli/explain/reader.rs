@@ -8,11 +8,15 @@ use serde::de::DeserializeOwned;
 
 use crate::{
     cli::{client::ConnectedCluster, lists, readable::Readable},
-    k8s::{call::CallError, collection::Collection},
+    k8s::{
+        call::{CallError, limit_time},
+        collection::Collection,
+    },
 };
 
-/// The most objects that are kept of a list.
+/// The most objects of a list, and the number in one of its pages.
 const MAX_OBJECTS: usize = 1000;
+const PAGE_SIZE: u32 = 50;
 
 /// Reads the objects that an explanation needs.
 pub(crate) struct FactReader<'a> {
@@ -34,13 +38,14 @@ impl<'a> FactReader<'a> {
         self.unreadable.lock().iter().cloned().collect()
     }
 
-    /// Reads an object.
+    /// Reads an object. An object of an unknown kind does not exist.
     pub(crate) async fn get<T: DeserializeOwned>(
         &self,
         all: &Collection,
         name: &str,
     ) -> Readable<Option<T>> {
-        self.part(&all.right("get"), all.get(&self.cluster.client, name).await)
+        let object = all.get(&self.cluster.client, name).await;
+        self.part(&all.right("get"), lists::allow_unknown_kind(object))
     }
 
     /// Reads an object in the namespace of the operator.
@@ -57,26 +62,24 @@ impl<'a> FactReader<'a> {
         all: &Collection,
         add: impl FnMut(T),
     ) -> Readable<()> {
-        self.part(
-            &all.right("list"),
-            lists::for_each(&self.cluster.client, all, add).await,
-        )
+        let listed = lists::for_each(&self.cluster.client, all, add);
+        let listed = limit_time(lists::LIST_TIMEOUT, "list", all.name(), listed).await;
+        self.part(&all.right("list"), listed)
     }
 
     /// Returns the first objects of a collection.
     pub(crate) async fn list<T: DeserializeOwned>(&self, all: Collection) -> Readable<Vec<T>> {
-        let mut objects = Vec::new();
-        let add = |object| {
-            if objects.len() < MAX_OBJECTS {
-                objects.push(object);
-            } else {
-                self.record(format!(
-                    "there are more than {MAX_OBJECTS} objects: {}",
-                    all.right("list")
-                ));
-            }
-        };
-        self.for_each(&all, add).await.map(|()| objects)
+        let (right, first) = (all.right("list"), all.only_first(MAX_OBJECTS, PAGE_SIZE));
+        let listed = lists::list(&self.cluster.client, &first).await;
+        if listed
+            .as_ref()
+            .is_ok_and(|objects| objects.len() >= MAX_OBJECTS)
+        {
+            self.record(format!(
+                "only the first {MAX_OBJECTS} objects were read: {right}"
+            ));
+        }
+        self.part(&right, listed)
     }
 
     fn part<T>(&self, right: &str, result: Result<T, CallError>) -> Readable<T> {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::{
-    cli::lists::{for_each, list},
+    cli::lists::for_each,
     controllers::drain::pod::DrainedPod,
     drain::{DrainRequest, pods::is_to_evict},
     k8s::collection::Collection,
@@ -43,7 +43,8 @@ pub(crate) async fn find(
         return Ok(pods);
     }
     let all = Collection::of::<PodDisruptionBudget>(None);
-    let budgets: Vec<PodDisruptionBudget> = list(client, &all).await?;
+    let mut budgets: Vec<PodDisruptionBudget> = Vec::new();
+    for_each(client, &all, |budget| budgets.push(budget)).await?;
     for budgets in budgets.chunks(CONCURRENT) {
         let found = budgets
             .iter()
