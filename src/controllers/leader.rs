@@ -33,7 +33,8 @@ pub(super) struct NewLeader {
     since: Instant,
     nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
-    listed: OnceCell<()>,
+    /// The time when the lists ended.
+    listed: OnceCell<Instant>,
 }
 
 impl NewLeader {
@@ -64,11 +65,17 @@ impl NewLeader {
         // The Nodes come first, because a drain ends if its node state is newer than the request on its Node.
         let list = async || {
             self.nodes.health().refresh().await?;
-            self.states.health().refresh().await
+            self.states.health().refresh().await?;
+            Ok::<_, Error>(Instant::now())
         };
         self.listed.get_or_try_init(list).await?;
         // The caller has read the caches before the lists.
         Ok(Some(ReconcileOutcome::RequeueAfter(Duration::ZERO)))
+    }
+
+    /// Returns true if the lists of [`Self::catch_up`] ended at least this long ago.
+    pub(super) fn has_caught_up_for(&self, time: Duration) -> bool {
+        self.listed.get().is_some_and(|at| at.elapsed() >= time)
     }
 }
 

@@ -408,8 +408,9 @@ impl DrainController {
         // It finds them only after its lists, which take seconds in a large cluster.
         let stored = self.caches.config.current();
         if stored.is_some_and(|config| has_blocked_drain(&config))
-            && self.new_leader.catch_up().await?.is_some()
+            && !self.new_leader.has_caught_up_for(BATCH_DELAY)
         {
+            self.new_leader.catch_up().await?;
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         let now = Timestamp::now();
