@@ -29,7 +29,7 @@ pub(crate) async fn for_each<T: DeserializeOwned>(
             match decode(object) {
                 Ok(object) => add(object),
                 Err(malformed) => {
-                    print_to_stderr(format!("{}: ignoring {malformed}", collection.name()))
+                    print_to_stderr(format!("{}: ignoring {malformed}", collection.name()));
                 }
             }
         }

@@ -19,7 +19,7 @@ use crate::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
     },
-    cluster::{nics::NicPool, supported_nics},
+    cluster::{nics::SharedNics, supported_nics},
     json_scan::decode_limited,
     k8s::{
         apply::{Kind, LiveObject},
@@ -53,7 +53,7 @@ impl Cache<SriovOperatorConfig> {
 pub struct Caches {
     reflectors: Reflectors,
     namespace: Arc<str>,
-    nics: Arc<NicPool>,
+    nics: Arc<SharedNics>,
     /// The annotations of a `NetworkAttachmentDefinition` that name resources.
     pub(super) resource_keys: Arc<[String]>,
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::reported_status::ReportedStatus;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
-    cluster::{nic_selector::Nic, nics::NicPool},
+    cluster::{nic_selector::Nic, nics::SharedNics},
     drain::{
         CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
         StateView,
@@ -183,13 +183,23 @@ impl DrainAnnotations {
 }
 
 fn has_short_texts(nic: &Nic) -> bool {
-    let texts = [&nic.pci_address, &nic.vendor, &nic.device_id];
-    let mut texts = texts.into_iter().map(AsRef::as_ref).chain(nic.names());
+    let texts = [
+        &nic.pci_address,
+        &nic.vendor,
+        &nic.device_id,
+        &nic.link_type,
+    ];
+    let network = nic.net_filter.as_ref().map(|filter| &filter.id);
+    let mut texts = texts
+        .into_iter()
+        .chain(network)
+        .map(AsRef::as_ref)
+        .chain(nic.names());
     texts.all(|text: &str| text.len() <= MAX_NIC_TEXT)
 }
 
 impl NodeStateSummary {
-    pub(crate) fn decode(text: &str, nics: &NicPool) -> Result<Self, String> {
+    pub(crate) fn decode(text: &str, nics: &SharedNics) -> Result<Self, String> {
         let body: NodeStateBody = serde_json::from_str(text).map_err(|error| error.to_string())?;
         let NodeStateBody { mut metadata, spec } = body;
         let (spec, owner) = (spec.unwrap_or_default(), metadata.owner());
@@ -233,7 +243,7 @@ impl NodeStateSummary {
     /// Decodes a node state that a command has read.
     pub(crate) fn of(object: &impl Serialize) -> Result<Self, String> {
         let text = serde_json::to_string(object).map_err(|error| error.to_string())?;
-        Self::decode(&text, &NicPool::default())
+        Self::decode(&text, &SharedNics::default())
     }
 
     /// A state that the operator has just created.
@@ -318,7 +328,7 @@ mod tests {
 
     fn state(metadata: &Value) -> NodeStateSummary {
         let text = json!({ "metadata": metadata }).to_string();
-        NodeStateSummary::decode(&text, &NicPool::default()).unwrap()
+        NodeStateSummary::decode(&text, &SharedNics::default()).unwrap()
     }
 
     #[test]
@@ -328,7 +338,7 @@ mod tests {
         let mut nics: Vec<Value> = (0..4999).map(nic).collect();
         nics.push(json!({"pciAddress": "a", "name": "x".repeat(1000)}));
         let text = json!({"status": {"interfaces": nics}}).to_string();
-        let state = NodeStateSummary::decode(&text, &NicPool::default()).unwrap();
+        let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
         assert_eq!((state.nics.len(), state.ignored_nics), (256, 4744));
         assert!(state.nics.iter().all(|nic| nic.alt_names.len() == 16));
     }
@@ -365,7 +375,7 @@ mod tests {
                 "metadata": {"managedFields": fields}, "spec": {"interfaces": interfaces},
                 "status": {"syncStatus": status},
             });
-            let state = NodeStateSummary::decode(&state.to_string(), &NicPool::default());
+            let state = NodeStateSummary::decode(&state.to_string(), &SharedNics::default());
             state.unwrap().unfinished_since
         };
         let last = "2026-01-01T13:00:00Z".parse().ok();
