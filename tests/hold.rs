@@ -309,6 +309,10 @@ async fn a_held_node_keeps_its_settings_although_its_node_state_is_deleted() -> 
     let node = rollout.admin.must_get(NODE, "w-1").await?;
     let label = &node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"];
     ensure!(label == "Enabled", "the device plugin stopped: {node}");
+    let kubeconfig = rollout.scene.cluster.admin_kubeconfig();
+    let report = cli::run(&kubeconfig, &["status", "--output=json"]).await?;
+    let report: Value = serde_json::from_str(&report.succeeded()?)?;
+    ensure!(report["heldNodes"][0]["nodes"] == json!(NODES), "{report}");
     for kind in [POLICY, POOL] {
         rollout
             .run_until("the number of nodes", async |rollout| {

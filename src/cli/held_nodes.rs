@@ -13,8 +13,8 @@ use super::{
 };
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
-        SriovNetworkPoolConfig, SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy,
+        SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     cluster::ParsedPolicy,
     controllers::policies::plugin_map::{PluginEdit, PluginMap},
@@ -25,7 +25,7 @@ use crate::{
     },
     rollout_status::ProgressTimeout,
     settings::GivenSettings,
-    stores::StoredPool,
+    stores::{NodeStateSummary, StoredPool},
     validate::ResourceKind,
 };
 
@@ -80,10 +80,32 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
     names.sort_unstable();
     let nodes = names.into_iter().filter_map(|name| {
         let node = state.cluster.nodes().get(name)?;
-        Some(RolloutNode {
-            pools: holds.pools_of(|key| node.label(key)),
-            change: pending_change(state, &planner, name),
-            ..rollout_node(state, name, now)?
+        let pools = holds.pools_of(|key| node.label(key));
+        if let Some(known) = rollout_node(state, name, now) {
+            let change = pending_change(state, &planner, name);
+            return Some(RolloutNode {
+                pools,
+                change,
+                ..known
+            });
+        }
+        // The operator creates a deleted node state again at once, unless the node is held.
+        let had_state =
+            node.label(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_ENABLED) && planner.plan(name).is_some();
+        let unknown = NodeStateSummary::unknown();
+        had_state.then(|| RolloutNode {
+            pools,
+            change: Some(PendingChange {
+                has_new_spec: true,
+                needs_drain: Some(true),
+            }),
+            policy_hold: unknown.written.policies.find_hold(&state.cluster),
+            ..unknown.rollout_node(
+                name,
+                state.nodes.get(name),
+                ProgressTimeout(Duration::MAX),
+                now,
+            )
         })
     });
     let nodes: Vec<RolloutNode<'_>> = nodes.collect();

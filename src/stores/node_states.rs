@@ -199,6 +199,14 @@ fn has_short_texts(nic: &Nic) -> bool {
 }
 
 impl NodeStateSummary {
+    /// Returns an empty placeholder for a deleted node state whose content is unknown.
+    pub(crate) fn unknown() -> Self {
+        Self::created(WrittenState {
+            policies: UsedPolicies::unknown(),
+            ..WrittenState::default()
+        })
+    }
+
     pub(crate) fn decode(text: &str, nics: &SharedNics) -> Result<Self, String> {
         let body: NodeStateBody = serde_json::from_str(text).map_err(|error| error.to_string())?;
         let NodeStateBody { mut metadata, spec } = body;

@@ -7,10 +7,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
-use crate::{
-    rollout_hold::UsedPolicies,
-    stores::{CacheChange, Cached, NodeStateSummary, WrittenState},
-};
+use crate::stores::{CacheChange, Cached, NodeStateSummary, WrittenState};
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 
@@ -50,10 +47,7 @@ pub(super) fn unknown_state() -> Arc<Cached<NodeStateSummary>> {
     Arc::new(Cached {
         uid: Box::default(),
         version: 0,
-        body: NodeStateSummary::created(WrittenState {
-            policies: UsedPolicies::unknown(),
-            ..WrittenState::default()
-        }),
+        body: NodeStateSummary::unknown(),
     })
 }
 
