@@ -56,6 +56,10 @@ pub const PLUGIN_DISABLED: &str = "Disabled";
 pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
+/// The label that the pods of this operator have, and those of the upstream operator lack.
+pub const OPERATOR_LABEL: &str = "app.kubernetes.io/name";
+/// The value of [`OPERATOR_LABEL`].
+pub const OPERATOR_NAME: &str = "sriov-operator";
 /// The name of the Secret with the CA.
 pub const CA_SECRET: &str = "sriov-operator-ca";
 /// The field manager of the upstream operator, which writes whole objects.

@@ -14,7 +14,7 @@ use tracing::warn;
 
 use super::lists;
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
+    api::{DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovOperatorConfig},
     certs::published::WebhookConfiguration,
     k8s::{
         call::{CallError, call_within},
@@ -247,8 +247,7 @@ impl ClusterArgs {
 /// Returns the namespace of the `SriovOperatorConfig`, or of the operator if there is no config.
 async fn find_namespace(client: &Client) -> Result<String> {
     let configs = Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME);
-    let operators =
-        Collection::of::<Deployment>(None).with_label("app.kubernetes.io/name", "sriov-operator");
+    let operators = Collection::of::<Deployment>(None).with_label(OPERATOR_LABEL, OPERATOR_NAME);
     let mut found = namespaces(client, configs).await;
     if found.is_empty() {
         found = namespaces(client, operators).await;

@@ -13,7 +13,7 @@ use crate::settings::Images;
 /// The values of the chart.
 const VALUES: &str = include_str!("../../deploy/chart/values.yaml");
 /// The keys below `images`, in the order in which the command prints them.
-const NAMES: [&str; 9] = [
+const NAMES: &[&str] = &[
     OPERATOR,
     "sriovConfigDaemon",
     "sriovCni",
@@ -63,8 +63,8 @@ impl DeployedImage {
         let mut values: Values =
             serde_saphyr::from_str(VALUES).context("failed to read the values of the chart")?;
         NAMES
-            .into_iter()
-            .map(|name| {
+            .iter()
+            .map(|&name| {
                 let image = values.images.remove(name);
                 let image = image.with_context(|| format!("the chart has no images.{name}"))?;
                 if name == OPERATOR && image.is_empty() {

@@ -1,7 +1,8 @@
 //! The command line: one file for each command. `process`, `serving`, `readiness` and `liveness` are the running process of the commands
 //! `run` and `webhook`.
 //!
-//! A command reads one object with `Collection::get`, and several objects with `lists`. `readable` turns an error into a line of a report.
+//! A command starts the runtime with `process::runtime`, and gets a `ConnectedCluster` from `ClusterArgs`. This type reads the objects in
+//! the namespace of the operator, and `lists` reads other collections. `readable` turns an error into a line of a report.
 //!
 //! The program looks at the name by which it is called. As `sriov-operator`, it has all commands. As `kubectl-sriov`, it is a plugin of
 //! kubectl with the commands for administrators, and as `kubectl_complete-sriov`, it completes them.

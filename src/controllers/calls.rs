@@ -75,6 +75,8 @@ impl<'a> ResourceRef<'a> {
     }
 
     /// Applies the status. Returns the object, or `None` if it is deleted.
+    ///
+    /// Each controller needs its own `manager`, because an apply removes the other conditions of the same field manager.
     pub(crate) async fn write_status(
         self,
         client: &Client,

@@ -33,7 +33,9 @@ mod time_limit;
 
 pub use crate::cluster::pool::Pool;
 pub use budget::{DrainBudget, DrainDenial};
-pub use protocol::{CordonAction, DrainNodeView, DrainRequest, DrainStep, StateView, next};
+pub use protocol::{
+    CordonAction, DrainNodeView, DrainRequest, DrainStep, StateView, find_next_step,
+};
 pub use time_limit::TimeLimit;
 
 /// Annotation of a Node: the request of its config daemon. Annotation of a MachineConfigPool: whether the operator paused it.

@@ -10,7 +10,7 @@ pub const PAUSED: &str = "Paused";
 
 /// The parts of a MachineConfigPool that matter for a drain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PoolView<'a> {
+pub struct MachinePoolView<'a> {
     /// The annotation [`super::STATE`].
     pub record: Option<&'a str>,
     /// `spec.paused`.
@@ -33,7 +33,7 @@ pub enum PauseStep {
 }
 
 /// Returns the next step before a node of the pool may drain.
-pub fn step_before_drain(pool: PoolView<'_>) -> PauseStep {
+pub fn step_before_drain(pool: MachinePoolView<'_>) -> PauseStep {
     let is_paused_by_operator = pool.record == Some(PAUSED);
     if is_paused_by_operator && pool.paused {
         PauseStep::Go
@@ -47,7 +47,7 @@ pub fn step_before_drain(pool: PoolView<'_>) -> PauseStep {
 }
 
 /// Returns whether to resume a pool. `asking` means that the config daemon of one of its nodes still has a request.
-pub fn can_resume(pool: PoolView<'_>, asking: bool) -> bool {
+pub fn can_resume(pool: MachinePoolView<'_>, asking: bool) -> bool {
     pool.record == Some(PAUSED) && !asking
 }
 
@@ -84,7 +84,7 @@ mod tests {
             (Some(IDLE), true, A, A, PauseStep::Go),
             (None, true, A, B, PauseStep::Wait),
         ] {
-            let pool = PoolView {
+            let pool = MachinePoolView {
                 record,
                 paused,
                 target,
@@ -103,10 +103,10 @@ mod tests {
             (None, false, false),
             (Some("else"), false, false),
         ] {
-            let pool = PoolView {
+            let pool = MachinePoolView {
                 record,
                 paused: true,
-                ..PoolView::default()
+                ..MachinePoolView::default()
             };
             assert_eq!(can_resume(pool, asking), expected, "{record:?} {asking}");
         }

@@ -100,7 +100,7 @@ pub fn is_daemon_next(wanted: Option<&str>, current: Option<&str>) -> bool {
 }
 
 /// Returns the next step for a node. An unknown `current-state` counts as Idle.
-pub fn next<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainStep<'a> {
+pub fn find_next_step<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainStep<'a> {
     let Some(state) = state else {
         // Without a node state, no config daemon can request the end of the drain.
         if !node.cordoned_by_operator {
@@ -291,7 +291,7 @@ mod tests {
             (node(""), DRAINING, DrainStep::Unknown("")),
         ] {
             assert_eq!(
-                next(node, Some(state(current))),
+                find_next_step(node, Some(state(current))),
                 expected,
                 "{node:?} {current}"
             );
@@ -329,11 +329,11 @@ mod tests {
                 desired,
             };
             assert_eq!(
-                next(DrainNodeView::default(), Some(bare)),
+                find_next_step(DrainNodeView::default(), Some(bare)),
                 step(true, true, true)
             );
             assert_eq!(
-                next(node(DRAIN_REQUIRED), Some(bare)),
+                find_next_step(node(DRAIN_REQUIRED), Some(bare)),
                 step(false, true, true)
             );
             let complete = StateView {
@@ -341,14 +341,17 @@ mod tests {
                 ..state(IDLE)
             };
             assert_eq!(
-                next(DrainNodeView::default(), Some(complete)),
+                find_next_step(DrainNodeView::default(), Some(complete)),
                 step(true, false, false)
             );
             let no_desired = StateView {
                 has_desired: false,
                 ..complete
             };
-            assert_eq!(next(node(IDLE), Some(no_desired)), step(false, false, true));
+            assert_eq!(
+                find_next_step(node(IDLE), Some(no_desired)),
+                step(false, false, true)
+            );
         }
     }
 
@@ -361,7 +364,7 @@ mod tests {
                     ..state(current)
                 };
                 assert_eq!(
-                    next(node(wanted), Some(external)),
+                    find_next_step(node(wanted), Some(external)),
                     DrainStep::Idle,
                     "{wanted} {current}"
                 );
@@ -372,7 +375,7 @@ mod tests {
             ..state(IDLE)
         };
         assert_eq!(
-            next(cordoned_by_operator(IDLE), Some(external)),
+            find_next_step(cordoned_by_operator(IDLE), Some(external)),
             end(CordonAction::Lift, false),
             "the operator removes its own cordon"
         );
@@ -382,12 +385,18 @@ mod tests {
     fn the_operator_uncordons_a_node_without_a_node_state() {
         for wanted in [IDLE, DRAIN_REQUIRED] {
             assert_eq!(
-                next(cordoned_by_operator(wanted), None),
+                find_next_step(cordoned_by_operator(wanted), None),
                 end(CordonAction::Lift, false)
             );
-            assert_eq!(next(lifted(wanted), None), end(CordonAction::Forget, false));
-            assert_eq!(next(cordoned_by_others(wanted), None), DrainStep::Idle);
-            assert_eq!(next(node(wanted), None), DrainStep::Idle);
+            assert_eq!(
+                find_next_step(lifted(wanted), None),
+                end(CordonAction::Forget, false)
+            );
+            assert_eq!(
+                find_next_step(cordoned_by_others(wanted), None),
+                DrainStep::Idle
+            );
+            assert_eq!(find_next_step(node(wanted), None), DrainStep::Idle);
         }
     }
 
@@ -399,9 +408,12 @@ mod tests {
                 ..state(current)
             })
         };
-        assert_eq!(next(node(DRAIN_REQUIRED), stale(IDLE)), DrainStep::Idle);
+        assert_eq!(
+            find_next_step(node(DRAIN_REQUIRED), stale(IDLE)),
+            DrainStep::Idle
+        );
         for current in [DRAINING, DRAIN_COMPLETE] {
-            let step = next(cordoned_by_operator(DRAIN_REQUIRED), stale(current));
+            let step = find_next_step(cordoned_by_operator(DRAIN_REQUIRED), stale(current));
             assert_eq!(step, end(CordonAction::Lift, true));
         }
     }
@@ -414,11 +426,11 @@ mod tests {
                 ..state(current)
             };
             assert_eq!(
-                next(cordoned_by_others(IDLE), Some(upstream)),
+                find_next_step(cordoned_by_others(IDLE), Some(upstream)),
                 end(CordonAction::Lift, true)
             );
             assert_eq!(
-                next(node(IDLE), Some(upstream)),
+                find_next_step(node(IDLE), Some(upstream)),
                 end(CordonAction::Keep, true)
             );
         }

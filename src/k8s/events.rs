@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! events.publish(&object, Reason::DriftRepaired, "Service a was deleted and is repaired");   // it has just happened
-//! events.publish_once(&object, Reason::DrainBlocked, &note);                                  // it holds
-//! events.publish_current(&object, Reason::UnknownFeatureGate, &notes);                            // only these notes hold
+//! events.publish_once(&object, Reason::DrainBlocked, &note);                                  // the cause lasts
+//! events.publish_current(&object, Reason::UnknownFeatureGate, &notes);                            // only these causes last
 //! ```
 //!
 //! Call the last two at each reconcile: they publish a note once.

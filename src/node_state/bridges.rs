@@ -12,7 +12,7 @@ use crate::{
 
 /// Returns the bridges of a node, by name. The weakest policy comes first. A policy without a bridge removes the bridges of weaker
 /// policies from its NICs. A policy with an invalid bridge changes nothing.
-pub(crate) fn of(nics: &[Nic], policies: &[&ParsedPolicy]) -> Bridges {
+pub(crate) fn plan_bridges(nics: &[Nic], policies: &[&ParsedPolicy]) -> Bridges {
     let mut bridges = BTreeMap::new();
     for policy in policies {
         let spec = policy.spec();

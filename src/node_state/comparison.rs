@@ -1,11 +1,9 @@
 //! Compares specs of node states and configurations of device plugins, without empty fields and the order of lists. The operator does
 //! not write an equal spec, because the config daemon configures its node again after each write.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-
 use serde_json::{Map, Value};
 
-use crate::api::SriovNetworkNodeStateSpec;
+use crate::{api::SriovNetworkNodeStateSpec, fingerprint::fingerprint};
 
 /// The lists whose order does not matter.
 const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
@@ -14,9 +12,7 @@ const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 /// bridges. The operator keeps the hash and not the spec, which saves memory.
 pub fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
     let value = serde_json::to_value(spec).unwrap_or_default();
-    let mut hasher = DefaultHasher::new();
-    normalize("", value).to_string().hash(&mut hasher);
-    hasher.finish()
+    fingerprint(normalize("", value).to_string())
 }
 
 /// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is equal only to the same text.

@@ -66,7 +66,7 @@ pub fn plan(view: &NodeView<'_>) -> NodePlan {
     let mut problems = Vec::new();
     let merged = merge::merge(view.nics, &policies, &mut problems);
     let bridges = if view.bridges {
-        bridges::of(view.nics, &policies)
+        bridges::plan_bridges(view.nics, &policies)
     } else {
         Bridges::default()
     };

@@ -99,7 +99,7 @@ pub fn find_placement<'a>(
     let Some(node) = node.filter(|node| node.has_labels(&selector)) else {
         return DaemonPlacement::Unselected { has_label };
     };
-    let (rdma_mode, rdma_note) = match rdma::mode(pools, |key| node.label(key)) {
+    let (rdma_mode, rdma_note) = match rdma::find_mode(pools, |key| node.label(key)) {
         RdmaMode::Desired(mode) => (mode, None),
         RdmaMode::Unchanged(why) => (rdma_mode, Some(why)),
     };

@@ -13,7 +13,7 @@ pub enum RdmaMode<'a> {
 
 /// Returns the RDMA mode of a node with these labels. If no valid pool selects the node and another pool has an invalid selector,
 /// the node keeps its mode, because that pool may be meant for the node.
-pub fn mode<'a, 'l>(
+pub fn find_mode<'a, 'l>(
     pools: impl IntoIterator<Item = &'a Pool>,
     label: impl Fn(&str) -> Option<&'l str>,
 ) -> RdmaMode<'a> {
@@ -53,7 +53,7 @@ mod tests {
     }
 
     fn rdma_mode(pools: &[Option<Pool>]) -> RdmaMode<'_> {
-        mode(pools.iter().flatten(), |key| {
+        find_mode(pools.iter().flatten(), |key| {
             (key == "role").then_some("bm")
         })
     }

@@ -3,7 +3,7 @@
 use crate::{
     api::SriovNetworkNodeStateSpec,
     cluster::daemon_settings::DaemonSettings,
-    rollout_plan::{NodeEffect, ReportedNode, RolloutView, rollout},
+    rollout_plan::{NodeEffect, ReportedNode, RolloutView, predict_changes},
 };
 
 /// Returns whether a new spec drains or restarts a node, or may do so. `disableDrain` does not matter, because then the change disturbs
@@ -18,7 +18,7 @@ pub fn is_drain_needed(
         disables_drain: false,
         ..settings
     };
-    let changes = rollout(&RolloutView {
+    let changes = predict_changes(&RolloutView {
         reported,
         before: stored,
         after: new,

@@ -11,9 +11,10 @@
 //!
 //! # The rules
 //!
-//! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both. The canaries of the
-//!   config are those of the nodes without a pool.
-//! - An invalid annotation holds everything that its object can hold. A pool with an invalid selector holds the nodes without a pool if
+//! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both. The annotation for
+//!   canaries on the config applies to the nodes without a pool.
+//! - An invalid annotation pauses all nodes of its pool or config.
+//! - A pool with an invalid selector holds the nodes without a pool if
 //!   it has these annotations or allows no drain, because its nodes are among them.
 //! - A policy that cannot be parsed holds the changes of the nodes that have its virtual functions.
 //! - A closed maintenance window holds changes that need a drain, or all changes.

@@ -37,7 +37,7 @@ pub use view::RolloutView;
 pub use warning::AffectedNodes;
 
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.
-pub fn rollout(view: &RolloutView<'_>) -> Vec<NodeChange> {
+pub fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     let rdma_mode = node::rdma_mode(view);
     let is_compared = view.is_spec_changed || !view.reported.is_synced || rdma_mode.is_some();
     let mut changes = Vec::new();

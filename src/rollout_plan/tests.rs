@@ -67,7 +67,7 @@ fn changes(
     let status: SriovNetworkNodeStateStatus = serde_json::from_value(status.clone()).unwrap();
     let spec = |spec: &Value| serde_json::from_value(spec.clone()).unwrap();
     let (before, after) = (spec(before), spec(after));
-    let changes = rollout(&RolloutView {
+    let changes = predict_changes(&RolloutView {
         reported: &ReportedNode::from(&status),
         before: &before,
         after: &after,

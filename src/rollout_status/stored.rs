@@ -1,15 +1,15 @@
 //! The conditions that an object has in the cluster, small enough to keep for thousands of nodes.
 
-use std::{
-    collections::HashMap,
-    hash::{DefaultHasher, Hash, Hasher},
-};
+use std::collections::HashMap;
 
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
 use super::{ConditionKind, STATUS_MANAGER, WantedCondition};
-use crate::api::{Condition, UPSTREAM_FIELD_MANAGER};
+use crate::{
+    api::{Condition, UPSTREAM_FIELD_MANAGER},
+    fingerprint::fingerprint,
+};
 
 /// The conditions of an object in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -77,7 +77,7 @@ impl StoredConditions {
     }
 
     fn with_others(conditions: &[Condition], others: Box<[ConditionKind]>) -> Self {
-        let mut hasher = DefaultHasher::new();
+        let mut content = Vec::new();
         let mut transitions = Vec::new();
         for kind in ConditionKind::ALL {
             let mut conditions = conditions.iter();
@@ -93,13 +93,13 @@ impl StoredConditions {
                 observed_generation,
                 last_transition_time,
             } = condition;
-            (type_, status, reason, message, observed_generation).hash(&mut hasher);
+            content.push((type_, status, reason, message, observed_generation));
             if let Ok(time) = last_transition_time.parse() {
                 transitions.push((kind, status == "True", time));
             }
         }
         Self {
-            content: hasher.finish(),
+            content: fingerprint(content),
             transitions: transitions.into(),
             others,
         }

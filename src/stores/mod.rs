@@ -37,7 +37,7 @@ pub use matched_nodes::StoredStatus;
 pub use nad_list::NadListError;
 pub use namespaces::NamespaceSummary;
 pub use node_states::{KEEP_UNTIL, NodeStateSummary, WrittenState};
-pub use nodes::{NodeSummary, OPERATOR};
+pub use nodes::{CORDONED_BY_OPERATOR, NodeSummary};
 pub use openshift::{ApiServerConfig, Infrastructure, MachinePool};
 pub use platform::Platform;
 pub use pods::PodStores;

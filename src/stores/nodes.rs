@@ -5,7 +5,7 @@ use serde::Deserialize;
 use crate::{cluster::LabelList, drain::DrainNodeView, text::shorten};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
-pub const OPERATOR: &str = "sriov-operator";
+pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
 /// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review would search for each NIC.
 const MAX_PROVIDER_ID: usize = 512;
 
@@ -100,7 +100,7 @@ impl NodeSummary {
         DrainNodeView {
             wanted: self.drain_request(),
             unschedulable: self.unschedulable,
-            cordoned_by_operator: cordoned_by() == Some(OPERATOR),
+            cordoned_by_operator: cordoned_by() == Some(CORDONED_BY_OPERATOR),
         }
     }
 }

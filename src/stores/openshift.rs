@@ -2,7 +2,7 @@
 
 use crate::{
     api::pool_config::LabelSelector,
-    drain::pause::PoolView,
+    drain::pause::MachinePoolView,
     k8s::cache::Cache,
     settings::{
         tls::{TlsOptions, TlsWarning},
@@ -99,7 +99,7 @@ struct MachineConfigName {
 
 impl MachinePool {
     /// The pool as the rules for pauses see it.
-    pub fn view(&self) -> PoolView<'_> {
+    pub fn view(&self) -> MachinePoolView<'_> {
         fn name(configuration: Option<&MachineConfigName>) -> Option<&str> {
             configuration?
                 .name
@@ -108,7 +108,7 @@ impl MachinePool {
         }
         let annotations = self.metadata.annotations.as_ref();
         let status = self.status.as_ref();
-        PoolView {
+        MachinePoolView {
             record: annotations.and_then(|annotations| annotations.record.as_deref()),
             paused: self.spec.paused.unwrap_or_default(),
             target: name(self.spec.configuration.as_ref()),

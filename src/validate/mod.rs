@@ -1,11 +1,11 @@
 //! Sets the defaults of custom resources and validates them, as pure functions of the object, its stored version and the cluster.
 //!
 //! ```text
-//! Subject -> limit the sizes -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
+//! ValidationSubject -> limit the sizes -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
 //! ```
 //!
-//! The API server does not call the webhooks for deletions. [`validate`] ignores objects that are being deleted, and objects
-//! whose spec did not change.
+//! The API server does not call the webhooks for deletions. [`validate`] ignores objects that are being deleted. If the spec
+//! did not change, it checks only the annotations.
 
 mod decode;
 mod defaults;

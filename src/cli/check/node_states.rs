@@ -12,7 +12,7 @@ use crate::{
     node_state::{
         NodePlan, hash_spec,
         placement::{DaemonPlacement, find_placement},
-        plugin::{PluginFormat, text},
+        plugin::{PluginFormat, format_config},
     },
     validate::ResourceKind,
 };
@@ -45,7 +45,7 @@ impl<'a> NodeStatePlanner<'a> {
     }
 
     /// Returns whether the config daemon runs on a node that the config does not select any more.
-    pub(crate) fn is_released(&self, node: &str) -> bool {
+    pub(crate) fn is_unselected(&self, node: &str) -> bool {
         matches!(
             self.placement(node),
             DaemonPlacement::Unselected { has_label: true }
@@ -125,7 +125,9 @@ fn preview(planner: &NodeStatePlanner<'_>, name: &str) -> Option<NodeStatePrevie
     let stored = planner.state.node_state_spec(name);
     let problems = plan.problems.into_iter();
     let problems = problems.map(|it| format!("policy {}: {}", it.policy, it.error));
-    let device_plugin = plan.resources.map(|it| text(&it, PluginFormat::Full));
+    let device_plugin = plan
+        .resources
+        .map(|it| format_config(&it, PluginFormat::Full));
     Some(NodeStatePreview {
         node: name.to_owned(),
         changes: stored.map(|stored| hash_spec(stored) != hash_spec(&plan.spec)),

@@ -11,6 +11,7 @@ use k8s_openapi::api::{
 
 use super::input::Document;
 use crate::{
+    api::{OPERATOR_LABEL, OPERATOR_NAME},
     certs::published::WebhookConfiguration,
     cli::{client::ConnectedCluster, images::default_images, output::print_to_stderr},
     k8s::{
@@ -25,8 +26,6 @@ use crate::{
 
 /// The variable that identifies the container of this operator or the upstream operator. Their other pods do not have it.
 const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
-/// The label of the pods of this operator.
-const OWN_LABEL: (&str, &str) = ("app.kubernetes.io/name", "sriov-operator");
 /// An API group that only OpenShift has.
 const OPENSHIFT: &str = "config.openshift.io";
 
@@ -130,7 +129,11 @@ fn find_operator(mut deployments: Vec<Deployment>) -> Option<Deployment> {
     let is_own = |deployment: &Deployment| {
         let template = deployment.spec.as_ref().map(|spec| &spec.template);
         let labels = template.and_then(|template| template.metadata.as_ref()?.labels.as_ref());
-        labels.is_some_and(|labels| labels.get(OWN_LABEL.0).is_some_and(|it| it == OWN_LABEL.1))
+        labels.is_some_and(|labels| {
+            labels
+                .get(OPERATOR_LABEL)
+                .is_some_and(|it| it == OPERATOR_NAME)
+        })
     };
     let own = deployments.iter().position(is_own).unwrap_or_default();
     (own < deployments.len()).then(|| deployments.swap_remove(own))
@@ -179,7 +182,13 @@ mod tests {
     fn this_operator_is_preferred_to_the_upstream_operator() {
         let other = || deployment("other", &json!({}), "OTHER");
         let upstream = || deployment("upstream", &json!({"name": "sriov"}), OPERATOR_VARIABLE);
-        let own = || deployment("own", &json!({OWN_LABEL.0: OWN_LABEL.1}), OPERATOR_VARIABLE);
+        let own = || {
+            deployment(
+                "own",
+                &json!({OPERATOR_LABEL: OPERATOR_NAME}),
+                OPERATOR_VARIABLE,
+            )
+        };
         let found = |deployments| find_operator(deployments)?.metadata.name;
         assert_eq!(found(vec![other(), upstream(), own()]).unwrap(), "own");
         assert_eq!(found(vec![other(), upstream()]).unwrap(), "upstream");

@@ -10,7 +10,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     cli::lists::list,
-    controllers::pools::view,
+    controllers::pools::to_offload_pool,
     k8s::{
         apply::{AdoptedFields, FinalizerChange, Kind, Preview, is_managed},
         collection::Collection,
@@ -53,7 +53,7 @@ pub(super) async fn compare(
         is_installed: cluster.config().is_some(),
         pools: pools
             .iter()
-            .map(|(name, (pool, _))| view(name, pool))
+            .map(|(name, (pool, _))| to_offload_pool(name, pool))
             .collect(),
         machine_pools: has_machines.then(|| machine_pools.iter().map(String::as_str).collect()),
         machine_configs: managed

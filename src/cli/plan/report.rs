@@ -17,7 +17,9 @@ use crate::{
     cluster::daemon_settings::DaemonSettings,
     drain::{DrainRequest, protocol, queue::drain_queues},
     node_state::hash_spec,
-    rollout_plan::{NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, rollout},
+    rollout_plan::{
+        NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, predict_changes,
+    },
     text::ShortList,
 };
 
@@ -168,7 +170,7 @@ fn changes(
     settings_before: DaemonSettings,
 ) -> Option<Vec<NodeChange>> {
     let Some((plan, _)) = planner.plan(name) else {
-        return planner.is_released(name).then(|| {
+        return planner.is_unselected(name).then(|| {
             let text = "the config does not select the node: config daemon and device plugin stop";
             vec![NodeChange::of_node(NodeEffect::Configure, text)]
         });
@@ -181,7 +183,7 @@ fn changes(
     };
     let empty = SriovNetworkNodeStateSpec::default();
     let before = state.node_state_spec(name).unwrap_or(&empty);
-    Some(rollout(&RolloutView {
+    Some(predict_changes(&RolloutView {
         reported,
         before,
         after: &plan.spec,

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::gather::StatusObjects;
 use crate::{
+    api::{OPERATOR_LABEL, OPERATOR_NAME},
     cli::readable::Readable,
     k8s::pod::{has_labels, is_ready, why_not_running},
     render::Component,
@@ -102,8 +103,8 @@ fn is_operator(deployment: &Deployment) -> bool {
     let template = deployment.spec.as_ref().map(|spec| &spec.template);
     let metadata = template.and_then(|template| template.metadata.as_ref());
     let labels = metadata.and_then(|metadata| metadata.labels.as_ref());
-    let name = labels.and_then(|labels| labels.get("app.kubernetes.io/name"));
-    name.is_some_and(|name| name == "sriov-operator")
+    let name = labels.and_then(|labels| labels.get(OPERATOR_LABEL));
+    name.is_some_and(|name| name == OPERATOR_NAME)
 }
 
 fn deployment(live: &Deployment, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
+    api::OPERATOR_LABEL,
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::readable::{Readable, find},
     cluster::label_selector::ParsedLabelSelector,
@@ -127,7 +128,7 @@ fn backend(gathered: &StatusObjects, name: &str) -> Readable<WebhookBackend> {
             WebhookBackend {
                 serving: match selector {
                     None => "",
-                    Some(labels) if labels.contains_key("app.kubernetes.io/name") => "in-process",
+                    Some(labels) if labels.contains_key(OPERATOR_LABEL) => "in-process",
                     Some(_) => "dedicated",
                 },
                 pods: selected.len(),

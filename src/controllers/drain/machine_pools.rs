@@ -15,7 +15,7 @@ use crate::{
     controllers::{Error, NodeDelays},
     drain::{
         pause::{self, PauseStep},
-        protocol::{DrainStep, has_drain_request, is_draining_or_drained, next},
+        protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
     },
     k8s::call::found,
     names::check_dns_subdomain,
@@ -161,8 +161,10 @@ impl MachinePools {
             let mut states = states.iter().filter(|(_, state)| !state.view().is_stale);
             states.any(|(key, state)| {
                 asking.get(&key.name).is_some_and(|node| {
-                    let is_next =
-                        matches!(next(node.view(), Some(state.view())), DrainStep::Begin(_));
+                    let is_next = matches!(
+                        find_next_step(node.view(), Some(state.view())),
+                        DrainStep::Begin(_)
+                    );
                     let is_postponed =
                         postponed.contains(&key.name) || state.drain_given_up().is_some();
                     is_draining_or_drained(state.drain_progress()) || is_next && !is_postponed

@@ -51,7 +51,7 @@ use super::{
 };
 use crate::{
     cluster::drain_timeout::TimeoutAction,
-    drain::{CordonAction, DrainRequest, DrainStep, STATE, next, protocol},
+    drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
     k8s::{call::CallSlots, events::Reason},
     stores::{Cached, NodeStateSummary, NodeSummary},
     text::quote,
@@ -138,7 +138,7 @@ impl DrainController {
             return Ok(ReconcileOutcome::Done);
         };
         let state = self.caches.states.get(&self.namespace, name);
-        let step = next(node.view(), state.as_ref().map(|state| state.view()));
+        let step = find_next_step(node.view(), state.as_ref().map(|state| state.view()));
         let Some(state) = &state else {
             self.stop(name);
             if let DrainStep::End { cordon, .. } = step {

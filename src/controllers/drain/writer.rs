@@ -29,7 +29,7 @@ use crate::{
         apply::{Kind, patch_params},
         call::CallSlots,
     },
-    stores::{Cached, MachinePool, NodeStateSummary, NodeSummary, OPERATOR},
+    stores::{CORDONED_BY_OPERATOR, Cached, MachinePool, NodeStateSummary, NodeSummary},
     time::annotation_text,
 };
 
@@ -172,7 +172,7 @@ impl DrainWriter {
 
     /// Cordons a node, and records that the operator did it.
     pub(crate) async fn cordon(&self, name: &str, node: &Cached<NodeSummary>) -> Result<(), Error> {
-        let annotations = json!({ CORDONED_BY: OPERATOR });
+        let annotations = json!({ CORDONED_BY: CORDONED_BY_OPERATOR });
         self.patch_node(name, node, annotations, Some(json!(true)))
             .await
     }

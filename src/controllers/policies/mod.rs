@@ -8,7 +8,7 @@
 //! ```
 //!
 //! [`crate::node_state`] decides the desired state of a node. This controller writes the objects that differ. If a node needs a device
-//! plugin, the controller writes the ConfigMap first and the node state last, because the config daemon restarts the device plugin
+//! plugin, the controller writes the ConfigMap first and the node state last. The reason is that the config daemon restarts the device plugin
 //! after a change of the node state. Otherwise, the order is the reverse.
 //!
 //! If annotations can hold a node, its change waits in the gate until [`crate::rollout_hold`] allows it.

@@ -68,7 +68,7 @@ impl PolicyController {
         let (cause, retry_in) = if has_spec {
             (None, None)
         } else {
-            match self.cause(name, state, spec_hash) {
+            match self.find_write_cause(name, state, spec_hash) {
                 Ok(cause) => (Some(cause), None),
                 Err(retry_in) => (None, Some(retry_in)),
             }
@@ -169,7 +169,7 @@ impl PolicyController {
     }
 
     /// Returns why the spec differs. If another field manager keeps changing the spec, the error is the time until the next repair.
-    fn cause(
+    fn find_write_cause(
         &self,
         node: &str,
         state: Option<&Cached<NodeStateSummary>>,

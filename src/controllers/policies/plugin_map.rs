@@ -16,7 +16,7 @@ use crate::{
     k8s::apply::LiveObject,
     node_state::{
         Resource, is_same_plugin_config,
-        plugin::{PluginFormat, text},
+        plugin::{PluginFormat, format_config},
     },
     render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
     stores::Cached,
@@ -114,11 +114,11 @@ impl PluginEdit {
         stored: Option<&str>,
         restart: bool,
     ) -> Option<Self> {
-        let full = text(resources, PluginFormat::Full);
+        let full = format_config(resources, PluginFormat::Full);
         if stored.is_some_and(|stored| is_same_plugin_config(stored, &full)) {
             return None;
         }
-        let terse = text(resources, PluginFormat::Terse);
+        let terse = format_config(resources, PluginFormat::Terse);
         Some(Self::put(node, full, terse, restart))
     }
 

@@ -153,7 +153,10 @@ impl Controller for PoolController {
         }
         let plan = plan(&ExistingObjects {
             is_installed: self.config.installed().is_some(),
-            pools: pools.iter().map(|(name, pool)| view(name, pool)).collect(),
+            pools: pools
+                .iter()
+                .map(|(name, pool)| to_offload_pool(name, pool))
+                .collect(),
             machine_pools: machine_pools
                 .as_ref()
                 .map(|names| names.iter().map(|name| &**name).collect::<BTreeSet<_>>()),
@@ -324,7 +327,7 @@ impl PoolController {
 }
 
 /// Returns the parts of a pool that matter for hardware offload.
-pub(crate) fn view<'a>(name: &'a str, pool: &'a StoredPool) -> OffloadPool<'a> {
+pub(crate) fn to_offload_pool<'a>(name: &'a str, pool: &'a StoredPool) -> OffloadPool<'a> {
     OffloadPool {
         name,
         offload: pool.offload.as_deref(),

@@ -1,4 +1,4 @@
-//! Remembers what the last request about each object found. This holds until a cache shows that somebody has changed the
+//! Remembers what the last request about each object found. This result is valid until a cache shows that somebody has changed the
 //! object. So a reconcile without a change sends no request.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

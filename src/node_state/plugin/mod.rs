@@ -68,7 +68,7 @@ fn is_false(value: &bool) -> bool {
 }
 
 /// Returns the configuration of a node, which is the value of its key in the `ConfigMap`.
-pub fn text(resources: &[Resource], format: PluginFormat) -> String {
+pub fn format_config(resources: &[Resource], format: PluginFormat) -> String {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct PluginResourceList<'a> {

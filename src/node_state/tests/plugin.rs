@@ -3,13 +3,13 @@
 use serde_json::{Value, json};
 
 use super::{
-    super::plugin::{PluginFormat, text},
+    super::plugin::{PluginFormat, format_config},
     *,
 };
 
 fn offered_on(node: &str, policies: &[Value]) -> Vec<Value> {
     let plan = planned_on(&world(), node, policies, false);
-    let text = text(&plan.resources.unwrap(), PluginFormat::Full);
+    let text = format_config(&plan.resources.unwrap(), PluginFormat::Full);
     let config: Value = serde_json::from_str(&text).unwrap();
     config["resourceList"]
         .as_array()
@@ -49,14 +49,17 @@ fn the_text_is_that_of_the_device_plugin() {
     ]);
     let resources = plan.resources.unwrap();
     assert_eq!(
-        text(&resources, PluginFormat::Full),
+        format_config(&resources, PluginFormat::Full),
         r#"{"resourceList":[{"resourceName":"r1","selectors":{"pfNames":["ens1f0#0-9"],"IsRdma":false,"NeedVhostNet":false},"SelectorObj":null},{"resourceName":"r2","excludeTopology":true,"selectors":{"pfNames":["ens2f0"],"linkTypes":["ether"],"IsRdma":true,"NeedVhostNet":true,"vdpaType":"vhost"},"SelectorObj":null}]}"#
     );
     assert_eq!(
-        text(&resources[..1], PluginFormat::Terse),
+        format_config(&resources[..1], PluginFormat::Terse),
         r#"{"resourceList":[{"resourceName":"r1","selectors":{"pfNames":["ens1f0#0-9"]}}]}"#
     );
-    assert_eq!(text(&[], PluginFormat::Full), r#"{"resourceList":null}"#);
+    assert_eq!(
+        format_config(&[], PluginFormat::Full),
+        r#"{"resourceList":null}"#
+    );
 }
 
 #[test]

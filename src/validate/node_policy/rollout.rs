@@ -12,7 +12,8 @@ use crate::{
     },
     node_state,
     rollout_plan::{
-        AffectedNodes, NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, rollout,
+        AffectedNodes, NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect,
+        predict_changes,
     },
     validate::Validation,
 };
@@ -197,7 +198,7 @@ impl NodeGroup<'_> {
             ..SriovNetworkNodeStateSpec::default()
         };
         let settings = cluster.daemon_settings();
-        rollout(&RolloutView {
+        predict_changes(&RolloutView {
             reported: &reported,
             before: &spec(before),
             after: &spec(after),

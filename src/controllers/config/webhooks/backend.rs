@@ -12,6 +12,7 @@ use k8s_openapi::{
 
 use super::super::ConfigKey;
 use crate::{
+    api::OPERATOR_LABEL,
     controllers::{ControllerContext, ControllerInputs},
     health::HealthChecks,
     k8s::apply::{LiveObject, is_managed},
@@ -19,9 +20,6 @@ use crate::{
     settings::AdmissionServing,
     stores::{Cache, has_no_node},
 };
-
-/// The label in the selector of a Service that leads to the pods of the operator.
-const OPERATOR_LABEL: &str = "app.kubernetes.io/name";
 
 /// The parts of a Service that decide which pods answer.
 #[derive(Clone, Debug, PartialEq)]
