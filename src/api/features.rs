@@ -6,11 +6,11 @@ use crate::text::quote;
 
 /// Defines [`Feature`] from a table: the key in `spec.featureGates`, which is case-sensitive, and if the feature is on by default.
 macro_rules! features {
-    ($($(#[$doc:meta])* $name:ident: $key:literal, $default:literal;)*) => {
+    ($($(#[doc = $doc:literal])* $name:ident: $key:literal, $default:literal;)*) => {
         /// A feature gate.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Feature {
-            $($(#[$doc])* $name,)*
+            $($(#[doc = $doc])* $name,)*
         }
 
         impl Feature {
@@ -21,6 +21,13 @@ macro_rules! features {
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$name => $key,)*
+                }
+            }
+
+            /// Returns the comment of the feature gate, which `docs/configuration.md` shows.
+            pub const fn description(self) -> &'static str {
+                match self {
+                    $(Self::$name => concat!($($doc),*).trim_ascii(),)*
                 }
             }
 
@@ -35,17 +42,19 @@ macro_rules! features {
 }
 
 features! {
-    /// The config daemon configures network cards in parallel.
+    /// The config daemon configures several NICs at the same time.
     ParallelNicConfig: "parallelNicConfig", false;
-    /// The API server calls the injector only for pods that need an injection, and denies them if the injector is not available.
+    /// The API server calls the injector only for pods that name networks or have the label of an injection. It denies these pods if the
+    /// injector does not answer (failure policy `Fail`). The injector does not see an annotation that a later webhook adds, because the API
+    /// server never calls a webhook in the second round if it skipped that webhook in the first.
     ResourceInjectorMatchCondition: "resourceInjectorMatchCondition", false;
     /// The operator deploys the metrics exporter.
     MetricsExporter: "metricsExporter", false;
     /// The config daemon manages software bridges.
     ManageSoftwareBridges: "manageSoftwareBridges", false;
-    /// A device plugin starts only after its node is configured.
+    /// The device plugin waits until the config daemon has configured the node.
     BlockDevicePluginUntilConfigured: "blockDevicePluginUntilConfigured", true;
-    /// The config daemon may reset the firmware of Mellanox NICs. It reads this feature gate from the config.
+    /// The config daemon may reset the firmware of Mellanox NICs.
     MellanoxFirmwareReset: "mellanoxFirmwareReset", true;
 }
 

@@ -1,10 +1,11 @@
-//! The generated parts of the documentation: the command line, the settings, the metrics, the images, the NICs and the errors
+//! The generated parts of the documentation: the command line, the settings, the feature gates, the metrics, the images, the NICs and the errors
 //! of the config daemon.
 
 use std::fmt::Write as _;
 
 use anyhow::{Context, Result, ensure};
 use clap::CommandFactory as _;
+use sriov_operator::api::features::Feature;
 use sriov_operator::cli::Cli;
 use sriov_operator::cli::config_daemon::known_errors::KNOWN_ERRORS;
 use sriov_operator::cli::images::DeployedImage;
@@ -64,6 +65,25 @@ fn the_command_line() -> Result<()> {
     let mut page = Page::read("docs/cli.md")?;
     page.settle("summary", &summary)?;
     page.settle("commands", &text)
+}
+
+#[test]
+fn the_feature_gates() -> Result<()> {
+    let mut text = String::from("| Feature gate | Default | Effect |\n| --- | --- | --- |\n");
+    for gate in Feature::KNOWN {
+        let default = if gate.is_enabled_by_default() {
+            "on"
+        } else {
+            "off"
+        };
+        writeln!(
+            text,
+            "| `{}` | {default} | {} |",
+            gate.name(),
+            gate.description()
+        )?;
+    }
+    Page::read("docs/configuration.md")?.settle("feature gates", &text)
 }
 
 #[test]
