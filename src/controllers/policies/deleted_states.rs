@@ -7,7 +7,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
-use crate::stores::{CacheChange, Cached, NodeStateSummary, WrittenState};
+use crate::stores::{CacheChange, Cached, NodeStateSummary};
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 
