@@ -352,6 +352,23 @@ mod tests {
     }
 
     #[test]
+    fn a_nic_with_a_long_text_is_ignored() {
+        let long = format!("aws/NetworkID:{}", "x".repeat(1000));
+        for field in [
+            "name",
+            "pciAddress",
+            "vendor",
+            "deviceID",
+            "linkType",
+            "netFilter",
+        ] {
+            let text = json!({"status": {"interfaces": [{field: long}]}}).to_string();
+            let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
+            assert_eq!((state.nics.len(), state.ignored_nics), (0, 1), "{field}");
+        }
+    }
+
+    #[test]
     fn owner_and_annotations_are_read() {
         let owner = |controller: bool| json!({"kind": "SriovOperatorConfig", "name": "default", "uid": "c", "controller": controller, "blockOwnerDeletion": true});
         let annotations = json!({KEEP_UNTIL: "2026-01-01T00:00:00Z", "other": "x"});
