@@ -306,11 +306,14 @@ async fn has_no_old_fields(scene: &Scene, was: &Value) -> Result<()> {
             .as_array()
             .is_some_and(|it| it.len() == 1)
     );
-    let switches = scene
+    let control_switches = scene
         .admin()
         .must_get(CONFIG_MAP, "nri-control-switches")
         .await?;
-    ensure!(switches["data"]["notes"] == "kept", "{switches}");
+    ensure!(
+        control_switches["data"]["notes"] == "kept",
+        "{control_switches}"
+    );
     for object in [&plugin, &service, &is] {
         let managers = object["metadata"]["managedFields"].to_string();
         ensure!(!managers.contains(OLD_MANAGER), "{managers}");

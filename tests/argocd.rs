@@ -40,8 +40,8 @@ fn each_recorded_state_has_its_health() -> Result<()> {
             kinds.insert(text(object, "/kind").to_owned());
         }
     }
-    for definition in crd::all() {
-        let kind = text(&definition, "/spec/names/kind");
+    for crd in crd::all() {
+        let kind = text(&crd, "/spec/names/kind");
         ensure!(kinds.contains(kind), "{kind} has no recorded state");
         ensure!(
             script(kind)? == script("SriovNetworkNodePolicy")?,

@@ -171,14 +171,14 @@ async fn an_object_that_blocks_the_cleanup_is_named() -> Result<()> {
     cli::run(&kubeconfig, &["cleanup"]).await?.succeeded()?;
 
     // The command also succeeds on a cluster without the CRDs.
-    for definition in scene
+    for crd in scene
         .admin()
         .list(crate::support::kinds::CRD)
         .await?
         .iter()
-        .filter(|definition| definition["spec"]["group"] == "sriovnetwork.openshift.io")
+        .filter(|crd| crd["spec"]["group"] == "sriovnetwork.openshift.io")
     {
-        let name = definition["metadata"]["name"].as_str().unwrap_or_default();
+        let name = crd["metadata"]["name"].as_str().unwrap_or_default();
         scene
             .admin()
             .delete(crate::support::kinds::CRD, name)

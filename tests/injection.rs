@@ -1,4 +1,4 @@
-//! The injector on a running cluster: a second injector, many pods while the API server is slow, changes of the switches under
+//! The injector on a running cluster: a second injector, many pods while the API server is slow, changes of `nri-control-switches` under
 //! load, and the match condition. `src/inject` has the tests of the injection itself.
 
 use std::net::SocketAddr;
@@ -21,10 +21,10 @@ use crate::support::user::{Answer, DeniedBy, User};
 use crate::support::wait::{Delays, eventually};
 use crate::support::world;
 
-const SWITCHES: &str = "nri-control-switches";
+const CONTROL_SWITCHES: &str = "nri-control-switches";
 const INJECTOR: &str = "network-resources-injector-config";
 const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
-/// The time limit until a change of the switches applies.
+/// The time limit until a change of the ConfigMap applies.
 const IN_FORCE_WITHIN: Duration = Duration::from_secs(2);
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -49,8 +49,8 @@ fn fast_nics(pod: &Value) -> &str {
     )
 }
 
-/// Returns switches with these features, and with injections of networks by label.
-fn switches(features: &Value, injections: &[(&str, &str)]) -> Value {
+/// Returns the content of the ConfigMap with these features, and with injections of networks by label.
+fn control_switches(features: &Value, injections: &[(&str, &str)]) -> Value {
     let injections: serde_json::Map<String, Value> = injections
         .iter()
         .map(|(label, networks)| {
@@ -62,9 +62,12 @@ fn switches(features: &Value, injections: &[(&str, &str)]) -> Value {
     json!({ "features": features, "user-defined-injections": injections })
 }
 
-async fn switch(admin: &User, switches: &Value) -> Result<()> {
-    let data = json!({ "data": { "config.json": switches.to_string() } });
-    admin.merge(CONFIG_MAP, SWITCHES, &data).await.map(drop)
+async fn set_control_switches(admin: &User, control_switches: &Value) -> Result<()> {
+    let data = json!({ "data": { "config.json": control_switches.to_string() } });
+    admin
+        .merge(CONFIG_MAP, CONTROL_SWITCHES, &data)
+        .await
+        .map(drop)
 }
 
 #[tokio::test]
@@ -80,7 +83,7 @@ async fn a_second_injector_changes_nothing() -> Result<()> {
         (json!({ "enableHonorExistingResources": true }), ["2", "3"]),
     ] {
         admin.delete(MUTATING, "a-second-injector").await?;
-        switch(admin, &switches(&features, &[])).await?;
+        set_control_switches(admin, &control_switches(&features, &[])).await?;
         // Only the count of this pod shows that the feature applies, but the feature changes both pods.
         eventually(PATIENCE, "the feature", async || {
             let pod = admin.ask_create(&asking).await?.object()?;
@@ -244,10 +247,10 @@ impl Slowness {
         let address = listener.local_addr()?;
         let slow = Arc::new(AtomicBool::new(false));
         let mut tasks = JoinSet::new();
-        let switch = Arc::clone(&slow);
+        let is_slow = Arc::clone(&slow);
         tasks.spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                tokio::spawn(relay(client, server, Arc::clone(&switch)));
+                tokio::spawn(relay(client, server, Arc::clone(&is_slow)));
             }
         });
         Ok(Self {
@@ -303,7 +306,7 @@ async fn relay(client: TcpStream, server: SocketAddr, slow: Arc<AtomicBool>) {
 }
 
 #[tokio::test]
-async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result<()> {
+async fn changes_of_the_control_switches_apply_within_two_seconds_under_load() -> Result<()> {
     let scene = Scene::registered().await?;
     let admin = scene.admin();
     let load = Load::start(admin);
@@ -322,16 +325,20 @@ async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result
     };
     let by_label = || labeled("labeled", "fast-lane", "true");
 
-    switch(admin, &switches(&json!({}), &[("fast-lane", "fast,fast")])).await?;
+    set_control_switches(
+        admin,
+        &control_switches(&json!({}), &[("fast-lane", "fast,fast")]),
+    )
+    .await?;
     becomes("an injection", by_label(), "2").await?;
 
     // An invalid entry is recorded as an Event, and the other entries apply.
-    let mut some_bad = switches(
+    let mut some_bad = control_switches(
         &json!({ "enableHonorExistingResources": "yes" }),
         &[("fast-lane", "fast,fast,fast")],
     );
     some_bad["user-defined-injections"]["bad-lane"] = json!({ "op": "remove" });
-    switch(admin, &some_bad).await?;
+    set_control_switches(admin, &some_bad).await?;
     becomes("the valid entry", by_label(), "3").await?;
     eventually(PATIENCE, "Events about the invalid entries", async || {
         let events = admin.list(EVENT).await?;
@@ -345,23 +352,23 @@ async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result
     })
     .await?;
 
-    switch(admin, &switches(&json!({}), &[])).await?;
+    set_control_switches(admin, &control_switches(&json!({}), &[])).await?;
     becomes("an injection that is deleted", by_label(), "").await?;
 
     let mut asking = world::pod("asking", "fast");
     let one = json!({ "openshift.io/fast_nics": "1" });
     asking["spec"]["containers"][0]["resources"] = json!({ "requests": one, "limits": one });
     let honor = json!({ "enableHonorExistingResources": true });
-    switch(admin, &switches(&honor, &[("fast-lane", "fast")])).await?;
+    set_control_switches(admin, &control_switches(&honor, &[("fast-lane", "fast")])).await?;
     becomes("a feature", asking.clone(), "2").await?;
 
     // If the ConfigMap is deleted, its content no longer applies, although the operator creates it again.
-    admin.delete(CONFIG_MAP, SWITCHES).await?;
+    admin.delete(CONFIG_MAP, CONTROL_SWITCHES).await?;
     becomes("the start-up value", asking, "1").await?;
     becomes("an injection that is deleted", by_label(), "").await?;
     eventually(PATIENCE, "the ConfigMap to exist again", async || {
         admin
-            .must_get(CONFIG_MAP, &format!("{NAMESPACE}/{SWITCHES}"))
+            .must_get(CONFIG_MAP, &format!("{NAMESPACE}/{CONTROL_SWITCHES}"))
             .await
     })
     .await?;
@@ -369,7 +376,7 @@ async fn changes_of_the_switches_apply_within_two_seconds_under_load() -> Result
     load.end().await
 }
 
-/// A load of pods that the switches do not affect.
+/// A load of pods that the ConfigMap does not affect.
 struct Load {
     tasks: JoinSet<Result<()>>,
     asked: Arc<AtomicUsize>,
@@ -423,9 +430,9 @@ async fn with_the_feature_gate_other_pods_do_not_depend_on_the_injector() -> Res
     scene.reconfigure(&gate).await?;
     let admin = scene.cluster.admin().clone();
     let label = "example.com/fast-lane";
-    switch(
+    set_control_switches(
         &admin,
-        &switches(&json!({}), &[(label, "fast"), ("other", "fast")]),
+        &control_switches(&json!({}), &[(label, "fast"), ("other", "fast")]),
     )
     .await?;
     eventually(PATIENCE, "the condition with the labels", async || {

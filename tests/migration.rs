@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::adoption::create_like_upstream;
-use crate::networks::migration::{create_as_upstream, provisioned_definition};
+use crate::networks::migration::{create_as_upstream, provisioned_nad};
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{
@@ -81,7 +81,7 @@ pub(crate) async fn upstream_installation() -> Result<Scene> {
             &json!({ "maxUnavailable": 1 }),
         ))
         .await?;
-    provisioned_definition(admin, "net").await?;
+    provisioned_nad(admin, "net").await?;
     let objects = manifests::read_yaml(&manifests::root().join("tests/data/upstream.yaml"))?;
     for mut object in objects {
         if object["kind"] != DAEMON_SET.name

@@ -2,10 +2,10 @@
 //! those of others.
 
 mod conflicts;
-mod definitions;
 mod invalid;
 mod metadata;
 pub(crate) mod migration;
+mod nads;
 mod namespaces;
 mod restarts;
 mod rights;
@@ -76,43 +76,39 @@ fn owner(kind: Kind, namespace: &str, name: &str) -> String {
 
 /// Waits until a NetworkAttachmentDefinition passes the check.
 async fn has_nad(admin: &User, name: &str, check: impl Fn(&Value) -> Result<()>) -> Result<Value> {
-    eventually(PATIENCE, &format!("definition {name}"), async || {
-        let definition = admin.must_get(NAD, name).await?;
-        check(&definition).with_context(|| format!("{definition}"))?;
-        Ok(definition)
+    eventually(PATIENCE, &format!("NAD {name}"), async || {
+        let nad = admin.must_get(NAD, name).await?;
+        check(&nad).with_context(|| format!("{nad}"))?;
+        Ok(nad)
     })
     .await
 }
 
 /// Waits until a NetworkAttachmentDefinition exists whose annotation names the network.
 async fn has_own_nad(admin: &User, name: &str, owner: &str) -> Result<Value> {
-    has_nad(admin, name, |definition| {
-        ensure!(definition["metadata"]["annotations"][OWNER] == owner);
+    has_nad(admin, name, |nad| {
+        ensure!(nad["metadata"]["annotations"][OWNER] == owner);
         Ok(())
     })
     .await
 }
 
 async fn has_no_nad(admin: &User, name: &str) -> Result<()> {
-    eventually(
-        PATIENCE,
-        &format!("definition {name} to be deleted"),
-        async || {
-            let definition = admin.get(NAD, name).await?;
-            ensure!(definition.is_none(), "the definition still exists");
-            Ok(())
-        },
-    )
+    eventually(PATIENCE, &format!("NAD {name} to be deleted"), async || {
+        let nad = admin.get(NAD, name).await?;
+        ensure!(nad.is_none(), "the NAD still exists");
+        Ok(())
+    })
     .await
 }
 
 /// Checks for a while that a NetworkAttachmentDefinition does not change.
-async fn stays(admin: &User, name: &str, definition: &Value) -> Result<()> {
-    throughout(A_WHILE, &format!("definition {name}"), async || {
+async fn stays(admin: &User, name: &str, nad: &Value) -> Result<()> {
+    throughout(A_WHILE, &format!("NAD {name}"), async || {
         let now = admin.must_get(NAD, name).await?;
         ensure!(
-            now["metadata"]["resourceVersion"] == definition["metadata"]["resourceVersion"],
-            "the definition changed to {now}"
+            now["metadata"]["resourceVersion"] == nad["metadata"]["resourceVersion"],
+            "the NAD changed to {now}"
         );
         Ok(())
     })
@@ -160,8 +156,8 @@ async fn replace(admin: &User, kind: Kind, name: &str, spec: &Value) -> Result<(
     .map(drop)
 }
 
-fn config(definition: &Value) -> Result<Value> {
-    serde_json::from_str(text(definition, "/spec/config")).context("the configuration is no JSON")
+fn config(nad: &Value) -> Result<Value> {
+    serde_json::from_str(text(nad, "/spec/config")).context("the configuration is no JSON")
 }
 
 /// Waits until a network is deleted.

@@ -453,9 +453,9 @@ fn nested_in_strings() -> String {
 async fn json_in_strings_does_not_overflow_the_stack() -> Result<()> {
     let scene = Scene::registered().await?;
     let nested = nested_in_strings();
-    let mut definition = network("nested");
-    definition["spec"]["config"] = nested.clone().into();
-    scene.admin().create(&definition).await?;
+    let mut nad = network("nested");
+    nad["spec"]["config"] = nested.clone().into();
+    scene.admin().create(&nad).await?;
     injects(&scene, "nested").await?;
 
     let caller = caller(&scene).await?;

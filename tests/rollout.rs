@@ -16,7 +16,7 @@ use crate::support::world;
 const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
 const DEVICE_PLUGIN: &str = "sriov-device-plugin";
 const EXPORTER: &str = "sriov-network-metrics-exporter";
-const SWITCHES: &str = "nri-control-switches";
+const CONTROL_SWITCHES: &str = "nri-control-switches";
 /// A text that YAML, JSON, shells and label selectors interpret in different ways.
 const NASTY: [&str; 9] = [
     "true",
@@ -197,7 +197,7 @@ async fn changes_apply_immediately(scene: &Scene) -> Result<()> {
 }
 
 #[tokio::test]
-async fn feature_gates_and_switches_of_the_injector_can_be_set_and_removed() -> Result<()> {
+async fn feature_gates_and_control_switches_of_the_injector_can_be_set_and_removed() -> Result<()> {
     let mut scene = Scene::registered().await?;
     let name = "network-resources-injector-config";
     let webhook = async |scene: &Scene| -> Result<Value> {
@@ -215,10 +215,14 @@ async fn feature_gates_and_switches_of_the_injector_can_be_set_and_removed() -> 
     let config = |content: &Value| json!({ "data": { "config.json": content.to_string() } });
     let injection = json!({ "user-defined-injections": { "net.io/inject":
         { "op": "add", "path": "/metadata/annotations", "value": { "a": "b" } } } });
-    let mut switches = config(&injection);
-    switches["metadata"] = json!({ "annotations": { "team": "net" }, "labels": { "mine": "yes" } });
-    switches["data"]["notes"] = "kept".into();
-    scene.admin().merge(CONFIG_MAP, SWITCHES, &switches).await?;
+    let mut control_switches = config(&injection);
+    control_switches["metadata"] =
+        json!({ "annotations": { "team": "net" }, "labels": { "mine": "yes" } });
+    control_switches["data"]["notes"] = "kept".into();
+    scene
+        .admin()
+        .merge(CONFIG_MAP, CONTROL_SWITCHES, &control_switches)
+        .await?;
     eventually(PATIENCE, "the label in the condition", async || {
         let condition = webhook(&scene).await?["matchConditions"][0].clone();
         ensure!(
@@ -243,8 +247,8 @@ async fn feature_gates_and_switches_of_the_injector_can_be_set_and_removed() -> 
         .ready_with(&json!({ "enableInjector": false }))
         .await?;
     scene.is_deleted(MUTATING, name).await?;
-    let kept = scene.admin().must_get(CONFIG_MAP, SWITCHES).await?;
-    ensure!(kept["data"] == switches["data"], "{kept}");
+    let kept = scene.admin().must_get(CONFIG_MAP, CONTROL_SWITCHES).await?;
+    ensure!(kept["data"] == control_switches["data"], "{kept}");
     ensure!(
         kept["metadata"]["annotations"]["team"] == "net"
             && kept["metadata"]["labels"]["mine"] == "yes",
@@ -252,14 +256,15 @@ async fn feature_gates_and_switches_of_the_injector_can_be_set_and_removed() -> 
     );
     scene.ready_with(&json!({ "enableInjector": true })).await?;
     ensure!(
-        scene.admin().must_get(CONFIG_MAP, SWITCHES).await?["data"] == switches["data"],
+        scene.admin().must_get(CONFIG_MAP, CONTROL_SWITCHES).await?["data"]
+            == control_switches["data"],
         "the operator changed the ConfigMap"
     );
 
     // A deleted ConfigMap gets the initial content.
-    scene.admin().delete(CONFIG_MAP, SWITCHES).await?;
-    eventually(PATIENCE, "the switches to exist again", async || {
-        let new = scene.admin().must_get(CONFIG_MAP, SWITCHES).await?;
+    scene.admin().delete(CONFIG_MAP, CONTROL_SWITCHES).await?;
+    eventually(PATIENCE, "the ConfigMap to exist again", async || {
+        let new = scene.admin().must_get(CONFIG_MAP, CONTROL_SWITCHES).await?;
         ensure!(
             text(&new, "/data/config.json").contains("enableHugePageDownApi"),
             "{new}"
@@ -284,7 +289,7 @@ async fn feature_gates_and_switches_of_the_injector_can_be_set_and_removed() -> 
     );
 
     scene.admin().delete(CONFIG, "default").await?;
-    scene.is_deleted(CONFIG_MAP, SWITCHES).await?;
+    scene.is_deleted(CONFIG_MAP, CONTROL_SWITCHES).await?;
     scene.was_allowed_everything()
 }
 

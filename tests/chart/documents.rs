@@ -191,15 +191,15 @@ fn the_chart_contains_the_crds() -> Result<()> {
             .map(|entry| Ok(entry?.path()))
             .collect::<Result<_>>()?;
         files.sort();
-        let mut definitions = Vec::new();
+        let mut crds = Vec::new();
         for file in files {
-            definitions.push(serde_saphyr::from_str::<Value>(&fs::read_to_string(file)?)?);
+            crds.push(serde_saphyr::from_str::<Value>(&fs::read_to_string(file)?)?);
         }
         let shown: Vec<Value> = shown
             .into_iter()
             .filter(|object| !object.is_null())
             .collect();
-        ensure!(shown == definitions, "{helm:?} shows others");
+        ensure!(shown == crds, "{helm:?} shows others");
     }
     Ok(())
 }

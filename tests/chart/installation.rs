@@ -405,8 +405,8 @@ async fn kubectl_applies_the_manifests_and_deletes_only_the_operator() -> Result
     for kind in [DEPLOYMENT, ROLE, ROLE_BINDING] {
         admin.must_get(kind, RELEASE).await?;
     }
-    for definition in admin.list(CRD).await? {
-        manifests::established(admin, text(&definition, "/metadata/name")).await?;
+    for crd in admin.list(CRD).await? {
+        manifests::established(admin, text(&crd, "/metadata/name")).await?;
     }
     admin
         .create(&world::config(&json!({ "logLevel": 0 })))

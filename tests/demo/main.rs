@@ -57,7 +57,7 @@ async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
         story::opening(transcript, stage).await?;
         story::registration(transcript, stage).await?;
         story::admission(transcript, stage).await?;
-        story::switches_and_repairs(transcript, stage).await?;
+        story::toggle_and_repair(transcript, stage).await?;
         rollout::rollout(transcript, stage).await
     })
     .await?;

@@ -145,7 +145,7 @@ pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Res
 }
 
 /// Turns a webhook off and on, and lets the operator repair a deleted object.
-pub(crate) async fn switches_and_repairs(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
+pub(crate) async fn toggle_and_repair(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
     transcript
         .step(
             "you turn the webhook for pods off: pods stay as they are",

@@ -30,13 +30,13 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         later["spec"]["resourceName"] = "others".into();
         admin.create(&later).await?;
         is(admin, kind, &there, INVALID, &first).await?;
-        let definition = has_own_nad(admin, &there, &first).await?;
-        stays(admin, &there, &definition).await?;
+        let nad = has_own_nad(admin, &there, &first).await?;
+        stays(admin, &there, &nad).await?;
 
         // The waiting network is deleted, which changes nothing. It is created again and waits.
         admin.delete(kind, &there).await?;
         is_deleted(admin, kind, &there).await?;
-        stays(admin, &there, &definition).await?;
+        stays(admin, &there, &nad).await?;
         admin.create(&later).await?;
         is(admin, kind, &there, INVALID, &first).await?;
 
@@ -57,12 +57,12 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         &owner(NETWORK, NAMESPACE, "net"),
     )
     .await?;
-    let definition = admin.must_get(NAD, "a/net").await?;
-    ensure!(config(&definition)?["type"] == "sriov");
+    let nad = admin.must_get(NAD, "a/net").await?;
+    ensure!(config(&nad)?["type"] == "sriov");
     let elsewhere = json!({ "spec": { "networkNamespace": "b" } });
     admin.merge(IB_NETWORK, "net", &elsewhere).await?;
     is_provisioned(admin, IB_NETWORK, "net").await?;
-    stays(admin, "a/net", &definition).await?;
+    stays(admin, "a/net", &nad).await?;
 
     // Both networks wait for the same namespace. One of them gets the name, and the condition of the other explains the conflict.
     for kind in [NETWORK, IB_NETWORK] {
@@ -91,7 +91,7 @@ fn plain(name: &str, namespace: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_definition_of_a_user_does_not_change() -> Result<()> {
+async fn a_nad_of_a_user_does_not_change() -> Result<()> {
     let scene = scene(&["a"]).await?;
     let admin = scene.admin();
     let mut controlled = plain("controlled", "a");
@@ -102,14 +102,14 @@ async fn a_definition_of_a_user_does_not_change() -> Result<()> {
     let mut copied = plain("copied", "a");
     copied["metadata"]["annotations"] = json!({ OWNER: owner(NETWORK, NAMESPACE, "copied") });
     let unmanaged = "the operator did not create it";
-    for (definition, said) in [
+    for (nad, said) in [
         (plain("plain", "a"), unmanaged),
         (copied, unmanaged),
         (controlled, "belongs to Pod p"),
     ] {
-        let name = text(&definition, "/metadata/name");
+        let name = text(&nad, "/metadata/name");
         let there = format!("a/{name}");
-        let definition = admin.create(&definition).await?;
+        let nad = admin.create(&nad).await?;
         // One network is for the namespace, and one is in the namespace.
         for (own, network) in [
             (name.to_owned(), network(NETWORK, name, "a")),
@@ -126,7 +126,7 @@ async fn a_definition_of_a_user_does_not_change() -> Result<()> {
             ensure!(message.contains(&there), "{message}");
             admin.delete(NETWORK, &own).await?;
             is_deleted(admin, NETWORK, &own).await?;
-            stays(admin, &there, &definition).await?;
+            stays(admin, &there, &nad).await?;
         }
     }
 
@@ -166,11 +166,11 @@ async fn a_network_of_one_namespace_deletes_nothing_in_another() -> Result<()> {
     admin.create(&network).await?;
     is_provisioned(admin, NETWORK, "tenant/old").await?;
 
-    for (name, definition) in [("shared", copy), ("old", old)] {
+    for (name, nad) in [("shared", copy), ("old", old)] {
         let own = format!("tenant/{name}");
         admin.delete(NETWORK, &own).await?;
         has_no_nad(admin, &own).await?;
-        stays(admin, &format!("victim/{name}"), &definition).await?;
+        stays(admin, &format!("victim/{name}"), &nad).await?;
     }
     scene.was_allowed_everything()
 }

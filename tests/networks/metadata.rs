@@ -8,7 +8,7 @@ use crate::support::NAMESPACE;
 use crate::support::kinds::NAD;
 
 #[tokio::test]
-async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<()> {
+async fn a_nad_has_the_labels_and_annotations_of_its_network() -> Result<()> {
     let scene = scene(&["team"]).await?;
     let admin = scene.admin();
     for kind in KINDS {
@@ -25,8 +25,8 @@ async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<
         });
         admin.create(&object).await?;
         let own = json!({ RESOURCE: "openshift.io/nics", OWNER: owner(kind, NAMESPACE, &name) });
-        has_nad(admin, &there, |definition| {
-            let metadata = &definition["metadata"];
+        has_nad(admin, &there, |nad| {
+            let metadata = &nad["metadata"];
             let labels =
                 json!({ "team": "a", "site": "north", "app.kubernetes.io/name": "router" });
             ensure!(metadata["labels"] == labels);
@@ -45,8 +45,8 @@ async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<
             "labels": { "team": null, "site": "south" }, "annotations": { "description": null },
         } });
         admin.merge(kind, &name, &fewer).await?;
-        let definition = has_nad(admin, &there, |definition| {
-            let metadata = &definition["metadata"];
+        let nad = has_nad(admin, &there, |nad| {
+            let metadata = &nad["metadata"];
             let labels =
                 json!({ "site": "south", "app.kubernetes.io/name": "router", "user": "x" });
             ensure!(metadata["labels"] == labels);
@@ -57,16 +57,16 @@ async fn a_definition_has_the_labels_and_annotations_of_its_network() -> Result<
         })
         .await?;
 
-        // A change that does not reach the definition causes no write.
+        // A change that does not reach the NAD causes no write.
         let tool = json!({ "metadata": { "labels": { "app.kubernetes.io/instance": "other" } } });
         admin.merge(kind, &name, &tool).await?;
-        stays(admin, &there, &definition).await?;
+        stays(admin, &there, &nad).await?;
 
         // The operator restores a removed label.
         let removed = json!({ "metadata": { "labels": { "site": null } } });
         admin.merge(NAD, &there, &removed).await?;
-        has_nad(admin, &there, |definition| {
-            ensure!(definition["metadata"]["labels"]["site"] == "south");
+        has_nad(admin, &there, |nad| {
+            ensure!(nad["metadata"]["labels"]["site"] == "south");
             Ok(())
         })
         .await?;

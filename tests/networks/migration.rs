@@ -34,7 +34,7 @@ fn written(name: &str, vlan: u16) -> String {
     )
 }
 
-fn definition(name: &str, annotations: &Value, config: &str) -> Value {
+fn nad(name: &str, annotations: &Value, config: &str) -> Value {
     json!({
         "apiVersion": NAD.api_version, "kind": NAD.name,
         "metadata": { "name": name, "namespace": "a", "annotations": annotations },
@@ -52,7 +52,7 @@ pub(crate) async fn create_as_upstream(admin: &User, object: &Value) -> Result<V
 }
 
 /// Creates a network for the namespace `default` and its NetworkAttachmentDefinition, like the upstream operator.
-pub(crate) async fn provisioned_definition(admin: &User, name: &str) -> Result<()> {
+pub(crate) async fn provisioned_nad(admin: &User, name: &str) -> Result<()> {
     provisioned(admin, name).await?;
     let here = json!({
         "spec": { "networkNamespace": "default" },
@@ -65,9 +65,9 @@ pub(crate) async fn provisioned_definition(admin: &User, name: &str) -> Result<(
     }] });
     admin.merge_status(NETWORK, name, &generation).await?;
     let marks = json!({ RESOURCE: "openshift.io/nics", OWNER: owner(NETWORK, NAMESPACE, name) });
-    let mut definition = definition(name, &marks, &written(name, 0));
-    definition["metadata"]["namespace"] = "default".into();
-    create_as_upstream(admin, &definition).await.map(drop)
+    let mut nad = nad(name, &marks, &written(name, 0));
+    nad["metadata"]["namespace"] = "default".into();
+    create_as_upstream(admin, &nad).await.map(drop)
 }
 
 /// Creates a network like the upstream operator.
@@ -85,33 +85,22 @@ async fn provisioned(admin: &User, name: &str) -> Result<Value> {
 }
 
 #[tokio::test]
-async fn equal_definitions_are_not_written_and_others_are_adopted() -> Result<()> {
+async fn equal_nads_are_not_written_and_others_are_adopted() -> Result<()> {
     let mut scene = installed(Scene::installed().await?, &["a", "b"]).await?;
     let admin = scene.admin().clone();
     let marks = |name: &str| json!({ RESOURCE: "openshift.io/nics", OWNER: owner(NETWORK, NAMESPACE, name) });
     let equal = provisioned(&admin, "equal").await?;
-    let equal_one = create_as_upstream(
-        &admin,
-        &definition("equal", &marks("equal"), &written("equal", 0)),
-    )
-    .await?;
+    let equal_one =
+        create_as_upstream(&admin, &nad("equal", &marks("equal"), &written("equal", 0))).await?;
     provisioned(&admin, "older").await?;
     let unmarked = json!({ RESOURCE: "openshift.io/nics" });
-    create_as_upstream(
-        &admin,
-        &definition("older", &unmarked, &written("older", 0)),
-    )
-    .await?;
+    create_as_upstream(&admin, &nad("older", &unmarked, &written("older", 0))).await?;
     provisioned(&admin, "changed").await?;
-    let mut changed = definition("changed", &marks("changed"), &written("changed", 9));
+    let mut changed = nad("changed", &marks("changed"), &written("changed", 9));
     changed["metadata"]["annotations"]["left/over"] = "x".into();
     create_as_upstream(&admin, &changed).await?;
     provisioned(&admin, "moved").await?;
-    create_as_upstream(
-        &admin,
-        &definition("moved", &unmarked, &written("moved", 0)),
-    )
-    .await?;
+    create_as_upstream(&admin, &nad("moved", &unmarked, &written("moved", 0))).await?;
     admin
         .merge(
             NETWORK,
@@ -123,14 +112,14 @@ async fn equal_definitions_are_not_written_and_others_are_adopted() -> Result<()
     scene.operator.ready().await?;
 
     // An object without the owner annotation gets it. The operator removes fields that only the upstream operator owns.
-    has_nad(&admin, "a/older", |definition| {
-        ensure!(definition["metadata"]["annotations"] == marks("older"));
+    has_nad(&admin, "a/older", |nad| {
+        ensure!(nad["metadata"]["annotations"] == marks("older"));
         Ok(())
     })
     .await?;
-    let taken = has_nad(&admin, "a/changed", |definition| {
-        ensure!(config(definition)?["vlan"] == 0);
-        ensure!(definition["metadata"]["annotations"] == marks("changed"));
+    let taken = has_nad(&admin, "a/changed", |nad| {
+        ensure!(config(nad)?["vlan"] == 0);
+        ensure!(nad["metadata"]["annotations"] == marks("changed"));
         Ok(())
     })
     .await?;

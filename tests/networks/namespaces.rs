@@ -180,10 +180,10 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     admin.delete(NAMESPACES, "team").await?;
     is(admin, NETWORK, "net", "NamespaceNotFound", "").await?;
     has_no_nad(admin, "team/net").await?;
-    throughout(A_WHILE, "no definition", async || {
+    throughout(A_WHILE, "no NAD", async || {
         ensure!(
             admin.get(NAD, "team/net").await?.is_none(),
-            "the operator created the definition"
+            "the operator created the NAD"
         );
         Ok(())
     })

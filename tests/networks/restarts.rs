@@ -50,8 +50,8 @@ async fn changes_without_a_running_operator_are_applied_later() -> Result<()> {
     has_no_nad(&admin, "a/dropped").await?;
     has_own_nad(&admin, "b/moved", &owner(NETWORK, NAMESPACE, "moved")).await?;
     has_no_nad(&admin, "a/moved").await?;
-    super::has_nad(&admin, "a/broken", |definition| {
-        ensure!(super::config(definition)?["type"] == "sriov");
+    super::has_nad(&admin, "a/broken", |nad| {
+        ensure!(super::config(nad)?["type"] == "sriov");
         Ok(())
     })
     .await?;
@@ -140,7 +140,7 @@ async fn without_the_operator_networks_can_be_deleted() -> Result<()> {
     let admin = scene.admin();
     admin.create(&network(NETWORK, "net", "")).await?;
     is_provisioned(admin, NETWORK, "net").await?;
-    let definition = admin.must_get(NAD, &in_operator_namespace("net")).await?;
+    let nad = admin.must_get(NAD, &in_operator_namespace("net")).await?;
     cli::run(&scene.cluster.admin_kubeconfig(), &["cleanup"])
         .await?
         .succeeded()?;
@@ -154,7 +154,7 @@ async fn without_the_operator_networks_can_be_deleted() -> Result<()> {
         Ok(())
     })
     .await?;
-    super::stays(admin, &in_operator_namespace("net"), &definition).await
+    super::stays(admin, &in_operator_namespace("net"), &nad).await
 }
 
 #[tokio::test]

@@ -43,7 +43,7 @@ async fn tenant(cluster: &Cluster) -> Result<User> {
     for object in [
         role("networks", "sriovnetwork.openshift.io", &networks),
         role(
-            "definitions",
+            "nads",
             "k8s.cni.cncf.io",
             &["network-attachment-definitions"],
         ),
@@ -73,7 +73,7 @@ fn right(verb: &str, namespace: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_network_gives_no_more_rights_than_its_definition() -> Result<()> {
+async fn a_network_gives_no_more_rights_than_its_nad() -> Result<()> {
     let cluster = Cluster::boot().await?;
     manifests::install(cluster.admin()).await?;
     for name in ["team", "other"] {
@@ -96,7 +96,7 @@ async fn a_network_gives_no_more_rights_than_its_definition() -> Result<()> {
     scene.is_ready().await?;
     let admin = scene.admin();
     for kind in KINDS {
-        // The operator handles an older network. Its owner can do everything except change what reaches the definition.
+        // The operator handles an older network. Its owner can do everything except change what reaches the NAD.
         let existing = format!("team/{}", kind.name.to_lowercase());
         is_provisioned(admin, kind, &existing).await?;
         let marks = json!({ "metadata": {
@@ -124,7 +124,7 @@ async fn a_network_gives_no_more_rights_than_its_definition() -> Result<()> {
         is_deleted(admin, kind, &existing).await?;
     }
 
-    grant(admin, "definitions", "team").await?;
+    grant(admin, "nads", "team").await?;
     let mut elsewhere = resident(NETWORK, "net", "team");
     elsewhere["spec"]["networkNamespace"] = "other".into();
     eventually(PATIENCE, "the right to be known", async || {

@@ -298,7 +298,7 @@ impl Model {
             }
         }
         let text = state.get(&Fact::ControlSwitches).and_then(Value::as_str);
-        let switches =
+        let control_switches =
             LoadedControlSwitches::parse(text, &ControlSwitches::default()).control_switches;
         let mut object = request.object();
         let raw = object.to_string();
@@ -308,7 +308,7 @@ impl Model {
             match inject::decide(
                 &pod,
                 nads,
-                &switches,
+                &control_switches,
                 sriov_operator::settings::MULTUS_NAMESPACE,
             ) {
                 Injection::Unchanged { warnings } => Outcome::Allowed {
@@ -412,7 +412,7 @@ pub(crate) fn policy(node: usize) -> Value {
 }
 
 /// Returns the data of the ConfigMap of the injector.
-pub(crate) fn switches(hugepages: bool, injects: bool) -> Value {
+pub(crate) fn control_switches(hugepages: bool, injects: bool) -> Value {
     let mut config = json!({ "features": { "enableHugePageDownApi": hugepages } });
     if injects {
         config["user-defined-injections"] = json!({ LABEL: {
@@ -426,7 +426,7 @@ pub(crate) fn switches(hugepages: bool, injects: bool) -> Value {
 }
 
 /// Returns the text of the ConfigMap of the injector.
-pub(crate) fn switches_text(map: &Value) -> Value {
+pub(crate) fn control_switches_text(map: &Value) -> Value {
     match text(map, &format!("/data/{CONFIG_KEY}")) {
         "" => Value::Null,
         text => text.into(),

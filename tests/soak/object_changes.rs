@@ -18,7 +18,7 @@ use crate::support::user::User;
 
 const PAUSE: Duration = Duration::from_millis(350);
 const SUPPORTED: &str = "supported-nic-ids";
-const SWITCHES: &str = "nri-control-switches";
+const CONTROL_SWITCHES: &str = "nri-control-switches";
 /// The running changes. They stop when this is dropped.
 pub(crate) struct ObjectChanges {
     stop: Arc<AtomicBool>,
@@ -159,9 +159,12 @@ impl Writer {
                 admin.merge(CONFIG_MAP, SUPPORTED, &data).await.map(drop)
             }
             Fact::ControlSwitches => {
-                let data = model::switches(random.below(2) == 0, random.below(2) == 0);
+                let data = model::control_switches(random.below(2) == 0, random.below(2) == 0);
                 let data = json!({ "data": data });
-                admin.merge(CONFIG_MAP, SWITCHES, &data).await.map(drop)
+                admin
+                    .merge(CONFIG_MAP, CONTROL_SWITCHES, &data)
+                    .await
+                    .map(drop)
             }
             Fact::Defaulting | Fact::Validation | Fact::Injector => Ok(()),
         }
@@ -178,8 +181,8 @@ async fn read(admin: &User, fact: Fact) -> Result<Value> {
         Fact::Policy(number) => admin.get(POLICY, &format!("held-{number}")).await?,
         Fact::NicIds => admin.get(CONFIG_MAP, SUPPORTED).await?,
         Fact::ControlSwitches => {
-            let map = admin.must_get(CONFIG_MAP, SWITCHES).await?;
-            Some(model::switches_text(&map))
+            let map = admin.must_get(CONFIG_MAP, CONTROL_SWITCHES).await?;
+            Some(model::control_switches_text(&map))
         }
         Fact::Defaulting | Fact::Validation | Fact::Injector => None,
     };

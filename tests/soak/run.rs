@@ -108,10 +108,10 @@ pub(crate) async fn run(seconds: u64, seed: u64) -> Result<bool> {
 
     calls.stop().await;
     let changes = object_changes.stop().await;
-    let switches = config_changes.count();
+    let toggles = config_changes.count();
     config_changes.stop(&admin).await?;
     let idle_from = run.wait_until_idle(&before).await;
-    run.finish(length, changes, switches, idle_from)
+    run.finish(length, changes, toggles, idle_from)
 }
 
 impl Run {

@@ -21,7 +21,7 @@ const AT_ONCE: Duration = Duration::from_secs(2);
 const TOOL: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 #[tokio::test]
-async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
+async fn each_kind_has_a_nad_that_follows_the_network() -> Result<()> {
     let scene = scene(&["team"]).await?;
     let admin = scene.admin();
     let ipam = r#"{"type":"host-local","subnet":"10.0.0.0/24","gateway":"10.0.0.1"}"#;
@@ -52,18 +52,17 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
         object["spec"] = spec.clone();
         admin.create(&object).await?;
         let there = format!("team/{name}");
-        let definition = has_nad(admin, &there, |definition| {
-            ensure!(config(definition)? == *expected);
+        let nad = has_nad(admin, &there, |nad| {
+            ensure!(config(nad)? == *expected);
             Ok(())
         })
         .await?;
         let mine = owner(*kind, NAMESPACE, &name);
         ensure!(
-            definition["metadata"]["annotations"]
-                == json!({ RESOURCE: "openshift.io/nics", OWNER: mine }),
-            "{definition}"
+            nad["metadata"]["annotations"] == json!({ RESOURCE: "openshift.io/nics", OWNER: mine }),
+            "{nad}"
         );
-        ensure!(definition["metadata"].get("ownerReferences").is_none());
+        ensure!(nad["metadata"].get("ownerReferences").is_none());
         let stored = is_provisioned(admin, *kind, &name).await?;
         ensure!(stored["metadata"]["finalizers"] == json!([FINALIZER]));
         ensure!(stored["metadata"]["annotations"][LAST] == "team");
@@ -71,9 +70,9 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
         // The network gets another spec, and loses its annotations.
         let changed = json!({ "resourceName": "others", "networkNamespace": "team", "ipam": "{\"type\":\"dhcp\"}" });
         replace(admin, *kind, &name, &changed).await?;
-        let definition = has_nad(admin, &there, |definition| {
-            ensure!(config(definition)?["ipam"] == json!({ "type": "dhcp" }));
-            ensure!(definition["metadata"]["annotations"][RESOURCE] == "openshift.io/others");
+        let nad = has_nad(admin, &there, |nad| {
+            ensure!(config(nad)?["ipam"] == json!({ "type": "dhcp" }));
+            ensure!(nad["metadata"]["annotations"][RESOURCE] == "openshift.io/others");
             Ok(())
         })
         .await?;
@@ -83,10 +82,10 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
         // The operator repairs a deleted or changed object. Fields of users stay.
         admin.delete(NAD, &there).await?;
         delays
-            .measure("the definition to exist again", async || {
+            .measure("the NAD to exist again", async || {
                 let now = admin.must_get(NAD, &there).await?;
-                ensure!(now["spec"] == definition["spec"]);
-                ensure!(now["metadata"]["uid"] != definition["metadata"]["uid"]);
+                ensure!(now["spec"] == nad["spec"]);
+                ensure!(now["metadata"]["uid"] != nad["metadata"]["uid"]);
                 Ok(())
             })
             .await?;
@@ -96,9 +95,9 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
         });
         admin.merge(NAD, &there, &broken).await?;
         delays
-            .measure("the definition to be repaired", async || {
+            .measure("the NAD to be repaired", async || {
                 let now = admin.must_get(NAD, &there).await?;
-                ensure!(now["spec"] == definition["spec"]);
+                ensure!(now["spec"] == nad["spec"]);
                 let annotations = &now["metadata"]["annotations"];
                 ensure!(annotations[RESOURCE] == "openshift.io/others");
                 ensure!(annotations["k8s.v1.cni.cncf.io/nodeSelector"] == "a=b");
@@ -116,7 +115,7 @@ async fn each_kind_has_a_definition_that_follows_the_network() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_network_of_another_namespace_owns_its_definition() -> Result<()> {
+async fn a_network_of_another_namespace_owns_its_nad() -> Result<()> {
     let cluster = Cluster::boot().await?.with_controller_manager()?;
     let mut scene = super::installed(Scene::on(cluster).await?, &["team"]).await?;
     scene.operator.start()?;
@@ -129,8 +128,8 @@ async fn a_network_of_another_namespace_owns_its_definition() -> Result<()> {
         let owners = json!([{
             "apiVersion": kind.api_version, "kind": kind.name, "name": name, "uid": stored["metadata"]["uid"],
         }]);
-        let is_owned = |definition: &Value| {
-            ensure!(definition["metadata"]["ownerReferences"] == owners);
+        let is_owned = |nad: &Value| {
+            ensure!(nad["metadata"]["ownerReferences"] == owners);
             Ok(())
         };
         has_nad(admin, &there, is_owned).await?;
@@ -149,7 +148,7 @@ async fn a_network_of_another_namespace_owns_its_definition() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_correct_definition_is_not_written_and_events_are_recorded_once() -> Result<()> {
+async fn a_correct_nad_is_not_written_and_events_are_recorded_once() -> Result<()> {
     let mut scene = scene(&["team"]).await?;
     let admin = scene.admin().clone();
     for (kind, target) in [(NETWORK, "team"), (IB_NETWORK, ""), (OVS_NETWORK, "team")] {
@@ -182,7 +181,7 @@ async fn a_correct_definition_is_not_written_and_events_are_recorded_once() -> R
     let since = scene.writes()?.split_off(writes);
     ensure!(since.is_empty(), "unexpected writes: {since:?}");
 
-    let definition = admin.must_get(NAD, "team/sriovnetwork").await?;
+    let nad = admin.must_get(NAD, "team/sriovnetwork").await?;
     let stored = admin.must_get(NETWORK, "sriovnetwork").await?;
     scene.operator.stop().await?;
     scene.operator.start()?;
@@ -192,7 +191,7 @@ async fn a_correct_definition_is_not_written_and_events_are_recorded_once() -> R
         Ok(())
     })
     .await?;
-    stays(&admin, "team/sriovnetwork", &definition).await?;
+    stays(&admin, "team/sriovnetwork", &nad).await?;
     let now = admin.must_get(NETWORK, "sriovnetwork").await?;
     ensure!(now["metadata"]["resourceVersion"] == stored["metadata"]["resourceVersion"]);
 
@@ -228,8 +227,8 @@ async fn unusual_names_and_texts_are_supported() -> Result<()> {
     }
     for name in ["123", "true", "null", "1e3", "on"] {
         is_provisioned(admin, NETWORK, name).await?;
-        let definition = admin.must_get(NAD, &format!("123/{name}")).await?;
-        let config = config(&definition)?;
+        let nad = admin.must_get(NAD, &format!("123/{name}")).await?;
+        let config = config(&nad)?;
         ensure!(config["name"] == name, "{config}");
         ensure!(config["plugins"][0]["logFile"] == text, "{config}");
         ensure!(
@@ -244,8 +243,8 @@ async fn unusual_names_and_texts_are_supported() -> Result<()> {
     // A change is a server-side apply, whose body the API server parses as YAML.
     let annotated = json!({ "metadata": { "annotations": { "note": text } } });
     admin.merge(NETWORK, "on", &annotated).await?;
-    has_nad(admin, "123/on", |definition| {
-        ensure!(definition["metadata"]["annotations"]["note"] == text);
+    has_nad(admin, "123/on", |nad| {
+        ensure!(nad["metadata"]["annotations"]["note"] == text);
         Ok(())
     })
     .await?;
@@ -253,7 +252,7 @@ async fn unusual_names_and_texts_are_supported() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_field_manager_that_keeps_changing_a_definition_is_named() -> Result<()> {
+async fn a_field_manager_that_keeps_changing_a_nad_is_named() -> Result<()> {
     let scene = scene(&[]).await?;
     let admin = scene.admin();
     admin.create(&network(NETWORK, "net", "")).await?;
@@ -277,29 +276,29 @@ async fn a_field_manager_that_keeps_changing_a_definition_is_named() -> Result<(
     .await?;
     is_provisioned(admin, NETWORK, "net").await?;
     throughout(Duration::from_millis(300), "peace", async || {
-        let definition = admin.must_get(NAD, &there).await?;
-        ensure!(definition["spec"] != broken["spec"]);
+        let nad = admin.must_get(NAD, &there).await?;
+        ensure!(nad["spec"] != broken["spec"]);
         Ok(())
     })
     .await
 }
 
 #[tokio::test]
-async fn a_definition_loses_its_resource_with_the_network() -> Result<()> {
+async fn a_nad_loses_its_resource_with_the_network() -> Result<()> {
     let scene = scene(&["team"]).await?;
     let admin = scene.admin();
     admin.create(&network(NETWORK, "net", "team")).await?;
     is_provisioned(admin, NETWORK, "net").await?;
     let empty = json!({ "spec": { "resourceName": "" } });
     admin.merge(NETWORK, "net", &empty).await?;
-    has_nad(admin, "team/net", |definition| {
-        ensure!(definition["metadata"]["annotations"][RESOURCE].is_null());
+    has_nad(admin, "team/net", |nad| {
+        ensure!(nad["metadata"]["annotations"][RESOURCE].is_null());
         Ok(())
     })
     .await?;
 
     // The resource of a user stays.
     let added = json!({ "metadata": { "annotations": { RESOURCE: "example.com/nics" } } });
-    let definition = admin.merge(NAD, "team/net", &added).await?;
-    stays(admin, "team/net", &definition).await
+    let nad = admin.merge(NAD, "team/net", &added).await?;
+    stays(admin, "team/net", &nad).await
 }
