@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 /// Domains of keys that have a meaning for Kubernetes, CNI plugins or this operator, or that make a tool adopt or delete an object. The
 /// `NetworkAttachmentDefinition` does not get such keys. The `ValidatingAdmissionPolicy` for networks contains the same list.
 const EXCLUDED_DOMAINS: [&str; 16] = [
@@ -26,7 +28,7 @@ const EXCLUDED_DOMAINS: [&str; 16] = [
 const EXCLUDED_KEYS: [&str; 2] = ["app.kubernetes.io/instance", "app.kubernetes.io/managed-by"];
 
 /// The labels and annotations of a network that its `NetworkAttachmentDefinition` gets too.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PassedMetadata {
     pub labels: BTreeMap<String, String>,
     pub annotations: BTreeMap<String, String>,

@@ -20,7 +20,6 @@ use crate::{
         SriovOperatorConfig,
     },
     cluster::{nics::SharedNics, supported_nics},
-    json_scan::decode_limited,
     k8s::{
         apply::{Kind, LiveObject},
         cache::{Cache, CacheStatus, Cached},
@@ -192,12 +191,13 @@ impl Caches {
         self.reflectors.cache(collection)
     }
 
-    /// Like [`Self::get`], for a `T` that is decoded from the whole object, which an untrusted node can write.
-    pub fn get_limited<T>(&self, collection: Collection) -> Cache<T>
-    where
-        T: DeserializeOwned + Send + Sync + 'static,
-    {
-        let decode = |text: &str| decode_limited(text).map_err(|error| error.to_string());
+    /// Like [`Self::get`], with a decoder. Use this to limit the memory for objects that untrusted users or nodes write.
+    pub fn get_with<T: Send + Sync + 'static>(
+        &self,
+        collection: Collection,
+        decode: fn(&str) -> Result<T, serde_json::Error>,
+    ) -> Cache<T> {
+        let decode = move |text: &str| decode(text).map_err(|error| error.to_string());
         self.reflectors.cache_with(collection, decode)
     }
 

@@ -56,7 +56,7 @@ pub(super) fn compare(
     let networks: BTreeSet<&NetworkRef> = stored.keys().chain(marked.keys()).collect();
     for network in networks {
         let object = stored.get(network).copied();
-        let view = object.map(read::<StoredNetwork>).transpose()?;
+        let view = object.map(read_network).transpose()?;
         let namespace = |name: &str| {
             let live = cluster.live("Namespace", "", name)?;
             read::<NamespaceSummary>(live).ok().map(Arc::new)
@@ -117,6 +117,10 @@ fn cached<T>(object: &Value, body: T) -> Cached<T> {
         version: text("resourceVersion").parse().unwrap_or_default(),
         body,
     }
+}
+
+fn read_network(object: &Value) -> Result<Cached<StoredNetwork>> {
+    Ok(cached(object, StoredNetwork::decode(&object.to_string())?))
 }
 
 fn read<T: DeserializeOwned>(object: &Value) -> Result<Cached<T>> {

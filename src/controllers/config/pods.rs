@@ -81,8 +81,8 @@ impl ComponentPods {
             .filter_map(Component::daemon_set)
             .collect();
         let pods = Collection::of::<Pod>(Some(namespace));
-        let cache: Cache<ComponentPod> =
-            caches.get_limited(pods.selected_by(format!("app in ({})", apps.join(","))));
+        let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
+        let cache: Cache<ComponentPod> = caches.get_with(pods, decode_limited);
         let daemon_sets = caches.daemon_sets();
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();

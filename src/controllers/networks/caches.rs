@@ -38,9 +38,12 @@ impl NetworkCaches {
         let networks = NetworkKind::ALL.map(|kind| {
             let all =
                 Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural())).in_small_pages();
-            inputs.watch(caches.get(all), move |change, queue| {
-                queue.add(network(kind, &change.key.namespace, &change.key.name));
-            })
+            inputs.watch(
+                caches.get_with(all, StoredNetwork::decode),
+                move |change, queue| {
+                    queue.add(network(kind, &change.key.namespace, &change.key.name));
+                },
+            )
         });
         let marked = MarkedNamespaces::default();
         let nads = inputs.watch(caches.nads(), {

@@ -289,7 +289,7 @@ impl NetworkController {
             if ready.status { "True" } else { "False" },
             ready.reason,
             &ready.message,
-            object.metadata.generation,
+            object.generation,
             Timestamp::now(),
         );
         let is_stored = stored.is_some_and(|stored| {

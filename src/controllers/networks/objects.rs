@@ -1,36 +1,44 @@
-//! The parts of the objects that the controller reads or compares. The rest is dropped when an object is decoded, so that
-//! the objects of users cost little memory.
+//! The parts of a network that the controller reads or compares.
+//!
+//! Untrusted users write networks, and a decoded list can need 75 times the memory of its text. So the cache keeps lists and maps as
+//! text, and each reconcile decodes them again.
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
-    api::{Condition, NETWORK_FINALIZER},
+    api::{Condition, NETWORK_FINALIZER, condition::READY},
+    field_error::FieldError,
+    json_scan::{self, decode_limited, member},
     network_definition::{LAST_NAMESPACE_ANNOTATION, PassedMetadata},
 };
 
 /// A network of any kind.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(default)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct StoredNetwork {
-    pub(crate) metadata: NetworkMetadata,
-    pub(crate) spec: Value,
-    status: Option<StoredNetworkStatus>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(from = "MetadataObject")]
-pub(crate) struct NetworkMetadata {
     pub(crate) generation: Option<i64>,
-    deletion_timestamp: Option<String>,
+    is_terminating: bool,
     last_namespace: Option<String>,
-    pub(crate) passed: PassedMetadata,
-    pub(crate) finalizers: Vec<String>,
+    network_namespace: Option<String>,
+    /// The JSON text of the spec.
+    spec: Box<str>,
+    /// The JSON text of the [`PassedMetadata`].
+    passed: Box<str>,
+    /// One finalizer in each line.
+    finalizers: Box<str>,
+    ready: Option<Condition>,
 }
 
-/// The metadata of a network as the API server sends it.
+/// A network as the API server sends it, without its spec.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct NetworkObject {
+    metadata: MetadataObject,
+    status: Option<StatusObject>,
+}
+
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct MetadataObject {
@@ -41,54 +49,77 @@ struct MetadataObject {
     finalizers: Option<Vec<String>>,
 }
 
-impl From<MetadataObject> for NetworkMetadata {
-    fn from(object: MetadataObject) -> Self {
-        let mut annotations = object.annotations.unwrap_or_default();
-        Self {
-            generation: object.generation,
-            deletion_timestamp: object.deletion_timestamp,
-            last_namespace: annotations.remove(LAST_NAMESPACE_ANNOTATION),
-            passed: PassedMetadata::new(object.labels.unwrap_or_default(), annotations),
-            finalizers: object.finalizers.unwrap_or_default(),
-        }
-    }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(default)]
-struct StoredNetworkStatus {
-    #[serde(deserialize_with = "or_default")]
-    conditions: Vec<Condition>,
+#[derive(Deserialize)]
+struct StatusObject {
+    conditions: Option<Vec<Condition>>,
 }
 
 impl StoredNetwork {
-    /// Returns whether the network is being deleted.
-    pub(crate) fn is_terminating(&self) -> bool {
-        self.metadata.deletion_timestamp.is_some()
+    /// Decodes the JSON text of a network.
+    pub(crate) fn decode(text: &str) -> Result<Self, serde_json::Error> {
+        let NetworkObject { metadata, status } = serde_json::from_str(text)?;
+        let spec = member(text, "spec").unwrap_or("null");
+        let network_namespace = member(spec, "networkNamespace").and_then(json_scan::string);
+        let mut annotations = metadata.annotations.unwrap_or_default();
+        let last_namespace = annotations.remove(LAST_NAMESPACE_ANNOTATION);
+        let passed = PassedMetadata::new(metadata.labels.unwrap_or_default(), annotations);
+        let conditions = status.and_then(|status| status.conditions);
+        Ok(Self {
+            generation: metadata.generation,
+            is_terminating: metadata.deletion_timestamp.is_some(),
+            last_namespace,
+            network_namespace: network_namespace.map(String::from),
+            spec: spec.into(),
+            passed: serde_json::to_string(&passed)?.into(),
+            finalizers: metadata.finalizers.unwrap_or_default().join("\n").into(),
+            ready: conditions
+                .into_iter()
+                .flatten()
+                .find(|condition| condition.type_ == READY),
+        })
     }
 
+    /// Returns the spec, or null if there is none. Fails if the spec has too many values.
+    pub(crate) fn spec(&self) -> Result<Value, FieldError> {
+        decode_limited(&self.spec).map_err(|error| FieldError::forbidden("spec", error.to_string()))
+    }
+
+    /// Returns the labels and annotations that the `NetworkAttachmentDefinition` gets too.
+    pub(crate) fn passed_metadata(&self) -> PassedMetadata {
+        // Never fails, because `decode` has written the text.
+        serde_json::from_str(&self.passed).unwrap_or_default()
+    }
+
+    pub(crate) fn finalizers(&self) -> Vec<String> {
+        self.finalizers.lines().map(str::to_owned).collect()
+    }
+
+    /// Returns whether the network is being deleted.
+    pub(crate) fn is_terminating(&self) -> bool {
+        self.is_terminating
+    }
+
+    /// Returns the conditions that the controller writes.
     pub(crate) fn conditions(&self) -> &[Condition] {
-        self.status
-            .as_ref()
-            .map(|status| status.conditions.as_slice())
-            .unwrap_or_default()
+        self.ready.as_slice()
     }
 
     /// Returns whether the network has the operator's finalizer.
     pub(crate) fn has_finalizer(&self) -> bool {
-        let mut finalizers = self.metadata.finalizers.iter();
-        finalizers.any(|finalizer| finalizer == NETWORK_FINALIZER)
+        self.finalizers
+            .lines()
+            .any(|name| name == NETWORK_FINALIZER)
     }
 
     /// The namespace where its `NetworkAttachmentDefinition` was created last, according to its annotation.
     pub(crate) fn last_namespace(&self) -> Option<&str> {
-        let last = self.metadata.last_namespace.as_deref();
+        let last = self.last_namespace.as_deref();
         last.filter(|namespace| !namespace.is_empty())
     }
 
     /// The namespace that its spec names, valid or not.
     pub(crate) fn network_namespace(&self) -> Option<&str> {
-        let target = self.spec.get("networkNamespace").and_then(Value::as_str);
+        let target = self.network_namespace.as_deref();
         target.filter(|namespace| !namespace.is_empty())
     }
 
@@ -99,11 +130,25 @@ impl StoredNetwork {
     }
 }
 
-/// Decodes null as the default.
-fn or_default<'de, D, T>(deserializer: D) -> Result<T, D::Error>
-where
-    D: Deserializer<'de>,
-    T: Default + Deserialize<'de>,
-{
-    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::json_scan::MAX_VALUES;
+
+    #[test]
+    fn a_spec_with_too_many_values_stays_text() {
+        let spec = json!({"networkNamespace": "a", "trunk": vec![json!({"id": 1}); MAX_VALUES]});
+        let metadata =
+            json!({"labels": {"team": "\"net\""}, "finalizers": ["x/y", NETWORK_FINALIZER]});
+        let network =
+            StoredNetwork::decode(&json!({"metadata": metadata, "spec": spec}).to_string())
+                .unwrap();
+        let error = network.spec().unwrap_err().to_string();
+        assert_eq!(error, "spec: Forbidden: more than 50000 values");
+        assert_eq!(network.network_namespace(), Some("a"));
+        assert_eq!(network.finalizers(), ["x/y", NETWORK_FINALIZER]);
+        assert_eq!(network.passed_metadata().labels["team"], "\"net\"");
+    }
 }

@@ -112,7 +112,7 @@ impl NetworkWriter {
         let current = Finalizers {
             uid: &object.uid,
             version: &object.version.to_string(),
-            names: &object.metadata.finalizers,
+            names: &object.finalizers(),
         };
         ResourceRef::of_network(network, &object.uid)
             .change_finalizer(&self.client, current, change, NETWORK_FINALIZER)

@@ -129,9 +129,10 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
     let needs_finalizer = view.can_reach_others() && view.is_installed && !object.has_finalizer();
     let finalizer = needs_finalizer.then_some(FinalizerChange::Add);
     let uid = Some(&*object.uid);
-    match WantedNad::new(view.network, uid, &object.spec, view.settings) {
+    let spec = object.spec().map_err(|error| vec![error]);
+    match spec.and_then(|spec| WantedNad::new(view.network, uid, &spec, view.settings)) {
         Ok(wanted) => {
-            let metadata = object.metadata.passed.clone();
+            let metadata = object.passed_metadata();
             NetworkPlan {
                 finalizer,
                 ..view.provision(object, wanted.with_metadata(metadata, view.settings))

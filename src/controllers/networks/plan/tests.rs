@@ -55,16 +55,24 @@ impl World {
     }
 
     /// Adds the network for the namespace `target`, with additional metadata.
-    fn network(mut self, target: &str, metadata: &Value) -> Self {
+    fn network(self, target: &str, metadata: &Value) -> Self {
+        self.network_with(target, metadata, &json!({"resourceName": "r"}))
+    }
+
+    fn network_with(mut self, target: &str, metadata: &Value, spec: &Value) -> Self {
         let mut object = json!({
             "metadata": {"uid": "n", "finalizers": ["netattdef.finalizers.sriovnetwork.openshift.io"]},
-            "spec": {"resourceName": "r"},
+            "spec": spec,
         });
         json_patch::merge(&mut object["metadata"], metadata);
         if !target.is_empty() {
             object["spec"]["networkNamespace"] = target.into();
         }
-        self.network = Some(cached(&object));
+        self.network = Some(Cached {
+            uid: object["metadata"]["uid"].as_str().unwrap().into(),
+            version: 1,
+            body: StoredNetwork::decode(&object.to_string()).unwrap(),
+        });
         self
     }
 
@@ -447,12 +455,9 @@ fn a_network_outside_the_operators_namespace_has_its_own_nad_and_no_finalizer() 
 
 #[test]
 fn a_malformed_field_changes_nothing_and_is_in_the_condition() {
-    let mut world = World::new(&["a", "b"])
-        .network("b", &last("a"))
+    let world = World::new(&["a", "b"])
+        .network_with("b", &last("a"), &json!({"resourceName": "r", "ipam": "{"}))
         .nad("a", "d", &json!({}));
-    if let Some(network) = &mut world.network {
-        network.body.spec["ipam"] = "{".into();
-    }
     let plan = world.plan();
     assert_eq!(
         (plan.write.as_ref(), plan.delete.as_slice()),
