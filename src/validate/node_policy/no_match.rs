@@ -142,19 +142,22 @@ fn mismatch(policy: &ParsedPolicy, node: &Node, nic: &Nic, ids: &NicIds) -> Stri
 }
 
 fn nics_of((node, nics): &NodeWithNics<'_>, entry: NicEntry) -> String {
-    let shown = nics.iter().map(|nic| match entry {
+    let shown = first_nics(nics, |nic| match entry {
         NicEntry::PfName(_) if nic.alt_names.is_empty() => nic.label().to_owned(),
-        NicEntry::PfName(_) => format!("{} ({})", nic.label(), nic.alt_names.join(", ")),
+        NicEntry::PfName(_) => {
+            let names: ShortList = nic.alt_names.iter().collect();
+            format!("{} ({})", nic.label(), names.join(", "))
+        }
         NicEntry::RootDevice(_) => format!("{} ({})", nic.pci_address, nic.label()),
     });
-    format!("node {} has {}", node.name(), first_items(shown))
+    format!("node {} has {shown}", node.name())
 }
 
 fn ids_of((node, nics): &NodeWithNics<'_>) -> String {
-    let shown = nics
-        .iter()
-        .map(|nic| format!("{} {} ({})", nic.vendor, nic.device_id, nic.label()));
-    format!("node {} has {}", node.name(), first_items(shown))
+    let shown = first_nics(nics, |nic| {
+        format!("{} {} ({})", nic.vendor, nic.device_id, nic.label())
+    });
+    format!("node {} has {shown}", node.name())
 }
 
 fn networks_of(nodes: &[NodeWithNics<'_>]) -> String {
@@ -175,8 +178,11 @@ fn networks_of(nodes: &[NodeWithNics<'_>]) -> String {
     }
 }
 
-fn first_items(items: impl Iterator<Item = String>) -> String {
+/// Describes only the NICs that the list shows, because a node can report hundreds.
+fn first_nics(nics: &[Nic], describe: impl Fn(&Nic) -> String) -> String {
     let mut list = ShortList::new(MAX_ITEMS);
-    list.extend(items);
+    for nic in nics {
+        list.add(|| describe(nic));
+    }
     list.join(", ")
 }
