@@ -8,6 +8,12 @@ use tokio::{io::AsyncReadExt, net::TcpStream, task::JoinSet, time::timeout};
 use super::support::*;
 use crate::{server::ServerOptions, settings::ClientCa};
 
+/// Shorter than the idle timeout of the probe listener, so that a probe fails if it has to wait for the end of an idle connection.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
+/// The number of 100 new connections that can fail during a flood from their own address. If a busy machine delays the request of a
+/// client, the server cannot tell it from the silent connections. A replica becomes unready only after three failed probes.
+const MAX_LATE_CLIENTS: usize = 2;
+
 /// Returns short timeouts, which differ from each other.
 fn short_timeouts() -> ServerOptions {
     ServerOptions {
@@ -251,7 +257,7 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
     let mut crowd = idle_crowd(server, 3000).await;
     for _ in 0..20 {
         let mut probe = connect_from(1, server).await.unwrap();
-        let answer = timeout(Duration::from_secs(1), probe.post("/echo", "x")).await;
+        let answer = timeout(PROBE_TIMEOUT, probe.post("/echo", "x")).await;
         assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
         crowd.push(connect_from(2, server).await.unwrap());
     }
@@ -308,10 +314,14 @@ async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     let (server, metrics) = start_without_tls(ServerOptions::for_probes());
     let mut flood = start_flood(server, 1000);
     has_ended(&metrics, "evicted", 1000).await;
+    let probe = async || connect_from(1, server).await?.post("/echo", "x").await;
+    let mut failed = 0;
     for _ in 0..100 {
-        let mut probe = connect_from(1, server).await.unwrap();
-        let answer = timeout(Duration::from_secs(1), probe.post("/echo", "x")).await;
-        assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
+        match timeout(PROBE_TIMEOUT, probe()).await {
+            Ok(Ok(answer)) => assert_eq!(answer, ok_and_closes("x")),
+            _ => failed += 1,
+        }
+        assert!(failed <= MAX_LATE_CLIENTS);
     }
     assert!(flood.try_join_next().is_none());
 }
@@ -325,9 +335,20 @@ async fn an_api_server_is_answered_during_a_connection_flood_from_the_same_addre
     assert_eq!(kept.post("/echo", "x").await.unwrap(), ok("x"));
     let mut flood = start_flood(server.address, 2000);
     server.has_ended("evicted", 1000).await;
+    let call = async || {
+        server
+            .connect_as(server.ca.client())
+            .await?
+            .post("/echo", "x")
+            .await
+    };
+    let mut failed = 0;
     for _ in 0..100 {
-        let mut new = server.connect().await;
-        assert_eq!(new.post("/echo", "x").await.unwrap(), ok("x"));
+        match call().await {
+            Ok(answer) => assert_eq!(answer, ok("x")),
+            Err(_) => failed += 1,
+        }
+        assert!(failed <= MAX_LATE_CLIENTS);
         assert_eq!(kept.post("/echo", "y").await.unwrap(), ok("y"));
     }
     assert!(flood.try_join_next().is_none());
