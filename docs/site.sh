@@ -19,6 +19,8 @@ examples=(
   src/cli/config_daemon/known_errors.rs
   src/cli/explain/node/hardware.rs
   src/cli/images.rs
+  src/cli/status/mod.rs
+  src/controllers/drain/conditions.rs
   src/controllers/leader.rs
   src/controllers/pools/mod.rs
   src/render/components/metrics_exporter.rs
