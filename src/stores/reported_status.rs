@@ -42,7 +42,9 @@ impl ReportedStatus {
         match &*self.sync_status {
             "" => DaemonReport::Missing,
             "Succeeded" => match difference(spec, status) {
-                Some(difference) => DaemonReport::Differing(difference.into()),
+                Some(difference) => {
+                    DaemonReport::Differing(shorten(&difference, MAX_ERROR_BYTES).into())
+                }
                 None => DaemonReport::Applied,
             },
             "Failed" => DaemonReport::Failed(error),

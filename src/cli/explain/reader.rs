@@ -16,7 +16,7 @@ use crate::{
 
 /// The most objects of a list, and the number in one of its pages.
 const MAX_OBJECTS: usize = 1000;
-const PAGE_SIZE: u32 = 50;
+const PAGE_SIZE: u32 = 20;
 
 /// Reads the objects that an explanation needs.
 pub(crate) struct FactReader<'a> {

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use futures::future::try_join_all;
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use k8s_openapi::api::{core::v1::Pod, policy::v1::PodDisruptionBudget};
 use kube::{Client, core::Selector};
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::{
-    cli::lists::for_each,
+    cli::{lists::for_each, output::print_to_stderr},
     controllers::drain::pod::DrainedPod,
     drain::{DrainRequest, pods::is_to_evict},
     k8s::collection::Collection,
@@ -18,6 +17,8 @@ use crate::{
 
 /// The number of budgets that are compared with their pods at the same time.
 const CONCURRENT: usize = 8;
+/// The longest selector of a budget, in bytes. The selector is a part of a URL.
+const MAX_SELECTOR: usize = 4096;
 
 /// A pod that a drain evicts when its budget allows it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -42,9 +43,12 @@ pub(crate) async fn find(
     if evictions.is_empty() {
         return Ok(pods);
     }
-    let all = Collection::of::<PodDisruptionBudget>(None);
-    let mut budgets: Vec<PodDisruptionBudget> = Vec::new();
-    for_each(client, &all, |budget| budgets.push(budget)).await?;
+    let all = Collection::of::<PodDisruptionBudget>(None).in_small_pages();
+    let mut budgets = Vec::new();
+    for_each(client, &all, |budget| {
+        budgets.extend(ListedBudget::new(budget))
+    })
+    .await?;
     for budgets in budgets.chunks(CONCURRENT) {
         let found = budgets
             .iter()
@@ -55,45 +59,58 @@ pub(crate) async fn find(
     Ok(pods)
 }
 
+/// The parts of a `PodDisruptionBudget` that are needed. Users can create many large ones.
+struct ListedBudget {
+    namespace: String,
+    name: String,
+    selector: String,
+    allowed_evictions: i32,
+}
+
+impl ListedBudget {
+    /// Returns `None` if the budget selects no pod, or if its selector cannot be sent. One such budget must not hide the others.
+    fn new(budget: PodDisruptionBudget) -> Option<Self> {
+        let (namespace, name) = (budget.metadata.namespace?, budget.metadata.name?);
+        let selector = Selector::try_from(budget.spec?.selector?).ok();
+        let selector = selector.map(|selector| selector.to_string());
+        let Some(selector) = selector.filter(|selector| selector.len() <= MAX_SELECTOR) else {
+            print_to_stderr(format!(
+                "warning: ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid or longer than {MAX_SELECTOR} bytes"
+            ));
+            return None;
+        };
+        Some(Self {
+            namespace,
+            name,
+            selector,
+            allowed_evictions: budget.status.map_or(0, |status| status.disruptions_allowed),
+        })
+    }
+}
+
 /// Returns the pods of a budget that drains evict.
 async fn pods_of(
     client: &Client,
-    budget: &PodDisruptionBudget,
+    budget: &ListedBudget,
     evictions: &BTreeMap<&str, DrainRequest>,
     prefix: &str,
 ) -> Result<Vec<ProtectedPod>> {
     let mut pods = Vec::new();
-    let spec = budget.spec.as_ref();
-    // A budget without a selector selects no pod.
-    let Some(selector) = spec.and_then(|spec| spec.selector.clone()) else {
-        return Ok(pods);
-    };
-    let namespace = budget.metadata.namespace.as_deref().unwrap_or_default();
-    let name = budget.metadata.name.as_deref().unwrap_or_default();
-    let selector = Selector::try_from(selector)
-        .with_context(|| format!("{namespace}/{name} has an invalid selector"))?;
-    let status = budget.status.as_ref();
-    let allowed_evictions = status.map_or(0, |status| status.disruptions_allowed);
-    let path = format!("/api/v1/namespaces/{namespace}/pods");
-    let selected = Collection::new(path).selected_by(selector.to_string());
-    for_each(client, &selected, |item: Value| {
-        let node = item["spec"]["nodeName"].as_str().unwrap_or_default();
-        let Some((node, request)) = evictions.get_key_value(node) else {
-            return;
-        };
-        let Ok(pod) = serde_json::from_value::<DrainedPod>(item) else {
-            return;
-        };
-        if is_to_evict(pod.view(pod.daemon_set.is_some()), *request, prefix) {
+    let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
+    let add = |pod: DrainedPod| {
+        let request = evictions.get(&*pod.node);
+        if request.is_some_and(|request| {
+            is_to_evict(pod.view(pod.daemon_set.is_some()), *request, prefix)
+        }) {
             pods.push(ProtectedPod {
-                node: (*node).to_owned(),
+                node: pod.node.into(),
                 namespace: pod.namespace.into(),
                 name: pod.name.into(),
-                budget: name.to_owned(),
-                allowed_evictions,
+                budget: budget.name.clone(),
+                allowed_evictions: budget.allowed_evictions,
             });
         }
-    })
-    .await?;
+    };
+    for_each(client, &all.selected_by(budget.selector.clone()), add).await?;
     Ok(pods)
 }

@@ -135,7 +135,13 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         "spec": {"selector": {"matchLabels": {"app": "db"}}},
         "status": {"disruptionsAllowed": 0, "currentHealthy": 1, "desiredHealthy": 1, "expectedPods": 1},
     });
-    api.put("/apis/policy/v1/poddisruptionbudgets", budget);
+    let mut large = budget.clone();
+    large["metadata"]["name"] = "large".into();
+    let many = json!([{"key": "a", "operator": "NotIn", "values": (0..20_000).map(|it| it.to_string()).collect::<Vec<_>>()}]);
+    large["spec"]["selector"]["matchExpressions"] = many;
+    for budget in [budget, large] {
+        api.put("/apis/policy/v1/poddisruptionbudgets", budget);
+    }
     let vf = json!({"openshift.io/fast_nics": "1"});
     for (name, node, requests) in [
         ("uses-a-vf", "drained", &vf),

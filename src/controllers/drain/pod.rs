@@ -15,6 +15,7 @@ use crate::{drain::pods::PodView, names::check_dns_subdomain};
 pub(crate) struct DrainedPod {
     pub(crate) namespace: Box<str>,
     pub(crate) name: Box<str>,
+    pub(crate) node: Box<str>,
     /// The name of the DaemonSet that controls the pod, as the creator of the pod says. The DaemonSet may not exist.
     pub(crate) daemon_set: Option<Box<str>>,
     pub(crate) deletion: PodDeletion,
@@ -59,6 +60,7 @@ struct PodMetadataFields {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct PodSpecFields {
+    node_name: Option<Box<str>>,
     containers: Vec<ContainerFields>,
     init_containers: Option<Vec<ContainerFields>>,
 }
@@ -107,6 +109,7 @@ impl From<PodFields> for DrainedPod {
         Self {
             namespace: metadata.namespace.unwrap_or_default().into(),
             name: metadata.name.unwrap_or_default().into(),
+            node: spec.node_name.unwrap_or_default(),
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
             is_mirror: metadata

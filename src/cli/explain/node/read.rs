@@ -9,7 +9,7 @@ use crate::{
     api::SriovNetworkNodePolicy,
     cli::{
         config_daemon::{log::DaemonLog, progress::DaemonProgress},
-        explain::reader::FactReader,
+        explain::{events::read_events, reader::FactReader},
         held_nodes,
         readable::Readable,
     },
@@ -32,7 +32,7 @@ impl NodeFacts {
             reader.get_own(DEVICE_PLUGIN_CONFIG.name),
             reader.list(pods.clone().with_field("spec.nodeName", name)),
             reader.list(pods.with_field("spec.nodeName", "").selected_by(daemons)),
-            reader.list(cluster.collection::<Event>().with_fields(about)),
+            read_events(reader, cluster.collection::<Event>().with_fields(about)),
             held_nodes::read(cluster),
         );
         if let Readable::Read(None) = node {

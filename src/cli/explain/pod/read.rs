@@ -15,6 +15,7 @@ use crate::{
         check::operator_settings,
         explain::{
             devices::{DeviceCounts, requested_devices},
+            events::read_events,
             reader::FactReader,
         },
         readable::Readable,
@@ -45,7 +46,7 @@ impl PodFacts {
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
         let events = Collection::of::<Event>(Some(namespace)).with_field("involvedObject.uid", uid);
         let (events, config, injector, policies, networks, nodes) = tokio::join!(
-            reader.list(events),
+            read_events(reader, events),
             reader.get_own(DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, injector.name()),
             reader.list(reader.cluster.collection::<SriovNetworkNodePolicy>()),
