@@ -46,7 +46,7 @@ pub(crate) async fn find(
     let all = Collection::of::<PodDisruptionBudget>(None).in_small_pages();
     let mut budgets = Vec::new();
     for_each(client, &all, |budget| {
-        budgets.extend(ListedBudget::new(budget))
+        budgets.extend(ListedBudget::new(budget));
     })
     .await?;
     for budgets in budgets.chunks(CONCURRENT) {
