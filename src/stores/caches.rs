@@ -127,7 +127,8 @@ impl Caches {
     pub fn nads(&self) -> Cache<StoredNad> {
         let resource_keys = Arc::clone(&self.resource_keys);
         let decode = move |text: &str| StoredNad::decode(text, &resource_keys);
-        self.reflectors.cache_with(stored_nad::collection(), decode)
+        self.reflectors
+            .cache_with(stored_nad::nad_collection(), decode)
     }
 
     /// The `ConfigMap` `nri-control-switches`.

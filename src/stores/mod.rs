@@ -45,6 +45,7 @@ pub use policies::{StoredPolicy, SupportedNics};
 pub use pools::StoredPool;
 pub(crate) use stored_nad::NadOwner;
 pub use stored_nad::StoredNad;
+pub(crate) use stored_nad::nad_collection;
 
 /// Returns the node selector of a `DaemonSet`.
 pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>> {

@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use super::{
     caches::Caches,
     index::SharedIndex,
-    stored_nad::{StoredNad, collection},
+    stored_nad::{StoredNad, nad_collection},
 };
 use crate::{
     inject::Nads,
@@ -72,7 +72,7 @@ async fn list(
     watched: &SharedIndex<Nads>,
 ) -> ListedNads {
     let mut unwatched = Nads::default();
-    let metadata = collection().metadata_only();
+    let metadata = nad_collection().metadata_only();
     let listed = metadata.list(client, |objects: Vec<RawObject>| {
         let watched = watched.snapshot();
         for RawObject { key, text, .. } in objects {

@@ -27,7 +27,7 @@ use crate::{
 const MAX_TEXT_BYTES: usize = 1024;
 
 /// The NADs of all namespaces. Tenants can create them, with more than a megabyte each.
-pub(super) fn collection() -> Collection {
+pub(crate) fn nad_collection() -> Collection {
     Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions").in_small_pages()
 }
 

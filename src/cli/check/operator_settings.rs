@@ -126,17 +126,17 @@ async fn platform(cluster: &ConnectedCluster) -> Result<&'static str> {
 /// Returns the Deployment of this operator, or else that of the upstream operator.
 fn find_operator(mut deployments: Vec<Deployment>) -> Option<Deployment> {
     deployments.retain(|deployment| operator_container(deployment).is_some());
-    let is_own = |deployment: &Deployment| {
-        let template = deployment.spec.as_ref().map(|spec| &spec.template);
-        let labels = template.and_then(|template| template.metadata.as_ref()?.labels.as_ref());
-        labels.is_some_and(|labels| {
-            labels
-                .get(OPERATOR_LABEL)
-                .is_some_and(|it| it == OPERATOR_NAME)
-        })
-    };
-    let own = deployments.iter().position(is_own).unwrap_or_default();
+    let own = deployments.iter().position(is_operator).unwrap_or_default();
     (own < deployments.len()).then(|| deployments.swap_remove(own))
+}
+
+/// Returns true for a Deployment of this operator, and false for one of the upstream operator.
+pub(crate) fn is_operator(deployment: &Deployment) -> bool {
+    let template = deployment.spec.as_ref().map(|spec| &spec.template);
+    let metadata = template.and_then(|template| template.metadata.as_ref());
+    let labels = metadata.and_then(|metadata| metadata.labels.as_ref());
+    let name = labels.and_then(|labels| labels.get(OPERATOR_LABEL));
+    name.is_some_and(|name| name == OPERATOR_NAME)
 }
 
 fn operator_container(deployment: &Deployment) -> Option<&Container> {

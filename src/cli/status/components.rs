@@ -12,8 +12,7 @@ use serde::Serialize;
 
 use super::gather::StatusObjects;
 use crate::{
-    api::{OPERATOR_LABEL, OPERATOR_NAME},
-    cli::readable::Readable,
+    cli::{check::operator_settings::is_operator, readable::Readable},
     k8s::pod::{has_labels, is_ready, why_not_running},
     render::Component,
     stores::{has_no_node, node_selector},
@@ -97,14 +96,6 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<ComponentStatus> {
         }
     });
     std::iter::once(operator).chain(components).collect()
-}
-
-fn is_operator(deployment: &Deployment) -> bool {
-    let template = deployment.spec.as_ref().map(|spec| &spec.template);
-    let metadata = template.and_then(|template| template.metadata.as_ref());
-    let labels = metadata.and_then(|metadata| metadata.labels.as_ref());
-    let name = labels.and_then(|labels| labels.get(OPERATOR_LABEL));
-    name.is_some_and(|name| name == OPERATOR_NAME)
 }
 
 fn deployment(live: &Deployment, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {

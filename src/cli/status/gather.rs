@@ -34,6 +34,7 @@ use crate::{
     network_definition::NetworkKind,
     render::CONFIG_DAEMON,
     settings::SecretNames,
+    stores::nad_collection,
 };
 
 /// The most config daemons whose log is read.
@@ -88,8 +89,7 @@ pub(crate) async fn gather(
         let all = Collection::new(path).in_small_pages();
         (kind, list(client, &all).await.into())
     });
-    let nads = Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions");
-    let nads = nads.metadata_only().in_small_pages();
+    let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
     let (
