@@ -915,7 +915,7 @@ spec:
             - name: OPERATOR_WEBHOOK_NETWORK_POLICY_PORT
               value: "6443"
             - name: OVS_CNI_IMAGE
-              value: "ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin:v0.39.0"
+              value: "ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin:v0.39.0@sha256:435f374b434b3bc70a5cfaba0011fdcf5f433d96b98b06d29306cbd8db3a8c21"
             - name: POD_NAME
               valueFrom:
                 fieldRef:

@@ -201,7 +201,7 @@ images:
   # -- The InfiniBand SR-IOV CNI plugin.
   ibSriovCni: ghcr.io/k8snetworkplumbingwg/ib-sriov-cni:v1.3.0
   # -- The OVS CNI plugin. Empty: it is not installed.
-  ovsCni: ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin:v0.39.0
+  ovsCni: ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin:v0.39.0@sha256:435f374b434b3bc70a5cfaba0011fdcf5f433d96b98b06d29306cbd8db3a8c21
   # -- The RDMA CNI plugin. Empty: it is not installed.
   rdmaCni: ghcr.io/k8snetworkplumbingwg/rdma-cni:v1.6.0
   # -- The device plugin.
