@@ -124,13 +124,7 @@ impl Evictions {
         exceeded: Option<TimeoutAction>,
     ) -> EvictionProgress {
         if !self.pods.health().is_filled() {
-            return match self.pods.health().error() {
-                None => EvictionProgress::Listing,
-                Some(error) => EvictionProgress::Waiting {
-                    reason: Some(error.to_string()),
-                    again: RETRY_PAUSE,
-                },
-            };
+            return self.progress_of_list();
         }
         let (mut pods, mut unclear) = (Vec::new(), Vec::new());
         for pod in self.pods.list() {
@@ -168,6 +162,20 @@ impl Evictions {
             self.evict(calls, &pods, deletes).await;
         }
         self.progress(&pods, exceeded.is_some())
+    }
+
+    /// Returns the progress before the first list has ended. A slow list counts like a pod that does not stop, because a user can cause
+    /// it with many large pods.
+    fn progress_of_list(&self) -> EvictionProgress {
+        let reason = match self.pods.health().error() {
+            Some(error) => error.to_string(),
+            None if self.started.elapsed() < SLOW => return EvictionProgress::Listing,
+            None => "the API server is still listing the pods of the node".to_owned(),
+        };
+        EvictionProgress::Waiting {
+            reason: Some(reason),
+            again: RETRY_PAUSE,
+        }
     }
 
     async fn evict(&mut self, calls: &PodCalls, pods: &[Arc<Cached<DrainedPod>>], deletes: bool) {
@@ -359,6 +367,30 @@ mod tests {
             panic!("the drain reports no reason");
         };
         assert!(reason.unwrap().starts_with("failed to list pods"));
+    }
+
+    /// The time limit of a drain applies only to [`EvictionProgress::Waiting`].
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_list_of_the_pods_is_reported() {
+        let api = FakeApi::default();
+        for index in 0..1000 {
+            let metadata = json!({"name": format!("p{index}"), "namespace": "ns"});
+            api.put(
+                "/api/v1/pods",
+                json!({"metadata": metadata, "spec": {"containers": []}}),
+            );
+        }
+        api.set_delay(Duration::from_secs(15));
+        let (calls, mut evictions) = started(&api).await;
+        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
+        assert_eq!(progress.await, EvictionProgress::Listing);
+        sleep(SLOW).await;
+        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
+        let expected = EvictionProgress::Waiting {
+            reason: Some("the API server is still listing the pods of the node".to_owned()),
+            again: RETRY_PAUSE,
+        };
+        assert_eq!(progress.await, expected);
     }
 
     #[tokio::test(start_paused = true)]
