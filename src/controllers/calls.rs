@@ -14,7 +14,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
     k8s::{
         apply::{FinalizerChange, Finalizers, Kind, patch_params},
-        call::{CallError, CallSlots, call, found},
+        call::{CallError, CallSlots, call, found, patch_as_text},
     },
     network_definition::NetworkRef,
 };
@@ -74,7 +74,7 @@ impl<'a> ResourceRef<'a> {
         }
     }
 
-    /// Applies the status. Returns the object, or `None` if it is deleted.
+    /// Applies the status. Returns the JSON text of the object, or `None` if it is deleted.
     ///
     /// Each controller needs its own `manager`, because an apply removes the other conditions of the same field manager.
     pub(crate) async fn write_status(
@@ -82,11 +82,12 @@ impl<'a> ResourceRef<'a> {
         client: &Client,
         manager: &str,
         status: &Value,
-    ) -> Result<Option<DynamicObject>, CallError> {
+    ) -> Result<Option<String>, CallError> {
         let patch = Patch::Apply(self.status_body(status));
         let params = PatchParams::apply(manager).force();
         let api = self.kind.api(client, self.namespace);
-        let written = api.patch_status(self.name, &params, &patch);
+        let name = format!("{}/status", self.name);
+        let written = patch_as_text(&api, &name, &params, &patch);
         unless_outdated(call("write the status of", self, written).await)
     }
 
@@ -126,20 +127,20 @@ impl<'a> ResourceRef<'a> {
         })
     }
 
-    /// Adds or removes a finalizer. Returns the object, unless it needs no change or is deleted.
+    /// Adds or removes a finalizer. Returns the JSON text of the object, unless it needs no change or is deleted.
     pub(crate) async fn change_finalizer(
         self,
         client: &Client,
         current: Finalizers<'_>,
         change: FinalizerChange,
         finalizer: &str,
-    ) -> Result<Option<DynamicObject>, CallError> {
+    ) -> Result<Option<String>, CallError> {
         let Some(patch) = current.patch(change, finalizer) else {
             return Ok(None);
         };
         let api = self.kind.api(client, self.namespace);
         let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
-        let patched = api.patch(self.name, &params, &patch);
+        let patched = patch_as_text(&api, self.name, &params, &patch);
         found(call("change the finalizers of", self, patched).await)
     }
 }

@@ -16,10 +16,10 @@ use std::{
 
 use kube::{
     Api, Resource, ResourceExt,
-    api::{DeleteParams, Preconditions},
-    core::Status,
+    api::{DeleteParams, Patch, PatchParams, Preconditions},
+    core::{Request, Status},
 };
-use serde::de::DeserializeOwned;
+use serde::{Serialize, de::DeserializeOwned};
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::text::{error_chain, one_line};
@@ -262,6 +262,20 @@ where
         Some(object) if !object.finalizers().is_empty() => Deletion::Delayed,
         _ => Deletion::Finished,
     })
+}
+
+/// Returns the request that patches an object. The answer is the JSON text of the object, for `Cache::record_written_text`.
+///
+/// Use this for objects that nodes or untrusted users write, because a decoded object can need a hundred times the memory of its text.
+pub async fn patch_as_text<K: Resource + Clone>(
+    api: &Api<K>,
+    name: &str,
+    params: &PatchParams,
+    patch: &Patch<impl Serialize>,
+) -> Result<String, kube::Error> {
+    let request = Request::new(api.resource_url()).patch(name, params, patch);
+    let request = request.map_err(kube::Error::BuildRequest)?;
+    api.clone().into_client().request_text(request).await
 }
 
 /// A `test` of a JSON patch failed.

@@ -51,7 +51,7 @@ impl ConfigController {
                 finalizer::change(&self.context.client, config, FinalizerChange::Add).await?
             {
                 // This triggers another reconcile.
-                self.caches.config.record_write(&config);
+                self.caches.config.record_written_text(&config);
             }
             return Ok(report);
         }

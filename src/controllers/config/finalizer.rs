@@ -1,6 +1,6 @@
 //! Adds and removes the operator's finalizer of the config.
 
-use kube::{Client, ResourceExt, api::DynamicObject};
+use kube::{Client, ResourceExt};
 
 use crate::{
     api::{OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
@@ -17,12 +17,12 @@ pub(crate) fn is_present(config: &SriovOperatorConfig) -> bool {
     finalizers.any(|finalizer| finalizer == OPERATOR_CONFIG_FINALIZER)
 }
 
-/// Adds or removes the operator's finalizer, and returns the changed config. Fails as outdated if the config has changed.
+/// Adds or removes the operator's finalizer, and returns the JSON text of the changed config. Fails as outdated if the config has changed.
 pub(crate) async fn change(
     client: &Client,
     config: &SriovOperatorConfig,
     change: FinalizerChange,
-) -> Result<Option<DynamicObject>, CallError> {
+) -> Result<Option<String>, CallError> {
     let current = Finalizers::of(&config.metadata);
     ResourceRef::of_config(config)
         .change_finalizer(client, current, change, OPERATOR_CONFIG_FINALIZER)

@@ -120,7 +120,7 @@ impl ConfigStatusWriter {
         );
         if let Some(stored) = written.await? {
             self.events.record_ready(config, before, &conditions);
-            self.caches.config.record_write(&stored);
+            self.caches.config.record_written_text(&stored);
         }
         Ok(())
     }

@@ -27,7 +27,7 @@ use crate::{
     },
     k8s::{
         apply::{Kind, patch_params},
-        call::CallSlots,
+        call::{CallSlots, patch_as_text},
     },
     stores::{CORDONED_BY_OPERATOR, Cached, MachinePool, NodeStateSummary, NodeSummary},
     time::annotation_text,
@@ -110,10 +110,10 @@ impl DrainWriter {
             if let Ok(uri) = format!("{}&timeout={seconds}s", request.uri()).parse() {
                 *request.uri_mut() = uri;
             }
-            self.client.request::<DynamicObject>(request).await
+            self.client.request_text(request).await
         };
         let written = self.slots.call("write", self.state(name), written).await?;
-        self.caches.states.record_write(&written);
+        self.caches.states.record_written_text(&written);
         Ok(())
     }
 
@@ -199,7 +199,7 @@ impl DrainWriter {
         let written =
             ResourceRef::of_config(config).write_status(&self.client, CONDITION_MANAGER, &status);
         if let Some(written) = written.await? {
-            self.caches.config.record_write(&written);
+            self.caches.config.record_written_text(&written);
         }
         Ok(())
     }
@@ -238,7 +238,7 @@ impl DrainWriter {
         let written = self.patch(verb, &api, format!("MachineConfigPool {name}"), name, body);
         let written = written.await?;
         if let Some(openshift) = &self.caches.openshift {
-            openshift.machine_pools.record_write(&written);
+            openshift.machine_pools.record_written_text(&written);
         }
         Ok(())
     }
@@ -256,7 +256,7 @@ impl DrainWriter {
         }
         let api = Kind::NODE.api(&self.client, "");
         let written = self.patch("write", &api, format!("Node {name}"), name, body);
-        self.caches.nodes.record_write(&written.await?);
+        self.caches.nodes.record_written_text(&written.await?);
         Ok(())
     }
 
@@ -269,7 +269,7 @@ impl DrainWriter {
         let api = NODE_STATE.api(&self.client, &self.namespace);
         let body = versioned_annotation_patch(state, &annotations);
         let written = self.patch("write", &api, self.state(name), name, body);
-        self.caches.states.record_write(&written.await?);
+        self.caches.states.record_written_text(&written.await?);
         Ok(())
     }
 
@@ -280,9 +280,9 @@ impl DrainWriter {
         object: String,
         name: &str,
         body: Value,
-    ) -> Result<DynamicObject, Error> {
+    ) -> Result<String, Error> {
         let (params, patch) = (patch_params(), Patch::Merge(body));
-        let written = api.patch(name, &params, &patch);
+        let written = patch_as_text(api, name, &params, &patch);
         self.slots.call(verb, object, written).await
     }
 

@@ -17,7 +17,6 @@ mod writer;
 use std::mem;
 
 use jiff::Timestamp;
-use kube::api::DynamicObject;
 use tracing::info;
 
 use self::{
@@ -325,9 +324,11 @@ impl NetworkController {
         self.events.publish(&about, reason, note);
     }
 
-    fn record_network(&self, network: &NetworkRef, answer: Option<DynamicObject>) {
+    fn record_network(&self, network: &NetworkRef, answer: Option<String>) {
         if let Some(answer) = answer {
-            self.caches.networks(network.kind).record_write(&answer);
+            self.caches
+                .networks(network.kind)
+                .record_written_text(&answer);
         }
     }
 }

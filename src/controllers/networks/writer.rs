@@ -19,7 +19,7 @@ use crate::{
             patch_params, post_params,
         },
         cache::Cached,
-        call::{Deletion, call, delete, found, with_uid},
+        call::{Deletion, call, delete, found, patch_as_text, with_uid},
     },
     network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkRef, WantedNad},
     stores::StoredNad,
@@ -108,7 +108,7 @@ impl NetworkWriter {
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
         change: FinalizerChange,
-    ) -> Result<Option<DynamicObject>, Error> {
+    ) -> Result<Option<String>, Error> {
         let current = Finalizers {
             uid: &object.uid,
             version: &object.version.to_string(),
@@ -125,19 +125,13 @@ impl NetworkWriter {
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
         namespace: Option<&str>,
-    ) -> Result<Option<DynamicObject>, Error> {
+    ) -> Result<Option<String>, Error> {
         let patch = Patch::Merge(json!({
             "metadata": {"uid": object.uid, "annotations": {LAST_NAMESPACE_ANNOTATION: namespace}},
         }));
         let (api, params) = (self.networks(network), patch_params());
-        found(
-            call(
-                "annotate",
-                network,
-                api.patch(&network.name, &params, &patch),
-            )
-            .await,
-        )
+        let annotated = patch_as_text(&api, &network.name, &params, &patch);
+        found(call("annotate", network, annotated).await)
     }
 
     /// Writes the condition `Ready`.
@@ -146,7 +140,7 @@ impl NetworkWriter {
         network: &NetworkRef,
         object: &Cached<StoredNetwork>,
         ready: &Condition,
-    ) -> Result<Option<DynamicObject>, Error> {
+    ) -> Result<Option<String>, Error> {
         ResourceRef::of_network(network, &object.uid)
             .write_status(&self.client, FIELD_MANAGER, &json!({"conditions": [ready]}))
             .await
@@ -163,4 +157,33 @@ impl NetworkWriter {
 
 fn described(namespace: &str, name: &str) -> String {
     format!("NetworkAttachmentDefinition {namespace}/{name}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{k8s::fake_api::FakeApi, network_definition::NetworkKind};
+
+    /// The spec is too deep for `serde_json`, so the write fails if the writer decodes it.
+    #[tokio::test(start_paused = true)]
+    async fn the_spec_in_the_answer_to_a_write_is_not_decoded() {
+        let network = NetworkRef {
+            kind: NetworkKind::Ovs,
+            namespace: "a".into(),
+            name: "net".into(),
+        };
+        let spec = (0..200).fold(json!(0), |inner, _| json!([inner]));
+        let object = json!({"metadata": {"name": "net", "uid": "u"}, "spec": spec});
+        let stored = Cached {
+            uid: "u".into(),
+            version: 1,
+            body: StoredNetwork::decode(&object.to_string()).unwrap(),
+        };
+        let api = FakeApi::default();
+        api.put(&network_kind(&network).path("a"), object);
+        let writer = NetworkWriter::new(api.client());
+        let answer = writer.set_last_namespace(&network, &stored, Some("b"));
+        let written = StoredNetwork::decode(&answer.await.unwrap().unwrap()).unwrap();
+        assert_eq!(written.last_namespace(), Some("b"));
+    }
 }

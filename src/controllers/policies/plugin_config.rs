@@ -9,7 +9,7 @@
 use std::{sync::Arc, time::Duration};
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::{Api, Client, ResourceExt, api::Patch, core::Request};
+use kube::{Api, Client, ResourceExt, api::Patch};
 use parking_lot::Mutex;
 use tokio::{
     sync::oneshot,
@@ -25,7 +25,7 @@ use crate::{
     controllers::{Error, calls::undecodable},
     k8s::{
         apply::{LiveObject, patch_params, post_params},
-        call::{CallSlots, with_uid},
+        call::{CallSlots, patch_as_text, with_uid},
     },
     render::DEVICE_PLUGIN_CONFIG,
     stores::{Cache, Cached},
@@ -182,12 +182,7 @@ impl PluginConfig {
             let patch = change.merge_patch(map, owner);
             let (params, patch) = (patch_params(), Patch::Merge(&patch));
             // The answer is large in a large cluster, so only the cache decodes it.
-            let written = async {
-                let request = Request::new(self.api.resource_url()).patch(NAME, &params, &patch);
-                let request = request.map_err(kube::Error::BuildRequest)?;
-                let client = self.api.clone().into_client();
-                client.request_text(request).await
-            };
+            let written = patch_as_text(&self.api, NAME, &params, &patch);
             self.cache
                 .record_written_text(&self.slots.call("write", OBJECT, written).await?);
         } else {
@@ -214,7 +209,7 @@ mod tests {
     };
 
     use futures::future::join_all;
-    use http::{Request as Asked, Response};
+    use http::{Request, Response};
     use kube::client::Body;
     use serde_json::json;
     use tokio::time::sleep;
@@ -228,7 +223,7 @@ mod tests {
         let writes: Arc<AtomicU64> = Arc::default();
         let api = service_fn({
             let writes = Arc::clone(&writes);
-            move |_: Asked<Body>| {
+            move |_: Request<Body>| {
                 let version = writes.fetch_add(1, Ordering::Relaxed).to_string();
                 let metadata = json!({"name": NAME, "namespace": "ns", "uid": "u", "resourceVersion": version});
                 let map = json!({ "metadata": metadata });

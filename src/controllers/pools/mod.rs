@@ -315,7 +315,7 @@ impl PoolController {
             return Ok(());
         };
         if let Some(pool) = self.writer.change_finalizer(name, pool, change).await? {
-            self.pools.record_write(&pool);
+            self.pools.record_written_text(&pool);
         }
         Ok(())
     }

@@ -63,13 +63,13 @@ impl PoolWriter {
         call("delete", described(name), delete(&api, name, &params)).await
     }
 
-    /// Adds or removes the finalizer of a pool. Returns the pool, unless there is nothing to do or it does not exist.
+    /// Adds or removes the finalizer of a pool. Returns its JSON text, unless there is nothing to do or it does not exist.
     pub(crate) async fn change_finalizer(
         &self,
         name: &str,
         pool: &Cached<StoredPool>,
         change: FinalizerChange,
-    ) -> Result<Option<DynamicObject>, Error> {
+    ) -> Result<Option<String>, Error> {
         let current = Finalizers {
             uid: &pool.uid,
             version: &pool.version.to_string(),
