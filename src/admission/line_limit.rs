@@ -1,16 +1,19 @@
-//! Limits the log lines about requests, so that a flood of requests does not fill the disk of the node.
+//! Limits the log lines about requests, so that a flood of requests does not replace the other lines of the log.
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tracing::warn;
+use tracing::{Level, enabled, warn};
 
-/// The most log lines about requests in a second. Everybody who reaches the port can send requests.
-const LINES_PER_SECOND: u32 = 200;
+/// The most log lines about requests in a minute. Everybody who reaches the port can send requests, and a kubelet keeps only 50 MiB of
+/// a log.
+const LINES_PER_MINUTE: u32 = 600;
+/// The same limit for the level debug, at which each request has a line.
+const DEBUG_LINES_PER_MINUTE: u32 = 12_000;
 
-/// Counts the lines of the current second.
+/// Counts the lines of the current minute.
 pub(crate) struct LineLimit {
     started: Instant,
-    /// A second since the start, and the number of its lines.
+    /// A minute since the start, and the number of its lines.
     current: Mutex<(u64, u32)>,
 }
 
@@ -24,18 +27,26 @@ impl LineLimit {
 
     /// Returns true if the log can have another line now.
     pub(crate) fn can_log(&self) -> bool {
-        let now = self.started.elapsed().as_secs();
+        self.can_log_within(if enabled!(Level::DEBUG) {
+            DEBUG_LINES_PER_MINUTE
+        } else {
+            LINES_PER_MINUTE
+        })
+    }
+
+    fn can_log_within(&self, limit: u32) -> bool {
+        let now = self.started.elapsed().as_secs() / 60;
         let count = {
             let mut current = self.current.lock();
-            let (second, count) = *current;
-            let count = if second == now { count } else { 0 };
+            let (minute, count) = *current;
+            let count = if minute == now { count } else { 0 };
             *current = (now, count.saturating_add(1));
             count
         };
-        if count == LINES_PER_SECOND {
-            warn!("too many requests, omitting log lines for the rest of this second");
+        if count == limit {
+            warn!("too many requests, omitting log lines about them for up to a minute");
         }
-        count < LINES_PER_SECOND
+        count < limit
     }
 }
 
@@ -48,9 +59,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_number_of_log_lines_is_limited() {
         let limit = LineLimit::new();
-        let lines = || (0..1000).filter(|_| limit.can_log()).count();
-        assert_eq!((lines(), lines()), (200, 0));
+        let lines = || (0..1000).filter(|_| limit.can_log_within(600)).count();
+        assert_eq!((lines(), lines()), (600, 0));
+        tokio::time::advance(Duration::from_secs(59)).await;
+        assert_eq!(lines(), 0);
         tokio::time::advance(Duration::from_secs(1)).await;
-        assert_eq!(lines(), 200);
+        assert_eq!(lines(), 600);
     }
 }

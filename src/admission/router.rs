@@ -48,7 +48,7 @@ use crate::{
 };
 
 /// The longest reason of a denial in the log, in bytes. The response contains the whole reason.
-const MAX_LOGGED_REASON: usize = 4096;
+const MAX_LOGGED_REASON: usize = 1024;
 
 /// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
 const LARGE_REVIEW: usize = 256 * 1024;
