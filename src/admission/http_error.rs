@@ -32,6 +32,10 @@ pub(super) enum HttpError {
     SlowBody,
     #[error("too many reviews at the same time; try again in a second")]
     Overloaded,
+    /// Like [`Self::Overloaded`], but the API server does not repeat the call. A user can choose the size of a pod, and could otherwise
+    /// make each worker of a controller wait for 10 seconds.
+    #[error("too many large reviews or responses at the same time")]
+    TooManyLarge,
     #[error("{0}")]
     Unavailable(String),
     #[error("the server is shutting down; try again with another replica")]
@@ -55,7 +59,9 @@ impl HttpError {
                 (StatusCode::BAD_REQUEST, "BadRequest")
             }
             Self::SlowBody => (StatusCode::REQUEST_TIMEOUT, "Timeout"),
-            Self::Overloaded => (StatusCode::TOO_MANY_REQUESTS, "TooManyRequests"),
+            Self::Overloaded | Self::TooManyLarge => {
+                (StatusCode::TOO_MANY_REQUESTS, "TooManyRequests")
+            }
             Self::Unavailable(_) | Self::Stopping => {
                 (StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable")
             }

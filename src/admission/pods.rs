@@ -1,6 +1,6 @@
 //! The webhook for pods. It passes the pod and the known networks to [`inject`].
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use futures::{FutureExt, future::BoxFuture};
 use tracing::{Instrument, debug_span};
@@ -13,10 +13,18 @@ use super::{
 use crate::{
     field_error::{FieldError, join_errors},
     inject::{self, Injection, KnownNads, Nads, PodReview},
+    json_scan::member,
     render::INJECTOR_PATH,
     settings::FailurePolicy,
     stores::PodStores,
+    text::limit_warnings,
 };
+
+/// The time for which a review waits for a list of the networks.
+const LIST_WAIT: Duration = Duration::from_secs(7);
+/// The same time for a pod with an owner. A controller has a few workers for all namespaces, and each of them waits for its review.
+/// So a user could stop the controller with pods that name a missing network. After a denial, the controller tries again later.
+const LIST_WAIT_WITH_OWNER: Duration = Duration::from_millis(500);
 
 /// Injects network resources into new pods.
 pub struct PodWebhook {
@@ -43,12 +51,35 @@ impl PodWebhook {
         // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
         let mut injection = self.inject_with(request, None)?;
         if injection == Injection::UnknownNetwork {
-            let listed = self.stores.list_unwatched();
-            let listed = listed.instrument(debug_span!("list networks")).await;
-            let listed = listed.map_err(|error| DecisionError::Unavailable(error.to_string()))?;
-            injection = self.inject_with(request, Some(&listed))?;
+            injection = self.inject_after_list(request).await?;
         }
         Decision::from_injection(injection)
+    }
+
+    /// Decides with a new list of the networks. Without a list, the watch alone decides. The answer is always final, because the API
+    /// server would repeat a failed call for 10 seconds, and then apply the failure policy.
+    async fn inject_after_list(
+        &self,
+        request: &AdmissionRequest<'_>,
+    ) -> Result<Injection, DecisionError> {
+        let metadata = request.object.and_then(|pod| pod.metadata);
+        let limit = match metadata.and_then(|metadata| member(metadata, "ownerReferences")) {
+            Some(_) => LIST_WAIT_WITH_OWNER,
+            None => LIST_WAIT,
+        };
+        let listed = self.stores.list_unwatched(limit);
+        let error = match listed.instrument(debug_span!("list networks")).await {
+            Ok(listed) => return self.inject_with(request, Some(&listed)),
+            Err(error) => error,
+        };
+        let mut injection = self.inject_with(request, Some(&Nads::default()))?;
+        if let Injection::Denied { warnings, .. } = &mut injection
+            && !self.stores.is_watching()
+        {
+            let warning = format!("the injector may not know new networks: {error}");
+            warnings.extend(limit_warnings(vec![warning]));
+        }
+        Ok(injection)
     }
 
     /// Decides with the networks that the watch has shown, and with the `listed` ones.

@@ -10,14 +10,14 @@ use std::{
 
 use axum::{
     Router,
-    body::Body,
+    body::{Body, Bytes},
     extract::State,
     response::{IntoResponse, Response},
     routing::any,
 };
 use futures::FutureExt;
 use http::{
-    HeaderValue, Method,
+    HeaderValue, Method, StatusCode,
     header::{CONTENT_TYPE, TRANSFER_ENCODING},
     request::Parts,
 };
@@ -37,7 +37,7 @@ use super::{
     line_limit::LineLimit,
     metrics::WebhookMetrics,
     review::{self, AdmissionRequest, InvalidReview},
-    turns::ReviewTurns,
+    turns::{ReviewTurns, TurnError},
     webhook::AdmissionWebhook,
 };
 use crate::{
@@ -52,6 +52,12 @@ const MAX_LOGGED_REASON: usize = 1024;
 
 /// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
 const LARGE_REVIEW: usize = 256 * 1024;
+
+/// The time for which a large review waits for a turn. The controller that creates the pod waits too.
+const LARGE_REVIEW_WAIT: Duration = Duration::from_secs(1);
+
+/// The size of the largest review of a pod that the API server should repeat after an overload. See [`HttpError::TooManyLarge`].
+const MAX_REPEATED_REVIEW: u64 = 64 * 1024;
 
 /// The limits for all webhooks of a process together.
 #[derive(Clone, Copy, Debug)]
@@ -113,7 +119,7 @@ pub fn router(
         budget: BodyBudget::new(limits.body_bytes),
         responses: BodyBudget::new(limits.response_bytes),
         reviews: Semaphore::new(limits.reviews.min(Semaphore::MAX_PERMITS)),
-        large_reviews: ReviewTurns::default(),
+        large_reviews: ReviewTurns::new(LARGE_REVIEW_WAIT),
         expensive_reviews: ReviewTurns::default(),
         lines: LineLimit::new(),
         limits,
@@ -140,8 +146,7 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
     let started = Instant::now();
     let _in_flight = route.metrics.enter();
     let client = client(&request);
-    let answer = route.answer(request, client, started).await;
-    let response = match answer.and_then(|text| route.shared.responses.respond(client, text)) {
+    let response = match route.respond(request, client, started).await {
         Ok(bytes) => {
             let mut response = Response::new(Body::from(bytes));
             response
@@ -151,7 +156,8 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
         }
         Err(error) => {
             let code = error.code().as_u16();
-            let is_warning = error.code().is_server_error() || error == HttpError::Overloaded;
+            let is_warning =
+                error.code().is_server_error() || error.code() == StatusCode::TOO_MANY_REQUESTS;
             if (is_warning || enabled!(Level::DEBUG)) && route.shared.lines.can_log() {
                 if is_warning {
                     warn!(webhook, code, %error, "failed to answer a request");
@@ -169,6 +175,29 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
 }
 
 impl WebhookRoute {
+    /// Returns the body of the response.
+    async fn respond(
+        &self,
+        request: http::Request<Body>,
+        client: IpAddr,
+        started: Instant,
+    ) -> Result<Bytes, HttpError> {
+        let is_large = request.body().size_hint().lower() > MAX_REPEATED_REVIEW;
+        let without_retry = |error| match error {
+            HttpError::Overloaded if !self.webhook.is_expensive() => HttpError::TooManyLarge,
+            error => error,
+        };
+        match self.answer(request, client, started).await {
+            Ok(text) => self
+                .shared
+                .responses
+                .respond(client, text)
+                .map_err(without_retry),
+            Err(error) if is_large => Err(without_retry(error)),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Returns the JSON text of the response.
     async fn answer(
         &self,
@@ -212,8 +241,11 @@ impl WebhookRoute {
         };
         let (route, bytes, body) = (self.clone(), body.bytes.len(), Arc::clone(body));
         let answer = async move { route.answer_review(&body, started).await };
-        let answer = turns.run(client, bytes, answer).await;
-        answer.unwrap_or_else(|| Err(HttpError::Unavailable("the review panicked".to_owned())))
+        match turns.run(client, bytes, answer).await {
+            Ok(answer) => answer,
+            Err(TurnError::Late) => Err(HttpError::Overloaded),
+            Err(TurnError::Panicked) => Err(HttpError::Internal("the review panicked".to_owned())),
+        }
     }
 
     /// Decodes a review, and returns the JSON text of the response.

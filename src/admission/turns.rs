@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, oneshot},
     task::spawn_blocking,
+    time::timeout,
 };
 use tracing::instrument::WithSubscriber;
 
@@ -30,8 +31,20 @@ const MAX_CLIENTS: usize = 4096;
 const TIME_PER_BYTE: Duration = Duration::from_nanos(100);
 
 /// The turns of reviews. Clones share the turns.
-#[derive(Clone, Default)]
-pub(super) struct ReviewTurns(Arc<Mutex<WaitingReviews>>);
+#[derive(Clone)]
+pub(super) struct ReviewTurns {
+    reviews: Arc<Mutex<WaitingReviews>>,
+    /// The longest time for which a review waits for a turn.
+    wait: Duration,
+}
+
+/// The reason why a review has no result.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum TurnError {
+    /// The review has waited too long for a turn.
+    Late,
+    Panicked,
+}
 
 #[derive(Default)]
 struct WaitingReviews {
@@ -67,27 +80,46 @@ struct QueuedReview<'a> {
 #[derive(Default)]
 struct ReviewWaker(Notify);
 
+impl Default for ReviewTurns {
+    /// Returns turns for which a review waits until its deadline.
+    fn default() -> Self {
+        Self::new(Duration::MAX)
+    }
+}
+
 impl ReviewTurns {
-    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits. Returns `None` if it panics.
+    /// Returns turns for which a review waits for at most `wait`.
+    pub(super) fn new(wait: Duration) -> Self {
+        let reviews = Arc::default();
+        Self { reviews, wait }
+    }
+
+    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         client: IpAddr,
         bytes: usize,
         work: impl Future<Output = T> + Send + 'static,
-    ) -> Option<T> {
+    ) -> Result<T, TurnError> {
         let mut work = Box::pin(work.with_current_subscriber());
         let woken = Arc::new(ReviewWaker::default());
         loop {
             let waker = Waker::from(Arc::clone(&woken));
-            let (sender, receiver) = oneshot::channel();
+            let (sender, mut receiver) = oneshot::channel();
             let step = move || {
                 let polled = work.as_mut().poll(&mut Context::from_waker(&waker));
                 // Fails if the client has canceled the review meanwhile.
                 let _ = sender.send((work, polled));
             };
-            let _queued = self.enqueue(client, bytes, Box::new(step));
-            work = match receiver.await.ok()? {
-                (_, Poll::Ready(output)) => return Some(output),
+            let queued = self.enqueue(client, bytes, Box::new(step));
+            let stepped = match timeout(self.wait, &mut receiver).await {
+                Ok(stepped) => stepped,
+                Err(_) if queued.remove().is_some() => return Err(TurnError::Late),
+                // The turn has begun.
+                Err(_) => receiver.await,
+            };
+            work = match stepped.map_err(|_| TurnError::Panicked)? {
+                (_, Poll::Ready(output)) => return Ok(output),
                 (work, Poll::Pending) => work,
             };
             woken.0.notified().await;
@@ -97,7 +129,7 @@ impl ReviewTurns {
     /// Adds a step to the queue, and starts the thread if it does not run.
     fn enqueue(&self, client: IpAddr, bytes: usize, step: ReviewStep) -> QueuedReview<'_> {
         let (number, was_running) = {
-            let mut waiting = self.0.lock();
+            let mut waiting = self.reviews.lock();
             let number = waiting.add(client, bytes, step);
             (number, mem::replace(&mut waiting.is_running, true))
         };
@@ -115,12 +147,12 @@ impl ReviewTurns {
     /// Runs the steps until the queue is empty.
     fn run_steps(&self) {
         loop {
-            let next = self.0.lock().take();
+            let next = self.reviews.lock().take();
             let Some((client, step)) = next else { return };
             let started = Instant::now();
             // A panic drops the sender of the step, so that only its own review fails.
             let _ = catch_unwind(AssertUnwindSafe(step));
-            self.0.lock().client(client).used += started.elapsed();
+            self.reviews.lock().client(client).used += started.elapsed();
         }
     }
 }
@@ -171,11 +203,17 @@ impl WaitingReviews {
     }
 }
 
+impl QueuedReview<'_> {
+    /// Removes the review from the queue. Returns `None` if its turn has begun.
+    fn remove(&self) -> Option<ReviewStep> {
+        self.turns.reviews.lock().remove(self.client, self.number)
+    }
+}
+
 impl Drop for QueuedReview<'_> {
     fn drop(&mut self) {
-        let removed = self.turns.0.lock().remove(self.client, self.number);
         // Dropped without the lock, because this frees the body of the review.
-        drop(removed);
+        drop(self.remove());
     }
 }
 
@@ -227,19 +265,19 @@ mod tests {
         let work = || async { std::thread::sleep(Duration::from_millis(10)) };
         let mut reviews = [(); 3].map(|()| Box::pin(turns.run(client(1), 0, work())));
         // All reviews are in the queue before the first turn.
-        turns.0.lock().is_running = true;
+        turns.reviews.lock().is_running = true;
         for review in &mut reviews {
             assert!(review.now_or_never().is_none());
         }
         turns.run_steps();
-        assert!(turns.0.lock().client(client(2)).used >= Duration::from_millis(20));
+        assert!(turns.reviews.lock().client(client(2)).used >= Duration::from_millis(20));
     }
 
     #[tokio::test]
     async fn a_review_that_gives_up_leaves_the_queue() {
         let turns = ReviewTurns::default();
         // No thread starts.
-        turns.0.lock().is_running = true;
+        turns.reviews.lock().is_running = true;
         let mut waiting = Box::pin(turns.run(client(1), 0, async {}));
         assert!((&mut waiting).now_or_never().is_none());
         for last in [1, 2, 2] {
@@ -250,8 +288,8 @@ mod tests {
                     .is_none()
             );
         }
-        assert!(turns.0.lock().take().is_some());
-        assert!(turns.0.lock().take().is_none());
+        assert!(turns.reviews.lock().take().is_some());
+        assert!(turns.reviews.lock().take().is_none());
     }
 
     /// The only thread of the runtime is blocked, as if it served a flood.
@@ -275,9 +313,9 @@ mod tests {
     #[tokio::test]
     async fn a_panic_ends_only_its_own_review() {
         let turns = ReviewTurns::default();
-        let failed: Option<()> = turns.run(client(1), 0, async { panic!("a bug") }).await;
-        assert_eq!(failed, None);
-        assert_eq!(turns.run(client(1), 0, async { 1 }).await, Some(1));
+        let failed: Result<(), _> = turns.run(client(1), 0, async { panic!("a bug") }).await;
+        assert_eq!(failed, Err(TurnError::Panicked));
+        assert_eq!(turns.run(client(1), 0, async { 1 }).await, Ok(1));
     }
 
     #[tokio::test(start_paused = true)]
@@ -286,5 +324,31 @@ mod tests {
         let begun = Instant::now();
         join_all([(); 3].map(|()| turns.run(client(1), 0, sleep(Duration::from_secs(1))))).await;
         assert_eq!(begun.elapsed(), Duration::from_secs(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_wait_for_a_turn_is_limited() {
+        let turns = ReviewTurns::new(Duration::from_secs(1));
+        // No thread starts.
+        turns.reviews.lock().is_running = true;
+        let begun = Instant::now();
+        assert_eq!(
+            turns.run(client(1), 0, async {}).await,
+            Err(TurnError::Late)
+        );
+        assert_eq!(begun.elapsed(), Duration::from_secs(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_turn_can_be_longer_than_the_wait() {
+        let turns = ReviewTurns::new(Duration::from_secs(1));
+        turns.reviews.lock().is_running = true;
+        let mut review = Box::pin(turns.run(client(1), 0, async { 1 }));
+        assert!((&mut review).now_or_never().is_none());
+        let (_, step) = turns.reviews.lock().take().unwrap();
+        sleep(Duration::from_secs(2)).await;
+        assert!((&mut review).now_or_never().is_none());
+        step();
+        assert_eq!(review.await, Ok(1));
     }
 }

@@ -6,7 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use kube::Client;
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     caches::Caches,
@@ -18,12 +18,12 @@ use crate::{
     k8s::{call::limit_time, object::RawObject, shared_call::SharedCall},
 };
 
-/// The time limit of a list. A review that arrives during a list waits for two lists, which must end before its deadline.
+/// The time limit of a list. A review that arrives during a list waits for two lists.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of reviews that can wait for a list. The limit of concurrent reviews is higher, so that others can continue.
 const MAX_WAITING: usize = 100;
 
-/// The NADs could not be listed. A retry may succeed.
+/// The NADs could not be listed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum NadListError {
     /// The request failed.
@@ -32,6 +32,9 @@ pub enum NadListError {
     /// Too many reviews wait already.
     #[error("too many pods name networks that are not known yet")]
     Overloaded,
+    /// The list takes longer than the review can wait.
+    #[error("the list of the network attachment definitions takes more than {0:?}")]
+    Slow(Duration),
 }
 
 type ListedNads = Result<Arc<Nads>, NadListError>;
@@ -57,12 +60,13 @@ impl NadLister {
         }
     }
 
-    /// Returns the NADs that exist now and that the watch has not shown.
-    pub(super) async fn unwatched(&self) -> ListedNads {
+    /// Returns the NADs that exist now and that the watch has not shown. Waits for at most `limit`.
+    pub(super) async fn unwatched(&self, limit: Duration) -> ListedNads {
         let Ok(_place) = self.waiting.try_acquire() else {
             return Err(NadListError::Overloaded);
         };
-        self.list.outcome().await
+        let listed = timeout(limit, self.list.outcome()).await;
+        listed.unwrap_or(Err(NadListError::Slow(limit)))
     }
 }
 
@@ -105,6 +109,7 @@ mod tests {
         network_definition::RESOURCE_ANNOTATION,
     };
 
+    const WAIT: Duration = Duration::from_secs(7);
     const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
 
     fn api() -> FakeApi {
@@ -132,7 +137,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_list_finds_nads_that_the_watch_has_not_shown() {
-        let unwatched = lister(&api()).unwatched().await.unwrap();
+        let unwatched = lister(&api()).unwatched(WAIT).await.unwrap();
         assert_eq!(unwatched.len(), 1);
         let nad = unwatched.get("ns", "new").unwrap();
         assert_eq!(nad.resources().collect::<Vec<_>>(), ["a/b"]);
@@ -146,7 +151,7 @@ mod tests {
         let flood = (0..1000).map(|_| async {
             let mut denied = 0;
             while began.elapsed() < Duration::from_secs(10) {
-                if lister.unwatched().await.is_err() {
+                if lister.unwatched(WAIT).await.is_err() {
                     denied += 1;
                     tokio::time::sleep(Duration::from_millis(10)).await;
                 }
@@ -169,7 +174,7 @@ mod tests {
                 json!({ "metadata": { "namespace": "ns", "name": name } }),
             );
         }
-        let unwatched = lister(&api).unwatched().await.unwrap();
+        let unwatched = lister(&api).unwatched(WAIT).await.unwrap();
         assert_eq!((unwatched.len(), api.requests("limit=20").len()), (50, 3));
     }
 
@@ -178,10 +183,10 @@ mod tests {
         let api = api();
         let lister = lister(&api);
         api.fail("GET", Some(StatusCode::FORBIDDEN));
-        let error = lister.unwatched().await.unwrap_err().to_string();
+        let error = lister.unwatched(WAIT).await.unwrap_err().to_string();
         assert!(error.contains("network attachment definitions"), "{error}");
         api.fail("GET", None);
-        assert!(lister.unwatched().await.is_ok());
+        assert!(lister.unwatched(WAIT).await.is_ok());
     }
 
     #[tokio::test(start_paused = true)]
@@ -189,7 +194,7 @@ mod tests {
         let api = api();
         api.set_silent(true);
         let began = Instant::now();
-        let error = lister(&api).unwatched().await.unwrap_err();
+        let error = lister(&api).unwatched(WAIT).await.unwrap_err();
         assert!(error.to_string().contains("no answer within 3s"), "{error}");
         assert_eq!(began.elapsed(), LIST_TIMEOUT);
     }
@@ -198,6 +203,6 @@ mod tests {
     async fn without_the_kind_no_nad_exists() {
         let api = api();
         api.set_unknown("network-attachment-definitions", true);
-        assert!(lister(&api).unwatched().await.unwrap().is_empty());
+        assert!(lister(&api).unwatched(WAIT).await.unwrap().is_empty());
     }
 }

@@ -124,6 +124,9 @@ async fn the_memory_of_all_bodies_is_limited() {
     let answer = webhooks.post("/mutate", vec![b' '; 4096]).await;
     answer.http_error(429);
     assert_eq!(answer.retries_after(), Some("1"));
+    let answer = webhooks.post("/mutate", vec![b' '; 100_000]).await;
+    answer.http_error(429);
+    assert_eq!(answer.retries_after(), None, "a controller would wait");
     webhooks.ask("/mutate", &review_of("x")).await.response();
 }
 
@@ -191,6 +194,7 @@ async fn a_long_response_counts_until_the_client_has_received_it() {
     assert_eq!(unread.status(), 200);
     let answer = webhooks.ask("/mutate", &review_of("long")).await;
     answer.http_error(429);
+    assert_eq!(answer.retries_after(), None, "a controller would wait");
     webhooks.ask("/mutate", &review_of("x")).await.response();
     drop(unread);
     webhooks.ask("/mutate", &review_of("long")).await.response();

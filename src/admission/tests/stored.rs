@@ -119,21 +119,65 @@ async fn the_webhook_lists_the_nads_before_it_denies_a_missing_network() {
     assert_eq!(lists(&api), 2, "the webhook lists the NADs once");
 }
 
+/// Returns the warnings of the denial of a pod whose network does not exist.
+async fn deny_missing(webhooks: &Webhooks, pod: &Value) -> Value {
+    let answer = webhooks.ask("/mutate", pod).await;
+    let response = answer.response();
+    let message = response["status"]["message"].as_str().unwrap();
+    assert!(message.contains("does not exist"), "{message}");
+    response["warnings"].clone()
+}
+
 #[tokio::test(start_paused = true)]
-async fn if_the_list_of_nads_fails_the_client_must_try_again() {
+async fn if_the_list_of_nads_fails_the_watch_decides() {
     let api = FakeApi::default();
     let webhooks = filled(&api).await;
-    api.fail(
-        "network-attachment-definitions?&limit",
-        Some(http::StatusCode::INTERNAL_SERVER_ERROR),
-    );
+    let error = Some(http::StatusCode::INTERNAL_SERVER_ERROR);
+    api.fail("network-attachment-definitions", error);
+    assert_eq!(deny_missing(&webhooks, &pod("net")).await, Value::Null);
+    api.end_watches();
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let warnings = deny_missing(&webhooks, &pod("net")).await.to_string();
+    assert!(warnings.contains("may not know new networks"), "{warnings}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_flood_of_missing_networks_gets_only_final_answers() {
+    let webhooks = filled(&FakeApi::default()).await;
+    let pod = pod("missing");
+    futures::future::join_all((0..300).map(|_| deny_missing(&webhooks, &pod))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_list_delays_a_controller_by_half_a_second() {
+    let api = FakeApi::default();
+    let webhooks = filled(&api).await;
+    api.set_delay(Duration::from_secs(2));
+    let mut owned = pod("net");
+    owned["request"]["object"]["metadata"]["ownerReferences"] = json!([{"kind": "ReplicaSet"}]);
+    let started = tokio::time::Instant::now();
+    deny_missing(&webhooks, &owned).await;
+    assert_eq!(started.elapsed(), Duration::from_millis(500));
+
+    // The watch shows a new network during the wait.
+    let create = async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        api.put(NADS, nad("net"));
+    };
+    let (answer, ()) = tokio::join!(webhooks.ask("/mutate", &owned), create);
+    assert_eq!(answer.response()["patchType"], "JSONPatch");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_without_an_owner_waits_for_a_slow_list() {
+    let api = FakeApi::default();
+    let webhooks = filled(&api).await;
+    api.set_delay(Duration::from_secs(2));
+    api.compact(|api| {
+        api.put(NADS, nad("net"));
+    });
     let answer = webhooks.ask("/mutate", &pod("net")).await;
-    assert!(
-        answer
-            .http_error(503)
-            .contains("network attachment definitions")
-    );
-    assert_eq!(answer.retries_after(), Some("1"));
+    assert_eq!(answer.response()["patchType"], "JSONPatch");
 }
 
 #[tokio::test(start_paused = true)]

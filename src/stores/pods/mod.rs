@@ -1,10 +1,10 @@
 //! The input of the injection of pods: the `NetworkAttachmentDefinition`s (NADs) and the `ConfigMap`
 //! `nri-control-switches`.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use kube::Client;
-use tokio::sync::watch;
+use tokio::{sync::watch, time::Instant};
 
 use super::{
     caches::Caches,
@@ -94,9 +94,14 @@ impl PodStores {
     /// Lists the NADs, and returns those that the watch has not shown. The reviews that wait at the same time share a list.
     ///
     /// # Errors
-    /// The list failed, or too many reviews wait for one.
-    pub async fn list_unwatched(&self) -> Result<Arc<Nads>, NadListError> {
-        self.lister.unwatched().await
+    /// The list failed or takes longer than `limit`, or too many reviews wait for one.
+    pub async fn list_unwatched(&self, limit: Duration) -> Result<Arc<Nads>, NadListError> {
+        self.lister.unwatched(limit).await
+    }
+
+    /// Returns true if the watch of the NADs works.
+    pub fn is_watching(&self) -> bool {
+        self.cache.health().is_live(Instant::now())
     }
 
     /// Returns the current settings from the ConfigMap `nri-control-switches`.

@@ -102,7 +102,7 @@ async fn nads_that_the_watch_has_not_shown_are_listed() {
     api.compact(|api| {
         api.put(ALL, nad("a", "net", "vendor/r"));
     });
-    let listed = stores.list_unwatched().await.unwrap();
+    let listed = stores.list_unwatched(Duration::from_secs(7)).await.unwrap();
     assert!(listed.has_nad("a", "net") && !listed.has_nad("a", "other"));
 }
 
@@ -113,7 +113,13 @@ async fn a_cluster_without_the_kind_has_no_nads() {
     let stores = started(&api).await;
     sleep(Duration::from_secs(200)).await;
     assert_eq!(stores.check_filled(), Ok(()));
-    assert!(stores.list_unwatched().await.unwrap().is_empty());
+    assert!(
+        stores
+            .list_unwatched(Duration::from_secs(7))
+            .await
+            .unwrap()
+            .is_empty()
+    );
 }
 
 #[tokio::test(start_paused = true)]
