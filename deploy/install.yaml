@@ -980,6 +980,69 @@ spec:
               drop: [ALL]
 
 ---
+# Source: sriov-operator/templates/operator/flowcontrol.yaml
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  name: sriov-network-operator
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  # The schema for all ServiceAccounts has 9000, and a lower number wins.
+  matchingPrecedence: 1000
+  priorityLevelConfiguration:
+    name: sriov-network-operator
+  distinguisherMethod:
+    type: ByUser
+  rules:
+    # The accounts of the config daemon and the device plugin are missing, because every node has their tokens.
+    - subjects:
+        - kind: ServiceAccount
+          serviceAccount:
+            namespace: sriov-network-operator
+            name: sriov-network-operator
+        - kind: ServiceAccount
+          serviceAccount:
+            namespace: sriov-network-operator
+            name: sriov-network-operator-cleanup
+      resourceRules:
+        - apiGroups: ["*"]
+          resources: ["*"]
+          verbs: ["*"]
+          namespaces: ["*"]
+          clusterScope: true
+      nonResourceRules:
+        - nonResourceURLs: ["*"]
+          verbs: ["*"]
+
+---
+# Source: sriov-operator/templates/operator/flowcontrol.yaml
+# By default, all ServiceAccounts outside of kube-system share one priority level of the API server, and every pod can fill it.
+# With its own level, the operator keeps its Lease and its watches.
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: PriorityLevelConfiguration
+metadata:
+  name: sriov-network-operator
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  type: Limited
+  limited:
+    nominalConcurrencyShares: 20
+    # Other levels can borrow half of the shares while the operator does not use them.
+    lendablePercent: 50
+    limitResponse:
+      type: Queue
+      queuing:
+        queues: 64
+        handSize: 6
+        queueLengthLimit: 50
+
+---
 # Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
 # The tokens of the config daemon and of the device plugin are on every node. With this policy, an attacker on one node cannot
 # use them to change other nodes, to run another image in a pod of the operator's namespace, or to replace the operator's pods.

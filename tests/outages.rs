@@ -516,3 +516,22 @@ async fn the_operator_continues_after_a_restore_of_etcd() -> Result<()> {
     })
     .await
 }
+
+/// Every pod can fill the priority level that all ServiceAccounts share, with requests whose bodies never end.
+#[tokio::test]
+async fn the_operator_shares_no_priority_level_with_other_pods() -> Result<()> {
+    let scene = Scene::registered().await?;
+    let request = http::Request::get("/metrics").body(Vec::new())?;
+    let metrics = scene.admin().client().request_text(request).await?;
+    let has_requests = |schema: &str, level: &str| {
+        metrics.contains(&format!(
+            "apiserver_flowcontrol_dispatched_requests_total{{flow_schema=\"{schema}\",priority_level=\"{level}\"}}"
+        ))
+    };
+    ensure!(has_requests(
+        "sriov-network-operator",
+        "sriov-network-operator"
+    ));
+    ensure!(!has_requests("service-accounts", "workload-low"));
+    Ok(())
+}

@@ -158,6 +158,12 @@ networkPolicy:
   # -- Ports of the API server that the operator's pods can reach. Empty: the pods can reach everything.
   apiServerPorts: []
 
+flowControl:
+  # -- Give the operator its own priority level at the API server, so that the requests of other pods cannot stop it.
+  enabled: true
+  # -- The `nominalConcurrencyShares` of this level. The default levels of Kubernetes have 245 together.
+  shares: 20
+
 sriovOperatorConfig:
   # -- Create the `SriovOperatorConfig` named `default`.
   deploy: false

@@ -26,9 +26,11 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ClusterRoleBinding sriov-network-operator-cleanup-as-operator",
                 "ConfigMap supported-nic-ids",
                 "Deployment sriov-network-operator",
+                "FlowSchema sriov-network-operator",
                 "Job sriov-network-operator-pre-delete-hook",
                 "NetworkPolicy sriov-network-operator",
                 "PodDisruptionBudget sriov-network-operator",
+                "PriorityLevelConfiguration sriov-network-operator",
                 "Role sriov-network-config-daemon",
                 "Role sriov-network-operator",
                 "Role sriov-network-operator-cleanup",
@@ -206,6 +208,25 @@ fn the_network_policy_limits_the_clients_of_each_port() -> Result<()> {
         let mut variables = variables.as_array().into_iter().flatten();
         ensure!(variables.any(|variable| *variable == expected), "{name}");
     }
+    Ok(())
+}
+
+#[test]
+fn no_token_of_a_worker_can_use_the_priority_level_of_the_operator() -> Result<()> {
+    let accounts = |serving: &str| -> Result<Vec<String>> {
+        let objects =
+            render(&json!({ "operator": { "admissionControllers": { "serving": serving } } }))?;
+        let subjects =
+            objects.get("FlowSchema", RELEASE)?["spec"]["rules"][0]["subjects"].as_array();
+        let subjects = subjects.into_iter().flatten();
+        Ok(subjects
+            .map(|subject| text(subject, "/serviceAccount/name").to_owned())
+            .collect())
+    };
+    let own = [RELEASE, "sriov-network-operator-cleanup"];
+    ensure!(accounts("in-process")? == own);
+    let servers = ["operator-webhook-sa", "network-resources-injector-sa"];
+    ensure!(accounts("dedicated")? == [own, servers].concat());
     Ok(())
 }
 

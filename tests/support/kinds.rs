@@ -53,6 +53,8 @@ kinds! {
     DISRUPTION_BUDGET = "policy/v1" "PodDisruptionBudget" "poddisruptionbudgets" true;
     ENDPOINT_SLICE = "discovery.k8s.io/v1" "EndpointSlice" "endpointslices" true;
     LEASE = "coordination.k8s.io/v1" "Lease" "leases" true;
+    FLOW_SCHEMA = "flowcontrol.apiserver.k8s.io/v1" "FlowSchema" "flowschemas" false;
+    PRIORITY_LEVEL = "flowcontrol.apiserver.k8s.io/v1" "PriorityLevelConfiguration" "prioritylevelconfigurations" false;
     NETWORK_POLICY = "networking.k8s.io/v1" "NetworkPolicy" "networkpolicies" true;
     ROLE = "rbac.authorization.k8s.io/v1" "Role" "roles" true;
     ROLE_BINDING = "rbac.authorization.k8s.io/v1" "RoleBinding" "rolebindings" true;

@@ -14,7 +14,7 @@ use super::wait::eventually;
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The kinds of the manifests that the tests need. The operator runs as a process, so that the Deployment is not necessary.
-const KINDS: [&str; 9] = [
+const KINDS: [&str; 11] = [
     "CustomResourceDefinition",
     "Namespace",
     "ServiceAccount",
@@ -24,6 +24,8 @@ const KINDS: [&str; 9] = [
     "ClusterRoleBinding",
     "ValidatingAdmissionPolicy",
     "ValidatingAdmissionPolicyBinding",
+    "PriorityLevelConfiguration",
+    "FlowSchema",
 ];
 
 /// Returns all objects that an administrator applies, except the Deployment.
