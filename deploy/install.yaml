@@ -1019,8 +1019,37 @@ spec:
 
 ---
 # Source: sriov-operator/templates/operator/flowcontrol.yaml
+# Slow lists can fill the operator's own level. The Lease must not wait for them.
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  name: sriov-network-operator-lease
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  matchingPrecedence: 990
+  priorityLevelConfiguration:
+    name: leader-election
+  distinguisherMethod:
+    type: ByUser
+  rules:
+    - subjects:
+        - kind: ServiceAccount
+          serviceAccount:
+            namespace: sriov-network-operator
+            name: sriov-network-operator
+      resourceRules:
+        - apiGroups: [coordination.k8s.io]
+          resources: [leases]
+          verbs: [get, create, update]
+          namespaces: ["sriov-network-operator"]
+
+---
+# Source: sriov-operator/templates/operator/flowcontrol.yaml
 # By default, all ServiceAccounts outside of kube-system share one priority level of the API server, and every pod can fill it.
-# With its own level, the operator keeps its Lease and its watches.
+# With its own level, the operator can still watch and write.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:

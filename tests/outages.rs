@@ -532,6 +532,10 @@ async fn the_operator_shares_no_priority_level_with_other_pods() -> Result<()> {
         "sriov-network-operator",
         "sriov-network-operator"
     ));
+    ensure!(has_requests(
+        "sriov-network-operator-lease",
+        "leader-election"
+    ));
     ensure!(!has_requests("service-accounts", "workload-low"));
     Ok(())
 }

@@ -27,6 +27,7 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ConfigMap supported-nic-ids",
                 "Deployment sriov-network-operator",
                 "FlowSchema sriov-network-operator",
+                "FlowSchema sriov-network-operator-lease",
                 "Job sriov-network-operator-pre-delete-hook",
                 "NetworkPolicy sriov-network-operator",
                 "PodDisruptionBudget sriov-network-operator",

@@ -5,7 +5,7 @@
 {{- $accounts = concat $accounts (list "operator-webhook-sa" "network-resources-injector-sa") }}
 {{- end }}
 # By default, all ServiceAccounts outside of kube-system share one priority level of the API server, and every pod can fill it.
-# With its own level, the operator keeps its Lease and its watches.
+# With its own level, the operator can still watch and write.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
@@ -56,4 +56,29 @@ spec:
       nonResourceRules:
         - nonResourceURLs: ["*"]
           verbs: ["*"]
+---
+# Slow lists can fill the operator's own level. The Lease must not wait for them.
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  name: {{ $name }}-lease
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  matchingPrecedence: 990
+  priorityLevelConfiguration:
+    name: leader-election
+  distinguisherMethod:
+    type: ByUser
+  rules:
+    - subjects:
+        - kind: ServiceAccount
+          serviceAccount:
+            namespace: {{ .Release.Namespace }}
+            name: {{ $name }}
+      resourceRules:
+        - apiGroups: [coordination.k8s.io]
+          resources: [leases]
+          verbs: [get, create, update]
+          namespaces: [{{ .Release.Namespace | quote }}]
 {{- end }}
