@@ -11,12 +11,20 @@ use http::{
 };
 use serde_json::json;
 
+use crate::text::shorten;
+
+/// The longest method in a message, in bytes. A client can send a method of 16 KiB.
+const MAX_METHOD: usize = 16;
+
 /// The reason why the response is an HTTP error instead of a review.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum HttpError {
     #[error("no webhook has this path; the paths are {0}")]
     Path(String),
-    #[error("method {0} is not supported; send admission reviews with POST")]
+    #[error(
+        "method {} is not supported; send admission reviews with POST",
+        shorten(.0.as_str(), MAX_METHOD)
+    )]
     Method(Method),
     #[error("Content-Type {0} is not supported; send admission reviews as application/json")]
     ContentType(String),

@@ -2,13 +2,11 @@
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tracing::{Level, enabled, warn};
+use tracing::warn;
 
 /// The most log lines about requests in a minute. Everybody who reaches the port can send requests, and a kubelet keeps only 50 MiB of
 /// a log.
 const LINES_PER_MINUTE: u32 = 600;
-/// The same limit for the level debug, at which each request has a line.
-const DEBUG_LINES_PER_MINUTE: u32 = 12_000;
 
 /// Counts the lines of the current minute.
 pub(crate) struct LineLimit {
@@ -27,14 +25,6 @@ impl LineLimit {
 
     /// Returns true if the log can have another line now.
     pub(crate) fn can_log(&self) -> bool {
-        self.can_log_within(if enabled!(Level::DEBUG) {
-            DEBUG_LINES_PER_MINUTE
-        } else {
-            LINES_PER_MINUTE
-        })
-    }
-
-    fn can_log_within(&self, limit: u32) -> bool {
         let now = self.started.elapsed().as_secs() / 60;
         let count = {
             let mut current = self.current.lock();
@@ -43,10 +33,10 @@ impl LineLimit {
             *current = (now, count.saturating_add(1));
             count
         };
-        if count == limit {
+        if count == LINES_PER_MINUTE {
             warn!("too many requests, omitting log lines about them for up to a minute");
         }
-        count < limit
+        count < LINES_PER_MINUTE
     }
 }
 
@@ -59,7 +49,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_number_of_log_lines_is_limited() {
         let limit = LineLimit::new();
-        let lines = || (0..1000).filter(|_| limit.can_log_within(600)).count();
+        let lines = || (0..1000).filter(|_| limit.can_log()).count();
         assert_eq!((lines(), lines()), (600, 0));
         tokio::time::advance(Duration::from_secs(59)).await;
         assert_eq!(lines(), 0);

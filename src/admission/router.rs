@@ -53,11 +53,12 @@ const MAX_LOGGED_REASON: usize = 1024;
 /// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
 const LARGE_REVIEW: usize = 256 * 1024;
 
-/// The time for which a large review waits for a turn. The controller that creates the pod waits too.
-const LARGE_REVIEW_WAIT: Duration = Duration::from_secs(1);
+/// The size of the largest usual review of a pod. A user can choose the size, and a flood delays a review by its size. Meanwhile, a
+/// worker of the controller that creates the pod waits. So larger reviews have less time, and the API server does not repeat them.
+const USUAL_POD_REVIEW: u64 = 64 * 1024;
 
-/// The size of the largest review of a pod that the API server should repeat after an overload. See [`HttpError::TooManyLarge`].
-const MAX_REPEATED_REVIEW: u64 = 64 * 1024;
+/// The time for the body and the turns of a larger review of a pod.
+const LARGE_POD_WAIT: Duration = Duration::from_secs(1);
 
 /// The limits for all webhooks of a process together.
 #[derive(Clone, Copy, Debug)]
@@ -98,7 +99,15 @@ struct RouterState {
     /// The reviews of expensive webhooks.
     expensive_reviews: ReviewTurns,
     lines: LineLimit,
+    /// The lines of the level debug have their own limit, so that allowed reviews do not hide denials.
+    debug_lines: LineLimit,
     stop: CancellationToken,
+}
+
+impl RouterState {
+    fn can_log_debug(&self) -> bool {
+        enabled!(Level::DEBUG) && self.debug_lines.can_log()
+    }
 }
 
 #[derive(Clone)]
@@ -119,9 +128,10 @@ pub fn router(
         budget: BodyBudget::new(limits.body_bytes),
         responses: BodyBudget::new(limits.response_bytes),
         reviews: Semaphore::new(limits.reviews.min(Semaphore::MAX_PERMITS)),
-        large_reviews: ReviewTurns::new(LARGE_REVIEW_WAIT),
+        large_reviews: ReviewTurns::default(),
         expensive_reviews: ReviewTurns::default(),
         lines: LineLimit::new(),
+        debug_lines: LineLimit::new(),
         limits,
         stop,
     });
@@ -158,12 +168,10 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
             let code = error.code().as_u16();
             let is_warning =
                 error.code().is_server_error() || error.code() == StatusCode::TOO_MANY_REQUESTS;
-            if (is_warning || enabled!(Level::DEBUG)) && route.shared.lines.can_log() {
-                if is_warning {
-                    warn!(webhook, code, %error, "failed to answer a request");
-                } else {
-                    debug!(webhook, code, %error, "failed to answer a request");
-                }
+            if is_warning && route.shared.lines.can_log() {
+                warn!(webhook, code, %error, "failed to answer a request");
+            } else if !is_warning && route.shared.can_log_debug() {
+                debug!(webhook, code, %error, "failed to answer a request");
             }
             error.into_response()
         }
@@ -182,7 +190,7 @@ impl WebhookRoute {
         client: IpAddr,
         started: Instant,
     ) -> Result<Bytes, HttpError> {
-        let is_large = request.body().size_hint().lower() > MAX_REPEATED_REVIEW;
+        let is_large = self.is_large_pod(request.body());
         let without_retry = |error| match error {
             HttpError::Overloaded if !self.webhook.is_expensive() => HttpError::TooManyLarge,
             error => error,
@@ -196,6 +204,10 @@ impl WebhookRoute {
             Err(error) if is_large => Err(without_retry(error)),
             Err(error) => Err(error),
         }
+    }
+
+    fn is_large_pod(&self, body: &Body) -> bool {
+        !self.webhook.is_expensive() && body.size_hint().lower() > USUAL_POD_REVIEW
     }
 
     /// Returns the JSON text of the response.
@@ -212,13 +224,18 @@ impl WebhookRoute {
         }
         let deadline = started + time_limit(parts.uri.query());
         let limits = self.shared.limits;
-        let in_time = deadline.min(started + limits.body_time);
+        let wait_until = if self.is_large_pod(&body) {
+            deadline.min(started + LARGE_POD_WAIT)
+        } else {
+            deadline
+        };
+        let in_time = wait_until.min(started + limits.body_time);
         let limit = limits.review_bytes;
         let body = body::read(body, limit, &self.shared.budget, client, in_time).await?;
         let (body, shared) = (Arc::new(body), &self.shared);
         tokio::select! {
             biased;
-            answer = self.answer_in_turn(&body, client, started) => answer,
+            answer = self.answer_in_turn(&body, client, started, wait_until) => answer,
             () = body.evicted() => Err(HttpError::Overloaded),
             () = shared.stop.cancelled() => Err(HttpError::Stopping),
             () = sleep_until(deadline) => Err(HttpError::Deadline),
@@ -231,6 +248,7 @@ impl WebhookRoute {
         body: &Arc<ReceivedBody>,
         client: IpAddr,
         started: Instant,
+        last_turn: Instant,
     ) -> Result<Vec<u8>, HttpError> {
         let turns = if self.webhook.is_expensive() {
             self.shared.expensive_reviews.clone()
@@ -241,9 +259,9 @@ impl WebhookRoute {
         };
         let (route, bytes, body) = (self.clone(), body.bytes.len(), Arc::clone(body));
         let answer = async move { route.answer_review(&body, started).await };
-        match turns.run(client, bytes, answer).await {
+        match turns.run(client, bytes, last_turn, answer).await {
             Ok(answer) => answer,
-            Err(TurnError::Late) => Err(HttpError::Overloaded),
+            Err(TurnError::Late) => Err(HttpError::Deadline),
             Err(TurnError::Panicked) => Err(HttpError::Internal("the review panicked".to_owned())),
         }
     }
@@ -370,8 +388,11 @@ impl WebhookRoute {
             Decision::Deny { .. } => "denied",
         };
         self.metrics.record_decision(operation, outcome);
-        let is_denied = matches!(decision, Decision::Deny { .. });
-        if !((is_denied || enabled!(Level::DEBUG)) && self.shared.lines.can_log()) {
+        let can_log = match decision {
+            Decision::Deny { .. } => self.shared.lines.can_log(),
+            Decision::Allow { .. } => self.shared.can_log_debug(),
+        };
+        if !can_log {
             return;
         }
         let duration_us = u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX);

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, oneshot},
     task::spawn_blocking,
-    time::timeout,
+    time::{self, timeout_at},
 };
 use tracing::instrument::WithSubscriber;
 
@@ -31,12 +31,8 @@ const MAX_CLIENTS: usize = 4096;
 const TIME_PER_BYTE: Duration = Duration::from_nanos(100);
 
 /// The turns of reviews. Clones share the turns.
-#[derive(Clone)]
-pub(super) struct ReviewTurns {
-    reviews: Arc<Mutex<WaitingReviews>>,
-    /// The longest time for which a review waits for a turn.
-    wait: Duration,
-}
+#[derive(Clone, Default)]
+pub(super) struct ReviewTurns(Arc<Mutex<WaitingReviews>>);
 
 /// The reason why a review has no result.
 #[derive(Debug, PartialEq, Eq)]
@@ -80,25 +76,14 @@ struct QueuedReview<'a> {
 #[derive(Default)]
 struct ReviewWaker(Notify);
 
-impl Default for ReviewTurns {
-    /// Returns turns for which a review waits until its deadline.
-    fn default() -> Self {
-        Self::new(Duration::MAX)
-    }
-}
-
 impl ReviewTurns {
-    /// Returns turns for which a review waits for at most `wait`.
-    pub(super) fn new(wait: Duration) -> Self {
-        let reviews = Arc::default();
-        Self { reviews, wait }
-    }
-
-    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits.
+    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits. It waits for
+    /// a turn only until `last_turn`.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         client: IpAddr,
         bytes: usize,
+        last_turn: time::Instant,
         work: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, TurnError> {
         let mut work = Box::pin(work.with_current_subscriber());
@@ -112,7 +97,7 @@ impl ReviewTurns {
                 let _ = sender.send((work, polled));
             };
             let queued = self.enqueue(client, bytes, Box::new(step));
-            let stepped = match timeout(self.wait, &mut receiver).await {
+            let stepped = match timeout_at(last_turn, &mut receiver).await {
                 Ok(stepped) => stepped,
                 Err(_) if queued.remove().is_some() => return Err(TurnError::Late),
                 // The turn has begun.
@@ -129,7 +114,7 @@ impl ReviewTurns {
     /// Adds a step to the queue, and starts the thread if it does not run.
     fn enqueue(&self, client: IpAddr, bytes: usize, step: ReviewStep) -> QueuedReview<'_> {
         let (number, was_running) = {
-            let mut waiting = self.reviews.lock();
+            let mut waiting = self.0.lock();
             let number = waiting.add(client, bytes, step);
             (number, mem::replace(&mut waiting.is_running, true))
         };
@@ -147,12 +132,12 @@ impl ReviewTurns {
     /// Runs the steps until the queue is empty.
     fn run_steps(&self) {
         loop {
-            let next = self.reviews.lock().take();
+            let next = self.0.lock().take();
             let Some((client, step)) = next else { return };
             let started = Instant::now();
             // A panic drops the sender of the step, so that only its own review fails.
             let _ = catch_unwind(AssertUnwindSafe(step));
-            self.reviews.lock().client(client).used += started.elapsed();
+            self.0.lock().client(client).used += started.elapsed();
         }
     }
 }
@@ -206,7 +191,7 @@ impl WaitingReviews {
 impl QueuedReview<'_> {
     /// Removes the review from the queue. Returns `None` if its turn has begun.
     fn remove(&self) -> Option<ReviewStep> {
-        self.turns.reviews.lock().remove(self.client, self.number)
+        self.turns.0.lock().remove(self.client, self.number)
     }
 }
 
@@ -236,6 +221,10 @@ mod tests {
         Ipv4Addr::new(10, 0, 0, last).into()
     }
 
+    fn in_a_minute() -> Instant {
+        Instant::now() + Duration::from_secs(60)
+    }
+
     /// Returns the address of the first turn. Each review has an address, the milliseconds that it has used, and a size.
     fn first_of(reviews: impl IntoIterator<Item = (u8, u64, usize)>) -> IpAddr {
         let mut waiting = WaitingReviews::default();
@@ -263,33 +252,34 @@ mod tests {
     async fn an_idle_address_saves_no_time() {
         let turns = ReviewTurns::default();
         let work = || async { std::thread::sleep(Duration::from_millis(10)) };
-        let mut reviews = [(); 3].map(|()| Box::pin(turns.run(client(1), 0, work())));
+        let mut reviews =
+            [(); 3].map(|()| Box::pin(turns.run(client(1), 0, in_a_minute(), work())));
         // All reviews are in the queue before the first turn.
-        turns.reviews.lock().is_running = true;
+        turns.0.lock().is_running = true;
         for review in &mut reviews {
             assert!(review.now_or_never().is_none());
         }
         turns.run_steps();
-        assert!(turns.reviews.lock().client(client(2)).used >= Duration::from_millis(20));
+        assert!(turns.0.lock().client(client(2)).used >= Duration::from_millis(20));
     }
 
     #[tokio::test]
     async fn a_review_that_gives_up_leaves_the_queue() {
         let turns = ReviewTurns::default();
         // No thread starts.
-        turns.reviews.lock().is_running = true;
-        let mut waiting = Box::pin(turns.run(client(1), 0, async {}));
+        turns.0.lock().is_running = true;
+        let mut waiting = Box::pin(turns.run(client(1), 0, in_a_minute(), async {}));
         assert!((&mut waiting).now_or_never().is_none());
         for last in [1, 2, 2] {
             assert!(
                 turns
-                    .run(client(last), 0, async {})
+                    .run(client(last), 0, in_a_minute(), async {})
                     .now_or_never()
                     .is_none()
             );
         }
-        assert!(turns.reviews.lock().take().is_some());
-        assert!(turns.reviews.lock().take().is_none());
+        assert!(turns.0.lock().take().is_some());
+        assert!(turns.0.lock().take().is_none());
     }
 
     /// The only thread of the runtime is blocked, as if it served a flood.
@@ -299,7 +289,12 @@ mod tests {
         let (sender, receiver) = mpsc::channel();
         let reviews = (1..=32).map(|last| {
             let sender = sender.clone();
-            Box::pin(turns.run(client(last), 0, async move { sender.send(()) }))
+            Box::pin(turns.run(
+                client(last),
+                0,
+                in_a_minute(),
+                async move { sender.send(()) },
+            ))
         });
         let mut reviews: Vec<_> = reviews.collect();
         for review in &mut reviews {
@@ -313,40 +308,48 @@ mod tests {
     #[tokio::test]
     async fn a_panic_ends_only_its_own_review() {
         let turns = ReviewTurns::default();
-        let failed: Result<(), _> = turns.run(client(1), 0, async { panic!("a bug") }).await;
+        let failed: Result<(), _> = turns
+            .run(client(1), 0, in_a_minute(), async { panic!("a bug") })
+            .await;
         assert_eq!(failed, Err(TurnError::Panicked));
-        assert_eq!(turns.run(client(1), 0, async { 1 }).await, Ok(1));
+        assert_eq!(
+            turns.run(client(1), 0, in_a_minute(), async { 1 }).await,
+            Ok(1)
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn work_that_waits_has_no_turn() {
         let turns = ReviewTurns::default();
         let begun = Instant::now();
-        join_all([(); 3].map(|()| turns.run(client(1), 0, sleep(Duration::from_secs(1))))).await;
+        join_all(
+            [(); 3].map(|()| turns.run(client(1), 0, in_a_minute(), sleep(Duration::from_secs(1)))),
+        )
+        .await;
         assert_eq!(begun.elapsed(), Duration::from_secs(1));
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_wait_for_a_turn_is_limited() {
-        let turns = ReviewTurns::new(Duration::from_secs(1));
+        let turns = ReviewTurns::default();
         // No thread starts.
-        turns.reviews.lock().is_running = true;
+        turns.0.lock().is_running = true;
         let begun = Instant::now();
         assert_eq!(
-            turns.run(client(1), 0, async {}).await,
+            turns.run(client(1), 0, in_a_minute(), async {}).await,
             Err(TurnError::Late)
         );
-        assert_eq!(begun.elapsed(), Duration::from_secs(1));
+        assert_eq!(begun.elapsed(), Duration::from_secs(60));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_turn_can_be_longer_than_the_wait() {
-        let turns = ReviewTurns::new(Duration::from_secs(1));
-        turns.reviews.lock().is_running = true;
-        let mut review = Box::pin(turns.run(client(1), 0, async { 1 }));
+        let turns = ReviewTurns::default();
+        turns.0.lock().is_running = true;
+        let mut review = Box::pin(turns.run(client(1), 0, in_a_minute(), async { 1 }));
         assert!((&mut review).now_or_never().is_none());
-        let (_, step) = turns.reviews.lock().take().unwrap();
-        sleep(Duration::from_secs(2)).await;
+        let (_, step) = turns.0.lock().take().unwrap();
+        sleep(Duration::from_secs(120)).await;
         assert!((&mut review).now_or_never().is_none());
         step();
         assert_eq!(review.await, Ok(1));

@@ -66,6 +66,38 @@ async fn a_body_has_a_time_limit() {
     assert_eq!(begun.elapsed(), ReviewLimits::default().body_time);
 }
 
+/// A body with a length, whose bytes never arrive.
+struct StalledBody(u64);
+
+impl http_body::Body for StalledBody {
+    type Data = Bytes;
+    type Error = std::io::Error;
+
+    fn poll_frame(
+        self: std::pin::Pin<&mut Self>,
+        _: &mut std::task::Context<'_>,
+    ) -> std::task::Poll<Option<Result<http_body::Frame<Bytes>, Self::Error>>> {
+        std::task::Poll::Pending
+    }
+
+    fn size_hint(&self) -> http_body::SizeHint {
+        http_body::SizeHint::with_exact(self.0)
+    }
+}
+
+/// A flood slows the upload of a large review, and the controller of the pod waits meanwhile.
+#[tokio::test(start_paused = true)]
+async fn the_body_of_a_large_pod_has_one_second() {
+    let begun = tokio::time::Instant::now();
+    let body = Body::new(StalledBody(6_000_000));
+    let answer = usual().post("/mutate", body).await;
+    answer.http_error(408);
+    assert_eq!(
+        (begun.elapsed().as_millis(), answer.retries_after()),
+        (1000, None)
+    );
+}
+
 #[tokio::test]
 async fn an_incomplete_body_is_a_bad_request() {
     let pieces = [
@@ -239,6 +271,9 @@ async fn long_names_are_shortened_in_the_log() {
     let mut undecodable = review_of("x");
     undecodable["request"]["operation"] = json!(endless);
     webhooks.ask("/mutate", &undecodable).await.response();
+    let request = HttpRequest::builder().method(&*endless).uri("/mutate");
+    let answer = webhooks.send(request.body(Body::empty()).unwrap()).await;
+    answer.http_error(405);
     let log = log.text();
     assert_eq!(log.matches("denied").count(), 2, "{log}");
     assert!(log.contains("nnn...") && log.len() < 5000, "{}", log.len());
