@@ -53,12 +53,12 @@ const MAX_LOGGED_REASON: usize = 1024;
 /// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
 const LARGE_REVIEW: usize = 256 * 1024;
 
-/// The size of the largest usual review of a pod. A user can choose the size, and a flood delays a review by its size. Meanwhile, a
-/// worker of the controller that creates the pod waits. So larger reviews have less time, and the API server does not repeat them.
-const USUAL_POD_REVIEW: u64 = 64 * 1024;
-
-/// The time for the body and the turns of a larger review of a pod.
+/// The time for the body and the turns of a large review of a pod. A user can choose the size, and a flood delays a review by its size.
+/// Meanwhile, a worker of the controller that creates the pod waits.
 const LARGE_POD_WAIT: Duration = Duration::from_secs(1);
+
+/// The largest review of a pod that the API server repeats after an overload. See [`HttpError::TooManyLarge`].
+const MAX_REPEATED_REVIEW: usize = 64 * 1024;
 
 /// The limits for all webhooks of a process together.
 #[derive(Clone, Copy, Debug)]
@@ -190,7 +190,7 @@ impl WebhookRoute {
         client: IpAddr,
         started: Instant,
     ) -> Result<Bytes, HttpError> {
-        let is_large = self.is_large_pod(request.body());
+        let is_large = self.is_pod_larger_than(MAX_REPEATED_REVIEW, request.body());
         let without_retry = |error| match error {
             HttpError::Overloaded if !self.webhook.is_expensive() => HttpError::TooManyLarge,
             error => error,
@@ -206,8 +206,8 @@ impl WebhookRoute {
         }
     }
 
-    fn is_large_pod(&self, body: &Body) -> bool {
-        !self.webhook.is_expensive() && body.size_hint().lower() > USUAL_POD_REVIEW
+    fn is_pod_larger_than(&self, bytes: usize, body: &Body) -> bool {
+        !self.webhook.is_expensive() && body.size_hint().lower() > bytes as u64
     }
 
     /// Returns the JSON text of the response.
@@ -224,7 +224,7 @@ impl WebhookRoute {
         }
         let deadline = started + time_limit(parts.uri.query());
         let limits = self.shared.limits;
-        let wait_until = if self.is_large_pod(&body) {
+        let wait_until = if self.is_pod_larger_than(LARGE_REVIEW, &body) {
             deadline.min(started + LARGE_POD_WAIT)
         } else {
             deadline

@@ -23,6 +23,7 @@ use std::{
 use axum::{Router, body::Body};
 use futures::FutureExt;
 use http::{HeaderValue, header::CONNECTION};
+use http_body::Body as _;
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use tokio::{
@@ -125,14 +126,19 @@ where
         tracker.enter(ConnectionPhase::Handling);
         // The router divides its memory and its time between the client addresses.
         request.extensions_mut().insert(permit.address());
+        let has_body = !request.body().is_end_stream();
         let answer = router.clone().oneshot(request.map(Body::new));
         let tracker = tracker.clone();
         async move {
             let mut response = answer.await?;
-            if response.status().is_success() {
+            let is_success = response.status().is_success();
+            if is_success {
                 permit.record_use();
             }
-            if stages.closing.is_cancelled() || permit.is_evicted() {
+            // An error can leave a part of the body unread, and hyper then closes the connection. Without the header, an API server would
+            // send the next review on this connection, and lose it.
+            let is_unusable = has_body && !is_success;
+            if is_unusable || stages.closing.is_cancelled() || permit.is_evicted() {
                 let headers = response.headers_mut();
                 headers.insert(CONNECTION, HeaderValue::from_static("close"));
             }
