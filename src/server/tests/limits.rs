@@ -39,6 +39,17 @@ async fn a_connection_can_send_many_requests() {
     assert_eq!(server.metrics.open_count(), 1);
 }
 
+/// Otherwise, an API server sends the review of another user on the closed connection.
+#[tokio::test]
+async fn an_error_before_the_end_of_the_body_announces_the_end_of_the_connection() {
+    let server = start(ServerOptions::default());
+    let mut client = server.connect().await;
+    let head = "POST /missing HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n";
+    client.write(head).await.unwrap();
+    let response = client.read().await.unwrap();
+    assert_eq!((response.code, response.closes), (404, true));
+}
+
 #[tokio::test]
 async fn a_handshake_has_a_time_limit() {
     let server = start(ServerOptions {
