@@ -17,7 +17,6 @@ use crate::{
     render::INJECTOR_PATH,
     settings::FailurePolicy,
     stores::PodStores,
-    text::limit_warnings,
 };
 
 /// The time for which a review waits for a list of the networks.
@@ -56,8 +55,8 @@ impl PodWebhook {
         Decision::from_injection(injection)
     }
 
-    /// Decides with a new list of the networks. Without a list, the watch alone decides. The answer is always final, because the API
-    /// server would repeat a failed call for 10 seconds, and then apply the failure policy.
+    /// Decides with a new list of the networks. Without a list, a working watch decides alone. A user can make the list fail, and the
+    /// API server would repeat a failed call for 10 seconds.
     async fn inject_after_list(
         &self,
         request: &AdmissionRequest<'_>,
@@ -72,14 +71,13 @@ impl PodWebhook {
             Ok(listed) => return self.inject_with(request, Some(&listed)),
             Err(error) => error,
         };
-        let mut injection = self.inject_with(request, Some(&Nads::default()))?;
-        if let Injection::Denied { warnings, .. } = &mut injection
-            && !self.stores.is_watching()
-        {
-            let warning = format!("the injector may not know new networks: {error}");
-            warnings.extend(limit_warnings(vec![warning]));
+        match self.inject_with(request, Some(&Nads::default()))? {
+            // The network may exist, and another replica may know it.
+            Injection::Denied { .. } if !self.stores.is_watching() => {
+                Err(DecisionError::Unavailable(error.to_string()))
+            }
+            injection => Ok(injection),
         }
-        Ok(injection)
     }
 
     /// Decides with the networks that the watch has shown, and with the `listed` ones.

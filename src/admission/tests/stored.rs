@@ -119,26 +119,30 @@ async fn the_webhook_lists_the_nads_before_it_denies_a_missing_network() {
     assert_eq!(lists(&api), 2, "the webhook lists the NADs once");
 }
 
-/// Returns the warnings of the denial of a pod whose network does not exist.
-async fn deny_missing(webhooks: &Webhooks, pod: &Value) -> Value {
+/// Checks that a pod is denied because its network does not exist.
+async fn deny_missing(webhooks: &Webhooks, pod: &Value) {
     let answer = webhooks.ask("/mutate", pod).await;
     let response = answer.response();
     let message = response["status"]["message"].as_str().unwrap();
     assert!(message.contains("does not exist"), "{message}");
-    response["warnings"].clone()
 }
 
 #[tokio::test(start_paused = true)]
-async fn if_the_list_of_nads_fails_the_watch_decides() {
+async fn if_the_list_of_nads_fails_only_a_working_watch_decides() {
     let api = FakeApi::default();
     let webhooks = filled(&api).await;
     let error = Some(http::StatusCode::INTERNAL_SERVER_ERROR);
     api.fail("network-attachment-definitions", error);
-    assert_eq!(deny_missing(&webhooks, &pod("net")).await, Value::Null);
+    deny_missing(&webhooks, &pod("net")).await;
     api.end_watches();
     tokio::time::sleep(Duration::from_secs(5)).await;
-    let warnings = deny_missing(&webhooks, &pod("net")).await.to_string();
-    assert!(warnings.contains("may not know new networks"), "{warnings}");
+    let answer = webhooks.ask("/mutate", &pod("net")).await;
+    let message = answer.http_error(503);
+    assert!(
+        message.contains("network attachment definitions"),
+        "{message}"
+    );
+    assert_eq!(answer.retries_after(), Some("1"));
 }
 
 #[tokio::test(start_paused = true)]
