@@ -53,12 +53,9 @@ const MAX_LOGGED_REASON: usize = 1024;
 /// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
 const LARGE_REVIEW: usize = 256 * 1024;
 
-/// The time for the body and the turns of a large review of a pod. A user can choose the size, and a flood delays a review by its size.
-/// Meanwhile, a worker of the controller that creates the pod waits.
-const LARGE_POD_WAIT: Duration = Duration::from_secs(1);
-
-/// The largest review of a pod that the API server repeats after an overload. See [`HttpError::TooManyLarge`].
-const MAX_REPEATED_REVIEW: usize = 64 * 1024;
+/// The largest usual review of a pod. A user can choose the size, and a flood delays a review by its size. Meanwhile, a worker of the
+/// controller that creates the pod waits. So a larger review has less time, and the API server does not repeat it.
+const USUAL_POD_REVIEW: usize = 64 * 1024;
 
 /// The limits for all webhooks of a process together.
 #[derive(Clone, Copy, Debug)]
@@ -190,7 +187,7 @@ impl WebhookRoute {
         client: IpAddr,
         started: Instant,
     ) -> Result<Bytes, HttpError> {
-        let is_large = self.is_pod_larger_than(MAX_REPEATED_REVIEW, request.body());
+        let is_large = self.large_pod_wait(request.body()).is_some();
         let without_retry = |error| match error {
             HttpError::Overloaded if !self.webhook.is_expensive() => HttpError::TooManyLarge,
             error => error,
@@ -206,8 +203,18 @@ impl WebhookRoute {
         }
     }
 
-    fn is_pod_larger_than(&self, bytes: usize, body: &Body) -> bool {
-        !self.webhook.is_expensive() && body.size_hint().lower() > bytes as u64
+    /// Returns the time for the body and the turns of a review of a pod, or `None` if the review has a usual size or is of no pod.
+    fn large_pod_wait(&self, body: &Body) -> Option<Duration> {
+        let bytes = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
+        if self.webhook.is_expensive() || bytes <= USUAL_POD_REVIEW {
+            return None;
+        }
+        // Real pods are rarely above `LARGE_REVIEW`. With one second, smaller ones would lose their devices during a flood.
+        Some(Duration::from_secs(if bytes > LARGE_REVIEW {
+            1
+        } else {
+            3
+        }))
     }
 
     /// Returns the JSON text of the response.
@@ -224,11 +231,8 @@ impl WebhookRoute {
         }
         let deadline = started + time_limit(parts.uri.query());
         let limits = self.shared.limits;
-        let wait_until = if self.is_pod_larger_than(LARGE_REVIEW, &body) {
-            deadline.min(started + LARGE_POD_WAIT)
-        } else {
-            deadline
-        };
+        let wait = self.large_pod_wait(&body);
+        let wait_until = wait.map_or(deadline, |wait| deadline.min(started + wait));
         let in_time = wait_until.min(started + limits.body_time);
         let limit = limits.review_bytes;
         let body = body::read(body, limit, &self.shared.budget, client, in_time).await?;

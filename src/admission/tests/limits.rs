@@ -87,15 +87,14 @@ impl http_body::Body for StalledBody {
 
 /// A flood slows the upload of a large review, and the controller of the pod waits meanwhile.
 #[tokio::test(start_paused = true)]
-async fn the_body_of_a_large_pod_has_one_second() {
-    let begun = tokio::time::Instant::now();
-    let body = Body::new(StalledBody(6_000_000));
-    let answer = usual().post("/mutate", body).await;
-    answer.http_error(408);
-    assert_eq!(
-        (begun.elapsed().as_millis(), answer.retries_after()),
-        (1000, None)
-    );
+async fn the_body_of_a_larger_pod_has_less_time() {
+    for (bytes, milliseconds) in [(60_000, 9_500), (100_000, 3_000), (6_000_000, 1_000)] {
+        let begun = tokio::time::Instant::now();
+        let answer = usual().post("/mutate", Body::new(StalledBody(bytes))).await;
+        answer.http_error(408);
+        assert_eq!(begun.elapsed().as_millis(), milliseconds);
+        assert_eq!(answer.retries_after(), None);
+    }
 }
 
 #[tokio::test]
