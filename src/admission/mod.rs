@@ -15,6 +15,7 @@ mod http_error;
 mod line_limit;
 mod metrics;
 mod pods;
+mod request_head;
 mod review;
 mod router;
 mod turns;

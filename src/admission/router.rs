@@ -16,11 +16,7 @@ use axum::{
     routing::any,
 };
 use futures::FutureExt;
-use http::{
-    HeaderValue, Method, StatusCode,
-    header::{CONTENT_TYPE, TRANSFER_ENCODING},
-    request::Parts,
-};
+use http::{HeaderValue, StatusCode, header::CONTENT_TYPE};
 use http_body::Body as _;
 use tokio::{
     sync::Semaphore,
@@ -36,6 +32,7 @@ use super::{
     http_error::HttpError,
     line_limit::LineLimit,
     metrics::WebhookMetrics,
+    request_head::{check_head, time_limit},
     review::{self, AdmissionRequest, InvalidReview},
     turns::{ReviewTurns, TurnError},
     webhook::AdmissionWebhook,
@@ -187,18 +184,18 @@ impl WebhookRoute {
         client: IpAddr,
         started: Instant,
     ) -> Result<Bytes, HttpError> {
-        let is_large = self.large_pod_wait(request.body()).is_some();
+        let wait = self.large_pod_wait(request.body());
         let without_retry = |error| match error {
             HttpError::Overloaded if !self.webhook.is_expensive() => HttpError::TooManyLarge,
             error => error,
         };
-        match self.answer(request, client, started).await {
+        match self.answer(request, client, started, wait).await {
             Ok(text) => self
                 .shared
                 .responses
                 .respond(client, text)
                 .map_err(without_retry),
-            Err(error) if is_large => Err(without_retry(error)),
+            Err(error) if wait.is_some() => Err(without_retry(error)),
             Err(error) => Err(error),
         }
     }
@@ -217,12 +214,13 @@ impl WebhookRoute {
         }))
     }
 
-    /// Returns the JSON text of the response.
+    /// Returns the JSON text of the response. `wait` limits the time for the body and the turns.
     async fn answer(
         &self,
         request: http::Request<Body>,
         client: IpAddr,
         started: Instant,
+        wait: Option<Duration>,
     ) -> Result<Vec<u8>, HttpError> {
         let (parts, body) = request.into_parts();
         check_head(&parts, body.is_end_stream())?;
@@ -231,7 +229,6 @@ impl WebhookRoute {
         }
         let deadline = started + time_limit(parts.uri.query());
         let limits = self.shared.limits;
-        let wait = self.large_pod_wait(&body);
         let wait_until = wait.map_or(deadline, |wait| deadline.min(started + wait));
         let in_time = wait_until.min(started + limits.body_time);
         let limit = limits.review_bytes;
@@ -438,69 +435,4 @@ fn client(request: &http::Request<Body>) -> IpAddr {
 fn encode(uid: &str, decision: &Decision) -> Result<Vec<u8>, HttpError> {
     answer::encode(uid, decision)
         .map_err(|error| HttpError::Internal(format!("failed to write the response: {error}")))
-}
-
-/// Checks that a request is a POST of JSON. An empty body needs no type.
-fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError> {
-    if parts.method != Method::POST {
-        return Err(HttpError::Method(parts.method.clone()));
-    }
-    // An API server always sends the length. Chunk headers can have any length, and the limits of a body do not count them.
-    if parts.headers.contains_key(TRANSFER_ENCODING) {
-        return Err(HttpError::TransferEncoding);
-    }
-    let media_type = parts.headers.get(CONTENT_TYPE);
-    let media_type = media_type.map_or(&b""[..], |value| value.as_bytes());
-    let essence = media_type
-        .split(|byte| *byte == b';')
-        .next()
-        .unwrap_or_default();
-    let is_json = essence
-        .trim_ascii()
-        .eq_ignore_ascii_case(b"application/json");
-    let is_missing = is_empty && media_type.is_empty();
-    if !is_json && !is_missing {
-        let media_type = String::from_utf8_lossy(media_type);
-        return Err(HttpError::ContentType(quote(&media_type)));
-    }
-    Ok(())
-}
-
-/// Returns the time limit for a decision: the timeout of the API server, which is 1 to 30 seconds, minus the time for the
-/// response.
-fn time_limit(query: Option<&str>) -> Duration {
-    let mut parameters = query.into_iter().flat_map(|query| query.split('&'));
-    let timeout = parameters.find_map(|parameter| {
-        parameter
-            .strip_prefix("timeout=")?
-            .strip_suffix('s')?
-            .parse()
-            .ok()
-    });
-    let timeout = Duration::from_secs(timeout.unwrap_or(10).clamp(1, 30));
-    timeout.saturating_sub((timeout / 10).min(Duration::from_millis(500)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_time_limit_is_shorter_than_the_timeout_of_the_api_server() {
-        for (query, milliseconds) in [
-            (Some("timeout=10s"), 9_500),
-            (Some("a=b&timeout=2s"), 1_800),
-            (Some("timeout=1s"), 900),
-            (Some("timeout=3600s"), 29_500),
-            (Some("timeout=soon"), 9_500),
-            (Some("timeout=99999999999999999999s"), 9_500),
-            (None, 9_500),
-        ] {
-            assert_eq!(
-                time_limit(query),
-                Duration::from_millis(milliseconds),
-                "{query:?}"
-            );
-        }
-    }
 }
