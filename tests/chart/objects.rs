@@ -213,7 +213,7 @@ fn the_network_policy_limits_the_clients_of_each_port() -> Result<()> {
 }
 
 #[test]
-fn no_token_of_a_worker_can_use_the_priority_level_of_the_operator() -> Result<()> {
+fn the_priority_level_is_for_the_operator_its_cleanup_and_its_webhook_servers() -> Result<()> {
     let accounts = |serving: &str| -> Result<Vec<String>> {
         let objects =
             render(&json!({ "operator": { "admissionControllers": { "serving": serving } } }))?;
