@@ -10,27 +10,24 @@ use std::{
 };
 
 use futures::{StreamExt, future, stream};
-use k8s_openapi::api::core::v1::Pod;
-use kube::{Api, Client, api::PostParams, core::Request};
-use serde_json::{Value, json};
+use kube::Client;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
     key::DrainKey,
     pod::{DrainedPod, PodDeletion},
+    pod_calls::PodCalls,
 };
 use crate::{
     cluster::drain_timeout::TimeoutAction,
-    controllers::{ControllerContext, Error, Queue},
+    controllers::{Error, Queue},
     drain::{
         DrainRequest,
         pods::{EvictionRounds, is_to_evict},
     },
     k8s::{
-        apply::Kind,
         cache::{Cache, Cached, Subscription, from_json},
-        call::{CallSlots, found, with_uid},
         collection::Collection,
     },
     text::ShortList,
@@ -253,79 +250,13 @@ impl Evictions {
     }
 }
 
-/// Sends the requests about pods.
-pub(crate) struct PodCalls {
-    client: Client,
-    /// Sends each request once. The operator itself repeats a denied eviction.
-    client_without_retry: Client,
-    slots: CallSlots,
-}
-
-impl PodCalls {
-    pub(crate) fn new(context: &ControllerContext, slots: &CallSlots) -> Self {
-        Self {
-            client: context.client.clone(),
-            client_without_retry: context.client_without_retry.clone(),
-            slots: slots.clone(),
-        }
-    }
-
-    /// Evicts the pod, and no other pod with the same name. An error says why the API server denied the eviction.
-    async fn evict(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
-        let DrainedPod {
-            namespace, name, ..
-        } = &pod.body;
-        // `Api::evict` of kube does not send the precondition.
-        let eviction = json!({
-            "apiVersion": "policy/v1",
-            "kind": "Eviction",
-            "metadata": { "name": name, "namespace": namespace },
-            "deleteOptions": { "preconditions": { "uid": pod.uid } },
-        });
-        let evicted = async {
-            let path = format!("/api/v1/namespaces/{namespace}/pods/{name}/eviction");
-            let body = eviction.to_string().into_bytes();
-            let request = Request::new(path).create(&PostParams::default(), body);
-            let request = request.map_err(kube::Error::BuildRequest)?;
-            self.client_without_retry.request::<Value>(request).await
-        };
-        let object = format!("Pod {namespace}/{name}");
-        match self.slots.call("evict", object, evicted).await {
-            Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
-            // An error with `is_outdated` means that the pod with this uid does not exist any more.
-            Ok(_) | Err(_) => Ok(()),
-        }
-    }
-
-    /// Deletes the pod although a disruption budget may protect it. The pod has its grace period to stop.
-    async fn delete(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
-        let DrainedPod {
-            namespace, name, ..
-        } = &pod.body;
-        let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
-        let params = with_uid(&pod.uid);
-        let object = format!("Pod {namespace}/{name}");
-        let deleted = self.slots.call("delete", object, api.delete(name, &params));
-        match deleted.await {
-            Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
-            Ok(_) | Err(_) => Ok(()),
-        }
-    }
-
-    async fn has_daemon_set(&self, namespace: &str, name: &str) -> Result<bool, Error> {
-        let api = Kind::DAEMON_SET.api(&self.client, namespace);
-        let object = format!("DaemonSet {namespace}/{name}");
-        let read = self.slots.call("read", object, api.get_metadata(name));
-        Ok(found(read.await)?.is_some())
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
     use tokio::time::sleep;
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::k8s::{call::CallSlots, fake_api::FakeApi};
 
     /// Everybody who can create a pod can write an owner reference. One pod must not stop the drain of a node.
     #[tokio::test(start_paused = true)]
@@ -413,11 +344,7 @@ mod tests {
 
     async fn started(api: &FakeApi) -> (PodCalls, Evictions) {
         let client = api.client();
-        let calls = PodCalls {
-            client: client.clone(),
-            client_without_retry: client.clone(),
-            slots: CallSlots::default(),
-        };
+        let calls = PodCalls::new(&client, &client, &CallSlots::default());
         let queue = Queue::new(Duration::from_secs(30));
         let evictions = Evictions::start(&client, "a", &queue);
         sleep(Duration::from_secs(1)).await;

@@ -21,6 +21,7 @@ mod evictions;
 mod key;
 mod machine_pools;
 pub(crate) mod pod;
+mod pod_calls;
 mod stalled;
 mod time_limits;
 mod writer;
@@ -36,9 +37,10 @@ use self::{
     caches::DrainCaches,
     conditions::{changed_conditions, has_blocked_drain},
     events::DrainEvents,
-    evictions::{EvictionProgress, Evictions, PodCalls},
+    evictions::{EvictionProgress, Evictions},
     key::BATCH_DELAY,
     machine_pools::{MachinePools, PoolPause},
+    pod_calls::PodCalls,
     stalled::StalledNodeFinder,
     writer::DrainWriter,
 };
@@ -98,7 +100,7 @@ impl Controller for DrainController {
             namespace: namespace.to_owned(),
             resource_prefix: context.settings.components.resource_prefix.clone(),
             queue: queue.clone(),
-            pod_calls: PodCalls::new(context, &slots),
+            pod_calls: PodCalls::new(&context.client, &context.client_without_retry, &slots),
             machine_pools: MachinePools::new(&caches, &writer, &context.delays),
             events: DrainEvents::new(context, queue),
             stalled_nodes: StalledNodeFinder::new(context, &caches),

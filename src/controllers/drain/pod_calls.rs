@@ -1,0 +1,82 @@
+//! The requests of a drain about single pods: evictions, deletions, and the check for a DaemonSet.
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::{Api, Client, api::PostParams, core::Request};
+use serde_json::{Value, json};
+
+use super::pod::DrainedPod;
+use crate::{
+    controllers::Error,
+    k8s::{
+        apply::Kind,
+        cache::Cached,
+        call::{CallSlots, found, with_uid},
+    },
+};
+
+/// Sends the requests about pods.
+pub(crate) struct PodCalls {
+    client: Client,
+    /// Sends each request once. The operator itself repeats a denied eviction.
+    client_without_retry: Client,
+    slots: CallSlots,
+}
+
+impl PodCalls {
+    pub(crate) fn new(client: &Client, client_without_retry: &Client, slots: &CallSlots) -> Self {
+        Self {
+            client: client.clone(),
+            client_without_retry: client_without_retry.clone(),
+            slots: slots.clone(),
+        }
+    }
+
+    /// Evicts the pod, and no other pod with the same name. An error says why the API server denied the eviction.
+    pub(super) async fn evict(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
+        let DrainedPod {
+            namespace, name, ..
+        } = &pod.body;
+        // `Api::evict` of kube does not send the precondition.
+        let eviction = json!({
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": { "name": name, "namespace": namespace },
+            "deleteOptions": { "preconditions": { "uid": pod.uid } },
+        });
+        let evicted = async {
+            let path = format!("/api/v1/namespaces/{namespace}/pods/{name}/eviction");
+            let body = eviction.to_string().into_bytes();
+            let request = Request::new(path).create(&PostParams::default(), body);
+            let request = request.map_err(kube::Error::BuildRequest)?;
+            self.client_without_retry.request::<Value>(request).await
+        };
+        let object = format!("Pod {namespace}/{name}");
+        match self.slots.call("evict", object, evicted).await {
+            Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
+            // An error with `is_outdated` means that the pod with this uid does not exist any more.
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
+    /// Deletes the pod although a disruption budget may protect it. The pod has its grace period to stop.
+    pub(super) async fn delete(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
+        let DrainedPod {
+            namespace, name, ..
+        } = &pod.body;
+        let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
+        let params = with_uid(&pod.uid);
+        let object = format!("Pod {namespace}/{name}");
+        let deleted = self.slots.call("delete", object, api.delete(name, &params));
+        match deleted.await {
+            Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
+    pub(super) async fn has_daemon_set(&self, namespace: &str, name: &str) -> Result<bool, Error> {
+        let api = Kind::DAEMON_SET.api(&self.client, namespace);
+        let object = format!("DaemonSet {namespace}/{name}");
+        let read = self.slots.call("read", object, api.get_metadata(name));
+        Ok(found(read.await)?.is_some())
+    }
+}
