@@ -1153,6 +1153,8 @@ spec:
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
 # with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
 # finalizers, deletions, and labels and annotations that the object does not get need no more rights than before.
+#
+# Like the CRDs, the policy stays after an uninstallation, because the next installation trusts every network that exists.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1161,6 +1163,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: networks
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1373,6 +1378,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: networks
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   policyName: networks.sriovnetwork.openshift.io
   validationActions: [Deny]

@@ -11,12 +11,13 @@ use tempfile::TempDir;
 use super::helm::{Helm, Objects, RELEASE, chart, environment, path, values_file};
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{
-    ACCOUNT, CLUSTER_ROLE, CLUSTER_ROLE_BINDING, CONFIG, CRD, DEPLOYMENT, NAMESPACES, ROLE,
-    ROLE_BINDING, text,
+    ACCOUNT, ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CLUSTER_ROLE, CLUSTER_ROLE_BINDING,
+    CONFIG, CRD, DEPLOYMENT, NAMESPACES, ROLE, ROLE_BINDING, text,
 };
 use crate::support::manifests::{self, root};
 use crate::support::operator::{account_kubeconfig, binary};
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, Scene};
+use crate::support::user::User;
 use crate::support::{NAMESPACE, assets, cli, world};
 
 /// The command in the documentation that upgrades the CRDs.
@@ -169,6 +170,40 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     }
     ensure!(!scene.admin().list(CRD).await?.is_empty());
     Ok(())
+}
+
+/// Without the policy, a tenant could create any network, and the next installation would run it as root.
+#[tokio::test]
+async fn the_policy_for_networks_stays_between_installations() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    let (kubeconfig, chart) = (path(&cluster.admin_kubeconfig()), chart());
+    for (helm, release, namespace, adoption) in [
+        (Helm::Three, RELEASE, NAMESPACE, None),
+        (Helm::Four, RELEASE, NAMESPACE, None),
+        (Helm::Four, "second", "elsewhere", Some("--take-ownership")),
+        (Helm::Three, "third", NAMESPACE, Some("--take-ownership")),
+    ] {
+        let place = ["--namespace", namespace, "--kubeconfig", &kubeconfig];
+        let install = ["install", release, &chart, "--create-namespace"];
+        helm.run(&[&install[..], &place, adoption.as_slice()].concat())?;
+        helm.run(&[&["uninstall", release, "--no-hooks"][..], &place].concat())?;
+        let policy = only_the_policy_for_networks(cluster.admin()).await?;
+        let own_namespace = format!("request.namespace != '{namespace}'");
+        ensure!(policy.to_string().contains(&own_namespace), "{policy}");
+    }
+    Ok(())
+}
+
+/// Returns the admission policy for networks, and checks that it has a binding and that no other policy exists.
+async fn only_the_policy_for_networks(admin: &User) -> Result<Value> {
+    let name = "networks.sriovnetwork.openshift.io";
+    for kind in [ADMISSION_POLICY, ADMISSION_POLICY_BINDING] {
+        let objects = admin.list(kind).await?;
+        let names = objects.iter().map(|it| text(it, "/metadata/name"));
+        let names: Vec<&str> = names.collect();
+        ensure!(names == [name], "{}: {names:?}", kind.name);
+    }
+    admin.must_get(ADMISSION_POLICY, name).await
 }
 
 /// Writes a kubeconfig for a ServiceAccount in the operator's namespace.
@@ -432,8 +467,13 @@ async fn kubectl_applies_the_manifests_and_deletes_only_the_operator() -> Result
         "{words}"
     );
 
-    // The operator is deleted. The CRDs and the objects of the users stay.
-    kubectl(&["delete", "--filename=deploy/install.yaml"])?;
+    // The operator is deleted. The CRDs, the objects of the users and the policy for networks stay.
+    kubectl(&[
+        "delete",
+        "--filename=deploy/install.yaml",
+        "--selector=app.kubernetes.io/component!=networks",
+    ])?;
+    only_the_policy_for_networks(admin).await?;
     ensure!(admin.get(DEPLOYMENT, RELEASE).await?.is_none());
     admin.must_get(NAMESPACES, NAMESPACE).await?;
     admin.must_get(CONFIG, "default").await.map(drop)

@@ -1,12 +1,17 @@
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
 # with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
 # finalizers, deletions, and labels and annotations that the object does not get need no more rights than before.
+#
+# Like the CRDs, the policy stays after an uninstallation, because the next installation trusts every network that exists.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: networks.sriovnetwork.openshift.io
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
+    app.kubernetes.io/component: networks
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -87,6 +92,9 @@ metadata:
   name: networks.sriovnetwork.openshift.io
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
+    app.kubernetes.io/component: networks
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   policyName: networks.sriovnetwork.openshift.io
   validationActions: [Deny]
