@@ -703,3 +703,55 @@ async fn an_externally_managed_nic_waits_for_its_virtual_functions() -> Result<(
     offers(admin, "node-0", Some(&["a", "external"])).await?;
     scene.was_allowed_everything()
 }
+
+/// Returns a field of a protobuf message.
+fn protobuf_field(number: usize, content: &[u8]) -> Vec<u8> {
+    let mut field = Vec::new();
+    for mut value in [number << 3 | 2, content.len()] {
+        while value > 0x7f {
+            field.push(value.to_le_bytes()[0] | 0x80);
+            value >>= 7;
+        }
+        field.push(value.to_le_bytes()[0]);
+    }
+    [&field, content].concat()
+}
+
+/// Replaces a Node by one that is too deep for an event in JSON. The API server accepts this depth only in protobuf.
+async fn make_unencodable(admin: &User, node: &str) -> Result<()> {
+    let field = protobuf_field;
+    let deep = format!("{}{{}}{}", r#"{"f:a":"#.repeat(9998), "}".repeat(9998));
+    let entry = [
+        field(1, b"tenant"),
+        field(2, b"Apply"),
+        field(3, b"v1"),
+        field(6, b"FieldsV1"),
+        field(7, &field(1, deep.as_bytes())),
+    ];
+    let metadata = [field(1, node.as_bytes()), field(17, &entry.concat())];
+    let body = [
+        b"k8s\0".to_vec(),
+        field(1, &[field(1, b"v1"), field(2, b"Node")].concat()),
+        field(2, &field(1, &metadata.concat())),
+    ];
+    let request = http::Request::put(format!("/api/v1/nodes/{node}"))
+        .header("Content-Type", "application/vnd.kubernetes.protobuf")
+        .header("Accept", "application/vnd.kubernetes.protobuf")
+        .body(body.concat().into())?;
+    let status = admin.client().send(request).await?.status();
+    ensure!(status.is_success(), "{status}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_node_that_ends_each_watch_hides_no_other_node() -> Result<()> {
+    let mut scene = scene().await?;
+    scene.operator.start()?;
+    scene.is_ready().await?;
+    let admin = scene.admin();
+    join(admin, "bad").await?;
+    make_unencodable(admin, "bad").await?;
+    join(admin, "good").await?;
+    admin.create(&policy("a", &["ens1f0"], &json!({}))).await?;
+    has_groups(admin, "good", &["ens1f0 0-3 a"]).await
+}

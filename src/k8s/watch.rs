@@ -27,6 +27,8 @@ use super::{
 const LIST_PAUSE: Duration = Duration::from_millis(250);
 /// The longest pause between two attempts, before the jitter.
 const LONGEST_PAUSE: Duration = Duration::from_secs(4);
+/// A watch that ends sooner is short. Proxies that close idle connections wait longer.
+const SHORT_WATCH: Duration = Duration::from_secs(15);
 
 /// The pauses between attempts. They are short, so that a cache notices the end of a long outage within seconds.
 #[derive(Default)]
@@ -172,28 +174,37 @@ impl Reflector {
 
     /// Records changes after `version`. Returns when the watch cannot continue without a new list.
     async fn watch(&self, mut version: u64, pauses: &mut WatchBackoff) {
+        let mut was_short = false;
         loop {
-            let began = Instant::now();
-            match self.watch_once(&mut version).await {
-                // The API server ends each watch when its time is over. If a watch ends at once, something is wrong, so back off.
-                Ok(()) if began.elapsed() >= Duration::from_secs(1) => {
-                    self.cache.health().record_disconnect(Instant::now());
-                    pauses.reset();
+            let (began, first_version) = (Instant::now(), version);
+            if let Err(error) = self.watch_once(&mut version).await {
+                self.record_error(&error);
+                // An API server that was unavailable can return with a restored backup of etcd. It would accept a watch from a
+                // version that it has not reached yet, and show no changes.
+                let is_away = error.status().is_none_or(|status| status.code >= 500);
+                if is_away || error.is_expired() || error.is_unknown_kind() {
+                    return;
                 }
-                Ok(()) => {
-                    self.cache.health().record_disconnect(Instant::now());
-                    sleep(pauses.pause()).await;
-                }
-                Err(error) => {
-                    self.record_error(&error);
-                    // An API server that was unavailable can return with a restored backup of etcd. It would accept a watch from a
-                    // version that it has not reached yet, and show no changes.
-                    let is_away = error.status().is_none_or(|status| status.code > 500);
-                    if is_away || error.is_expired() || error.is_unknown_kind() {
-                        return;
-                    }
-                    sleep(pauses.pause()).await;
-                }
+                sleep(pauses.pause()).await;
+                continue;
+            }
+            self.cache.health().record_disconnect(Instant::now());
+            // The API server ends a watch without an error at an event that it cannot encode, and users can write such objects.
+            // Each watch from this version would end there.
+            let is_short = began.elapsed() < SHORT_WATCH;
+            if was_short && is_short && version == first_version {
+                warn!(
+                    what = self.collection.name(),
+                    version, "each watch ends at the same version, listing again"
+                );
+                return;
+            }
+            was_short = is_short;
+            // The API server ends each watch when its time is over. If a watch ends at once, something is wrong, so back off.
+            if began.elapsed() >= Duration::from_secs(1) {
+                pauses.reset();
+            } else {
+                sleep(pauses.pause()).await;
             }
         }
     }

@@ -243,6 +243,44 @@ async fn lists_become_rare_if_only_watches_fail() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_list_continues_after_an_event_that_ends_each_watch() {
+    let scene = Scene::filled(api(&[("a", 1)])).await;
+    let mut unencodable = node("b", 1);
+    unencodable["endsWatches"] = json!(true);
+    for size in 2..60 {
+        scene.api.put(NODES, unencodable.clone());
+        scene.api.put(NODES, node("a", size));
+        let began = Instant::now();
+        scene.until(&[("a", size), ("b", 1)]).await;
+        assert!(began.elapsed() < Duration::from_secs(25));
+    }
+    assert_eq!(scene.api.requests("limit=").len(), 59);
+    sleep(Duration::from_secs(30)).await;
+    assert!(scene.cache.health().is_live(Instant::now()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_list_continues_after_an_internal_error_of_each_watch() {
+    let scene = Scene::filled(api(&[("a", 1)])).await;
+    let error = Some(StatusCode::INTERNAL_SERVER_ERROR);
+    scene.api.fail("watch=true", error);
+    scene.api.end_watches();
+    scene.api.put(NODES, node("a", 2));
+    scene.until(&[("a", 2)]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_proxy_that_closes_idle_watches_causes_no_list() {
+    let scene = Scene::filled(api(&[("a", 1)])).await;
+    for seconds in [20, 20, 2, 20, 20] {
+        sleep(Duration::from_secs(seconds)).await;
+        scene.api.end_watches();
+    }
+    sleep(Duration::from_secs(20)).await;
+    assert_eq!(scene.api.requests("limit=").len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_dead_connection_is_noticed() {
     let scene = Scene::filled(api(&[("a", 1)])).await;
     scene.api.set_silent(true);

@@ -15,6 +15,8 @@ pub(super) struct Watcher {
 
 impl Watcher {
     /// Sends an event if the watch selects the object. Fails if the watch has ended.
+    ///
+    /// An object with the field `endsWatches` ends the watch, like an object that the API server cannot encode.
     pub(super) fn send_event(
         &self,
         collection: &str,
@@ -23,6 +25,9 @@ impl Watcher {
     ) -> Result<(), mpsc::TrySendError<Bytes>> {
         if collection != self.collection || !has_name(object, self.name.as_deref()) {
             return Ok(());
+        }
+        if object["endsWatches"] == true {
+            self.events.close_channel();
         }
         let part = requested_part(object, self.metadata_only);
         self.events.unbounded_send(event_line(kind, &part))
