@@ -3,6 +3,7 @@
 use std::{future::ready, time::Duration};
 
 use futures::{AsyncBufReadExt, Stream, StreamExt};
+use http::header::ACCEPT;
 use kube::{
     Client, Resource,
     api::{GetParams, ListParams, WatchEvent, WatchParams},
@@ -215,15 +216,20 @@ impl Collection {
             ..ListParams::default()
         };
         let request = Request::new(&self.path);
-        let request = if self.has_metadata_only {
+        let list = if self.has_metadata_only {
             request.list_metadata(&params)
         } else {
             request.list(&params)
         };
-        let text = client
-            .request_text(request.map_err(kube::Error::BuildRequest)?)
-            .await?;
-        ListPage::parse(&text).map_err(kube::Error::SerdeError)
+        let list = list.map_err(kube::Error::BuildRequest)?;
+        let page = match client.request_text(list.clone()).await {
+            // Before Kubernetes 1.33, a user can create an object that is too deep for a list. A table encodes each object separately.
+            Err(kube::Error::Api(status)) if status.code == 500 && !self.has_metadata_only => {
+                ListPage::from_table(&client.request_text(as_table(&list)?).await?)
+            }
+            text => ListPage::parse(&text?),
+        };
+        page.map_err(kube::Error::SerdeError)
     }
 
     /// Opens a watch that shows the changes after `version`.
@@ -265,6 +271,14 @@ impl Collection {
             .named(&format!("{plural}.{group}"))
             .metadata_only()
     }
+}
+
+/// Returns the request for the same page as a table, in which each row contains a whole object.
+fn as_table(list: &http::Request<Vec<u8>>) -> kube::Result<http::Request<Vec<u8>>> {
+    http::Request::get(format!("{}&includeObject=Object", list.uri()))
+        .header(ACCEPT, "application/json;as=Table;v=v1;g=meta.k8s.io")
+        .body(Vec::new())
+        .map_err(kube::Error::HttpError)
 }
 
 #[cfg(test)]

@@ -96,8 +96,19 @@ pub(crate) struct ListPage {
 
 impl ListPage {
     pub(super) fn parse(text: &str) -> Result<Self, serde_json::Error> {
+        Self::with_items(text, elements(member(text, "items").unwrap_or("[]"))?)
+    }
+
+    /// Decodes a table whose rows contain the objects.
+    pub(super) fn from_table(text: &str) -> Result<Self, serde_json::Error> {
+        let rows = member(text, "rows").ok_or_else(|| serde::de::Error::missing_field("rows"));
+        let rows = elements(rows?)?.into_iter();
+        let items = rows.map(|row| member(row, "object").unwrap_or_default());
+        Self::with_items(text, items.collect())
+    }
+
+    fn with_items(text: &str, items: Vec<&str>) -> Result<Self, serde_json::Error> {
         let metadata = serde_json::from_str(member(text, "metadata").unwrap_or_default())?;
-        let items = elements(member(text, "items").unwrap_or("[]"))?;
         let items = items.into_iter().map(RawObject::parse);
         Ok(Self {
             metadata,
@@ -158,5 +169,21 @@ mod tests {
             ListPage::parse(&text[..40]).is_err(),
             "the page is incomplete"
         );
+    }
+
+    #[test]
+    fn a_table_contains_the_objects_of_its_rows() {
+        let object = r#"{"metadata":{"name":"a","resourceVersion":"1"},"spec":{}}"#;
+        let table = |rest: &str| {
+            let metadata = r#""metadata":{"resourceVersion":"7","continue":"x"}"#;
+            ListPage::from_table(&format!("{{{metadata},{rest}}}"))
+        };
+        let page = table(&format!(r#""rows":[{{"cells":["a"],"object":{object}}}]"#)).unwrap();
+        assert_eq!(page.metadata.next.as_deref(), Some("x"));
+        assert_eq!((page.items.len(), &*page.items[0].text), (1, object));
+        assert!(table(r#""rows":null"#).unwrap().items.is_empty());
+        // As empty pages, these answers would remove objects from a cache.
+        assert!(table(r#""rows":[{"cells":["a"]}]"#).is_err());
+        assert!(table(&format!(r#""items":[{object}]"#)).is_err());
     }
 }

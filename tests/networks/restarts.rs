@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use http::Method;
 use serde_json::json;
 
 use super::{
     FINALIZER, has_no_nad, has_own_nad, in_operator_namespace, installed, is_deleted,
     is_provisioned, namespace, network, owner, scene,
 };
+use crate::support::cluster::Cluster;
 use crate::support::gateway::Trouble;
 use crate::support::kinds::{CONFIG, NAD, NETWORK};
-use crate::support::scene::Scene;
+use crate::support::scene::{Scene, both_webhooks};
 use crate::support::wait::{eventually, throughout};
 use crate::support::{NAMESPACE, cli};
 
@@ -175,4 +177,34 @@ async fn a_network_returns_to_its_namespace_although_the_watch_hangs() -> Result
     has_own_nad(admin, "a/net", &owner(NETWORK, NAMESPACE, "net"))
         .await
         .map(drop)
+}
+
+#[tokio::test]
+async fn a_nad_that_is_too_deep_for_a_list_does_not_stop_the_start() -> Result<()> {
+    let mut scene = Scene::on(Cluster::boot_without_streamed_lists().await?).await?;
+    scene.configure(&both_webhooks()).await?;
+    let admin = scene.admin().clone();
+    namespace(&admin, "a").await?;
+    let path = "/apis/k8s.cni.cncf.io/v1/namespaces/a/network-attachment-definitions";
+    let nad = json!({
+        "apiVersion": NAD.api_version, "kind": NAD.name,
+        "metadata": { "name": "deep", "managedFields": [{
+            "manager": "x", "operation": "Apply", "apiVersion": NAD.api_version, "fieldsType": "FieldsV1", "fieldsV1": 0,
+        }] },
+    });
+    // The object has 10,000 levels, which is the limit of the API server.
+    let deep = format!(":{}{{}}{}", r#"{"f:a":"#.repeat(9995), "}".repeat(9995));
+    let request = http::Request::post(path)
+        .header("Content-Type", "application/json")
+        .body(nad.to_string().replace(":0", &deep).into_bytes().into())?;
+    let status = admin.client().send(request).await?.status();
+    ensure!(status.is_success(), "{status}");
+    let list = admin.call(Method::GET, path, "text/plain", None).await?;
+    ensure!(list.message().contains("exceeded max depth"), "{list:?}");
+
+    scene.operator.start()?;
+    scene.is_ready().await?;
+    admin.create(&network(NETWORK, "net", "a")).await?;
+    is_provisioned(&admin, NETWORK, "net").await?;
+    scene.was_allowed_everything()
 }

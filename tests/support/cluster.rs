@@ -38,6 +38,8 @@ pub(crate) struct Cluster {
     api_server: Process,
     etcd: Process,
     addresses: Loopback,
+    /// Additional flags of the API server.
+    flags: &'static [&'static str],
     pki: Pki,
     admin: User,
     directory: TempDir,
@@ -47,15 +49,24 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts etcd and kube-apiserver.
     pub(crate) async fn boot() -> Result<Self> {
-        Self::boot_with(false).await
+        Self::boot_with(false, &[]).await
     }
 
     /// Does the same with an API server that presents a client certificate to webhooks.
     pub(crate) async fn boot_with_client_certificate() -> Result<Self> {
-        Self::boot_with(true).await
+        Self::boot_with(true, &[]).await
     }
 
-    async fn boot_with(known_to_webhooks: bool) -> Result<Self> {
+    /// Does the same with an API server that encodes a list as a whole, as before Kubernetes 1.33.
+    pub(crate) async fn boot_without_streamed_lists() -> Result<Self> {
+        let flags = &[
+            "--emulated-version=1.33",
+            "--feature-gates=StreamingCollectionEncodingToJSON=false",
+        ];
+        Self::boot_with(false, flags).await
+    }
+
+    async fn boot_with(known_to_webhooks: bool, flags: &'static [&'static str]) -> Result<Self> {
         let turn = AT_ONCE.acquire().await?;
         let directory = tempfile::Builder::new()
             .prefix("sriov-operator-")
@@ -66,7 +77,7 @@ impl Cluster {
         if known_to_webhooks {
             write_admission_configuration(&pki, directory.path())?;
         }
-        let mut api_server = start_api_server(&addresses, &pki, directory.path())?;
+        let mut api_server = start_api_server(&addresses, &pki, directory.path(), flags)?;
         let kubeconfig = admin_kubeconfig(&addresses, &pki);
         std::fs::write(directory.path().join("admin.kubeconfig"), &kubeconfig)?;
         let admin = User::new(client(&kubeconfig).await?);
@@ -89,6 +100,7 @@ impl Cluster {
             api_server,
             etcd,
             addresses,
+            flags,
             pki,
             admin,
             directory,
@@ -103,7 +115,12 @@ impl Cluster {
 
     /// Starts the API server again with the same data, and waits until it is ready.
     pub(crate) async fn start_api_server(&mut self) -> Result<()> {
-        self.api_server = start_api_server(&self.addresses, &self.pki, self.directory.path())?;
+        self.api_server = start_api_server(
+            &self.addresses,
+            &self.pki,
+            self.directory.path(),
+            self.flags,
+        )?;
         eventually(BOOT_TIME, "the API server to be ready", async || {
             self.api_server.check_running()?;
             ready(&self.admin).await
@@ -263,7 +280,12 @@ fn start_etcd(addresses: &Loopback, directory: &Path) -> Result<Process> {
     })
 }
 
-fn start_api_server(addresses: &Loopback, pki: &Pki, directory: &Path) -> Result<Process> {
+fn start_api_server(
+    addresses: &Loopback,
+    pki: &Pki,
+    directory: &Path,
+    flags: &[&str],
+) -> Result<Process> {
     let address = addresses.api_server();
     let audit_policy = directory.join("audit-policy.json");
     std::fs::write(&audit_policy, audit::policy().to_string())?;
@@ -297,6 +319,7 @@ fn start_api_server(addresses: &Loopback, pki: &Pki, directory: &Path) -> Result
         // The size is in MiB. After a rotation of the log, the tests would miss calls.
         "--audit-log-maxsize=10240".to_owned(),
     ];
+    arguments.extend(flags.iter().map(|flag| (*flag).to_owned()));
     let admission = directory.join(ADMISSION_CONFIGURATION);
     if admission.is_file() {
         arguments.push(format!(
