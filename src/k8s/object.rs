@@ -181,7 +181,7 @@ mod tests {
         let page = table(&format!(r#""rows":[{{"cells":["a"],"object":{object}}}]"#)).unwrap();
         assert_eq!(page.metadata.next.as_deref(), Some("x"));
         assert_eq!((page.items.len(), &*page.items[0].text), (1, object));
-        assert!(table(r#""rows":null"#).unwrap().items.is_empty());
+        assert!(table(r#""rows":[]"#).unwrap().items.is_empty());
         // As empty pages, these answers would remove objects from a cache.
         assert!(table(r#""rows":[{"cells":["a"]}]"#).is_err());
         assert!(table(&format!(r#""items":[{object}]"#)).is_err());
