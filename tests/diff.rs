@@ -11,7 +11,7 @@ use crate::adoption::create_upstream_objects;
 use crate::migration::upstream_installation;
 use crate::support::cli::{self, Outcome};
 use crate::support::kinds::{
-    CONFIG, DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, text,
+    CONFIG, DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, POOL, text,
 };
 use crate::support::operator::account_kubeconfig;
 use crate::support::rights::has_right;
@@ -342,5 +342,19 @@ async fn the_webhooks_of_the_upstream_operator_are_replaced() -> Result<()> {
     );
     // The data of this ConfigMap belongs to the users.
     ensure!(!shown.contains("-  config.json"), "{shown}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_undecodable_pool_of_a_tenant_does_not_stop_the_command() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let mut pool = world::custom(POOL, "odd", &json!({ "maxUnavailable": 1_u64 << 40 }));
+    pool["metadata"]["namespace"] = "default".into();
+    scene.admin().create(&pool).await?;
+    let config = file(&[world::config(&json!({}))])?;
+    let file = config.path().to_string_lossy();
+    let names = names(&reader(&scene).await?, &["-f", &file]).await?;
+    let daemon = "create DaemonSet sriov-network-config-daemon";
+    ensure!(names.iter().any(|name| name == daemon), "{names:?}");
     Ok(())
 }

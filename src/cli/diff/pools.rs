@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
 
@@ -31,11 +31,14 @@ pub(super) async fn compare(
 ) -> Result<()> {
     let mut pools: BTreeMap<String, (StoredPool, &Value)> = BTreeMap::new();
     for object in cluster.state.all(ResourceKind::PoolConfig) {
-        let pool: SriovNetworkPoolConfig = serde_json::from_value(object.clone())?;
-        if pool.metadata.namespace.as_deref() == Some(&cluster.connected.namespace) {
-            let name = pool.metadata.name.clone().unwrap_or_default();
-            pools.insert(name, (pool.into(), object));
+        // The operator ignores the pools of other namespaces, which can contain anything.
+        if object["metadata"]["namespace"] != cluster.connected.namespace {
+            continue;
         }
+        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let pool: SriovNetworkPoolConfig = serde_json::from_value(object.clone())
+            .with_context(|| format!("failed to decode SriovNetworkPoolConfig {name}"))?;
+        pools.insert(name.to_owned(), (pool.into(), object));
     }
     let has_machines =
         settings.components.cluster_type == ClusterType::OpenShift && !cluster.platform.is_hosted;
