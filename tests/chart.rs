@@ -9,8 +9,9 @@ mod object_rights;
 mod objects;
 mod placement;
 mod rights;
+mod service_addresses;
 
-use anyhow::Result;
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::user::User;
@@ -28,5 +29,13 @@ pub(crate) async fn grant_for(admin: &User, values: &Value) -> Result<()> {
     for role in objects.of("Role").chain(objects.of("ClusterRole")) {
         admin.apply(role).await?;
     }
+    Ok(())
+}
+
+/// Returns an error unless the request was denied with this text.
+fn ensure_denied(answer: Result<Value>, text: &str) -> Result<()> {
+    let error = answer.err().map(|error| format!("{error:#}"));
+    let error = error.context("the request was allowed")?;
+    ensure!(error.contains(text), "{error}");
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use http::Method;
 use kube::Config;
 use kube::config::{KubeConfigOptions, Kubeconfig};
@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use sriov_operator::k8s::apply::Kind;
 use sriov_operator::render::{CONTROL_SWITCHES, Component, ObjectName};
 
-use super::grant;
 use super::helm::{Objects, RELEASE, render};
+use super::{ensure_denied, grant};
 use crate::support::cluster::{Cluster, client};
 use crate::support::kinds::{MUTATING, NODE, NODE_STATE, POD, text};
 use crate::support::manifests::{self, read_yaml, root};
@@ -395,14 +395,6 @@ fn texts<'a>(rule: &'a Value, field: &str) -> impl Iterator<Item = &'a str> {
         .filter_map(Value::as_str)
 }
 
-/// Returns an error unless the request was denied with this text.
-fn is_denied(answer: Result<Value>, text: &str) -> Result<()> {
-    let error = answer.err().map(|error| format!("{error:#}"));
-    let error = error.context("the request was allowed")?;
-    ensure!(error.contains(text), "{error}");
-    Ok(())
-}
-
 /// Creates the ServiceAccount of the device plugin with its role, as the operator does.
 async fn create_plugin_account(admin: &User) -> Result<()> {
     let account =
@@ -471,26 +463,26 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     let own_node = "a pod of node own can only change this node";
     // The policy applies a moment after the installation.
     eventually(PATIENCE, "the denial", async || {
-        is_denied(daemon.merge(NODE, "other", &annotation).await, own_node)
+        ensure_denied(daemon.merge(NODE, "other", &annotation).await, own_node)
     })
     .await?;
     for kind in [NODE, POD, NODE_STATE] {
         daemon.merge(kind, "own", &annotation).await?;
-        is_denied(daemon.merge(kind, "other", &annotation).await, own_node)?;
+        ensure_denied(daemon.merge(kind, "other", &annotation).await, own_node)?;
     }
     plugin.merge(POD, "own-plugin", &annotation).await?;
-    is_denied(plugin.merge(POD, "other", &annotation).await, own_node)?;
+    ensure_denied(plugin.merge(POD, "other", &annotation).await, own_node)?;
     let status = json!({ "syncStatus": "Succeeded" });
     daemon.merge_status(NODE_STATE, "own", &status).await?;
     let answer = daemon.merge_status(NODE_STATE, "other", &status).await;
-    is_denied(answer, own_node)?;
+    ensure_denied(answer, own_node)?;
 
     // On OpenShift, a kubelet can read a token that belongs to no pod from the pull secret of the ServiceAccount.
     let without_pod = account_kubeconfig(admin, &kubeconfig, "sriov-network-config-daemon").await?;
     let without_pod = User::new(client(&without_pod).await?);
     for kind in [NODE, POD, NODE_STATE] {
         let answer = without_pod.merge(kind, "other", &annotation).await;
-        is_denied(answer, "only with the token of a pod")?;
+        ensure_denied(answer, "only with the token of a pod")?;
     }
 
     // Another image runs with the rights of the pod. Labels and owners can make a pod replace a replica of the operator, and the
@@ -506,17 +498,17 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
         json!({ "metadata": { "ownerReferences": owner } }),
         json!({ "metadata": { "finalizers": ["example.com/a"] } }),
     ] {
-        is_denied(daemon.merge(POD, "own", &patch).await, annotations)?;
+        ensure_denied(daemon.merge(POD, "own", &patch).await, annotations)?;
         // The API server itself denies owners to a user who cannot delete the pod.
         if patch.pointer("/metadata/ownerReferences").is_none() {
-            is_denied(plugin.merge(POD, "own-plugin", &patch).await, annotations)?;
+            ensure_denied(plugin.merge(POD, "own-plugin", &patch).await, annotations)?;
         }
     }
     for patch in [
         json!({ "metadata": { "labels": { "node-role.kubernetes.io/infra": "" } } }),
         json!({ "spec": { "unschedulable": true } }),
     ] {
-        is_denied(daemon.merge(NODE, "own", &patch).await, annotations)?;
+        ensure_denied(daemon.merge(NODE, "own", &patch).await, annotations)?;
     }
     // The operator trusts these annotations: it uncordons the node, or lets other nodes change.
     for (kind, key) in [
@@ -525,7 +517,7 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
         (NODE_STATE, "sriovnetwork.openshift.io/rollout-canary-since"),
         (POD, "example.com/a"),
     ] {
-        is_denied(daemon.merge(kind, "own", &annotate(key)).await, annotations)?;
+        ensure_denied(daemon.merge(kind, "own", &annotate(key)).await, annotations)?;
     }
     ensure!(daemon.delete(POD, "other").await.is_err());
     daemon.delete(POD, "own").await
@@ -551,11 +543,11 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
     let elsewhere = with(&|webhook| {
         webhook["clientConfig"] = json!({ "url": "https://example.com/", "caBundle": "" });
     });
-    is_denied(
+    ensure_denied(
         operator.merge(MUTATING, name, &secrets).await,
         "only register webhooks for pods",
     )?;
-    is_denied(
+    ensure_denied(
         operator.merge(MUTATING, name, &elsewhere).await,
         "only register webhooks of its own namespace",
     )?;
@@ -564,7 +556,7 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
     let running_pods = with(&|webhook| webhook["rules"][0]["operations"] = json!(["*"]));
     for patch in [system_pods, running_pods] {
         let answer = operator.merge(MUTATING, name, &patch).await;
-        is_denied(answer, "for new pods outside of kube-system")?;
+        ensure_denied(answer, "for new pods outside of kube-system")?;
     }
 
     // Another account with the role of the operator could register them.
@@ -582,7 +574,7 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
         let path = format!("/apis/{group}/v1/{path}/{name}?fieldManager=thief");
         let apply = "application/apply-patch+yaml";
         let answer = operator.call(Method::PATCH, &path, apply, Some(&binding));
-        is_denied(
+        ensure_denied(
             answer.await?.object(),
             "only bind the roles of its components",
         )?;
@@ -623,7 +615,7 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
     ] {
         // The policy applies a moment after the installation.
         eventually(PATIENCE, "the denial", async || {
-            is_denied(create(label, value).await, "cannot create mirror pods")
+            ensure_denied(create(label, value).await, "cannot create mirror pods")
         })
         .await?;
     }

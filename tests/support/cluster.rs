@@ -66,6 +66,16 @@ impl Cluster {
         Self::boot_with(false, flags).await
     }
 
+    /// Does the same with IPv4 and IPv6 cluster IPs that are valid as external addresses. The API server cannot call these Services.
+    /// It accepts all spellings of an address, as before Kubernetes 1.36.
+    pub(crate) async fn boot_with_routable_services() -> Result<Self> {
+        let flags = &[
+            "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
+            "--feature-gates=StrictIPCIDRValidation=false",
+        ];
+        Self::boot_with(false, flags).await
+    }
+
     async fn boot_with(known_to_webhooks: bool, flags: &'static [&'static str]) -> Result<Self> {
         let turn = AT_ONCE.acquire().await?;
         let directory = tempfile::Builder::new()
