@@ -16,7 +16,7 @@ use crate::{
         key::CertificateWithKey,
         names::{TlsEndpoint, endpoints},
         published::WebhookConfiguration,
-        serving_certificate::CA_CRT,
+        serving_certificate::{CA_CRT, TLS_CRT},
     },
     cli::readable::{Readable, find},
     render::Component,
@@ -40,6 +40,9 @@ pub(crate) struct CertificateDetails {
     pub(crate) renewal: Option<Timestamp>,
     /// The reason why the API server does not accept the certificate.
     pub(crate) error: Option<String>,
+    /// The issuer of cert-manager, if it also signs for other namespaces.
+    #[serde(skip)]
+    pub(crate) shared_issuer: Option<String>,
 }
 
 /// Returns the certificate mode, which follows from the annotations of the webhook configurations, the variables of the operator, and
@@ -136,6 +139,7 @@ fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
         expires: Some(validity.not_after),
         renewal: Some(validity.renew_at()),
         error: is_expired.then(|| "the CA certificate is out of date".to_owned()),
+        shared_issuer: None,
     })
 }
 
@@ -163,5 +167,16 @@ fn details(
         expires: Some(certificate.validity().not_after),
         renewal: Some(certificate.validity().renew_at()),
         error: verified.err().map(|error| error.to_string()),
+        shared_issuer: find_shared_issuer(secret),
     }
+}
+
+/// Returns the kind and the name of the issuer of a Secret, if users of other namespaces can get certificates from the same CA.
+fn find_shared_issuer(secret: &Secret) -> Option<String> {
+    let (annotations, data) = (secret.metadata.annotations.as_ref()?, secret.data.as_ref()?);
+    let kind = annotations.get("cert-manager.io/issuer-kind")?;
+    let name = annotations.get("cert-manager.io/issuer-name")?;
+    let is_own_ca = data.get(CA_CRT) == data.get(TLS_CRT);
+    // External issuers have kinds such as `StepClusterIssuer`.
+    (kind.ends_with("ClusterIssuer") && !is_own_ca).then(|| format!("{kind} {name}"))
 }

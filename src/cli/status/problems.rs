@@ -233,6 +233,14 @@ impl Problems<'_> {
             }
             _ => return,
         };
+        if let Some(issuer) = &details.shared_issuer
+            && certificate.needed != Some(false)
+        {
+            self.add(
+                format!("the certificate in the Secret {secret} is from the {issuer}, so users of other namespaces may get a certificate for the webhook"),
+                "use an Issuer in the namespace of the operator, whose CA signs nothing for others. Then remove the old CA from each caBundle",
+            );
+        }
         if let Some(error) = &details.error {
             let remedy = match mode {
                 "provided" => "provide a certificate of the CA in the settings".to_owned(),

@@ -103,6 +103,31 @@ fn the_webhooks() {
 }
 
 #[test]
+fn an_issuer_that_signs_for_other_namespaces() {
+    let issue = |world: &mut StatusObjects, kind: &str, is_own_ca: bool| {
+        let Some(Readable::Read(Some(secret))) = world.secrets.get_mut("operator-webhook-cert")
+        else {
+            panic!("the Secret is missing");
+        };
+        secret.metadata.annotations = object(json!({
+            "cert-manager.io/issuer-kind": kind, "cert-manager.io/issuer-name": "company",
+        }));
+        if is_own_ca {
+            let data = secret.data.as_mut().unwrap();
+            data.insert("ca.crt".to_owned(), data["tls.crt"].clone());
+        }
+    };
+    for kind in ["ClusterIssuer", "StepClusterIssuer"] {
+        let said = [&format!("is from the {kind} company"), "use an Issuer"];
+        one_problem(&said, |world| issue(world, kind, false));
+    }
+    for (kind, is_own_ca) in [("Issuer", false), ("ClusterIssuer", true)] {
+        let found = problems(|world| issue(world, kind, is_own_ca));
+        assert!(found.is_empty(), "{kind}: {found:?}");
+    }
+}
+
+#[test]
 fn the_certificates() {
     one_problem(&["Secret operator-webhook-cert", "is missing"], |world| {
         world
