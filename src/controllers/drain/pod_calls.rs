@@ -10,7 +10,7 @@ use crate::{
     k8s::{
         apply::Kind,
         cache::Cached,
-        call::{CallSlots, found, with_uid},
+        call::{CallError, CallSlots, found, with_uid},
     },
 };
 
@@ -51,11 +51,7 @@ impl PodCalls {
             self.client_without_retry.request::<Value>(request).await
         };
         let object = format!("Pod {namespace}/{name}");
-        match self.slots.call("evict", object, evicted).await {
-            Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
-            // An error with `is_outdated` means that the pod with this uid does not exist any more.
-            Ok(_) | Err(_) => Ok(()),
-        }
+        ignore_missing_pod(self.slots.call("evict", object, evicted).await)
     }
 
     /// Deletes the pod although a disruption budget may protect it. The pod has its grace period to stop.
@@ -67,10 +63,7 @@ impl PodCalls {
         let params = with_uid(&pod.uid);
         let object = format!("Pod {namespace}/{name}");
         let deleted = self.slots.call("delete", object, api.delete(name, &params));
-        match deleted.await {
-            Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
-            Ok(_) | Err(_) => Ok(()),
-        }
+        ignore_missing_pod(deleted.await)
     }
 
     pub(super) async fn has_daemon_set(&self, namespace: &str, name: &str) -> Result<bool, Error> {
@@ -78,5 +71,13 @@ impl PodCalls {
         let object = format!("DaemonSet {namespace}/{name}");
         let read = self.slots.call("read", object, api.get_metadata(name));
         Ok(found(read.await)?.is_some())
+    }
+}
+
+/// Returns the message of an error, unless the pod with this uid does not exist any more.
+fn ignore_missing_pod<T>(result: Result<T, CallError>) -> Result<(), String> {
+    match result {
+        Err(error) if !error.is_outdated() => Err(error.message().to_owned()),
+        Ok(_) | Err(_) => Ok(()),
     }
 }
