@@ -1386,22 +1386,23 @@ spec:
       expression: >-
         oldObject == null || object.spec != oldObject.spec || object.?status.?loadBalancer != oldObject.?status.?loadBalancer
   variables:
+    # The time of a loop grows with the square of its length. So the rules search one text, with a space around each address.
     - name: addresses
       expression: >-
-        object.spec.?externalIPs.orValue([]) +
-        object.?status.?loadBalancer.?ingress.orValue([]).map(ingress, has(ingress.ip), ingress.ip)
+        ' ' + object.spec.?externalIPs.orValue([]).join(' ') + ' ' +
+        object.?status.?loadBalancer.?ingress.orValue([]).map(ingress, ingress.?ip.orValue('')).join(' ') + ' '
   # Kubernetes 1.30 does not allow the function ip(), so these rules compare texts.
   validations:
-    # The alternatives are: a leading zero in an IPv4 address, and an IPv4 address inside of an IPv6 address.
+    # The alternatives are: a leading zero in an IPv4 address, and two forms of an IPv4 address inside of an IPv6 address.
     - expression: >-
-        !variables.addresses.exists(address, address.matches('(?i)(^|[.])0[0-9]+([.]|$)|:.*[.]|^[0:]+ffff:'))
+        !variables.addresses.matches('(?i)[ .]0[0-9]+[ .]|:[0-9]+[.]| [0:]+ffff:')
       message: write each external IPv4 address without leading zeros, and not as a part of an IPv6 address
       reason: Forbidden
     # All spellings of an IPv6 address have the same groups that are not zero.
     - expression: >-
-        !params.spec.?clusterIPs.orValue([]).exists(clusterIP, clusterIP in variables.addresses ||
-        clusterIP.contains(':') && variables.addresses.exists(address,
-        address.lowerAscii().findAll('[1-9a-f][0-9a-f]*') == clusterIP.findAll('[1-9a-f][0-9a-f]*')))
+        !params.spec.?clusterIPs.orValue([]).exists(clusterIP, clusterIP.contains(':') ?
+        variables.addresses.matches('(?i) [0:]*' + clusterIP.findAll('[1-9a-f][0-9a-f]*').join(':[0:]*') + '(:[0:]*)? ') :
+        variables.addresses.contains(' ' + clusterIP + ' '))
       messageExpression: >-
         'an external address of this Service is the cluster IP of the Service ' + params.metadata.namespace + '/' + params.metadata.name
       reason: Forbidden

@@ -69,9 +69,20 @@ async fn a_service_cannot_take_the_address_of_a_webhook() -> Result<()> {
     ] {
         ensure_denied(create(address).await, denial).context(address)?;
     }
-    for address in ["10.0.96.200", "10.96.0.20", "fd00:10:96::a", "2001:db8::1"] {
+    for address in [
+        "10.0.96.200",
+        "10.96.0.20",
+        "fd00:10:96::a",
+        "fd00:10:96::a00",
+        "2001:db8::1",
+    ] {
         create(address).await.context(address)?;
     }
+
+    // A loop over these addresses would exceed the cost limit of the policy, after many seconds.
+    let spec = json!({ "externalIPs": vec!["1::"; 60_000] });
+    let many = admin.ask_create(&service("default", "many", spec)).await?;
+    many.object()?;
 
     let balancer = service("default", "balancer", json!({ "type": "LoadBalancer" }));
     admin.create(&balancer).await?;
