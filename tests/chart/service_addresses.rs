@@ -79,7 +79,7 @@ async fn a_service_cannot_take_the_address_of_a_webhook() -> Result<()> {
         create(address).await.context(address)?;
     }
 
-    // A loop over these addresses would exceed the cost limit of the policy, after many seconds.
+    // With a loop over these addresses, the policy would need many seconds.
     let spec = json!({ "externalIPs": vec!["1::"; 60_000] });
     let many = admin.ask_create(&service("default", "many", spec)).await?;
     many.object()?;
