@@ -1408,6 +1408,45 @@ spec:
       reason: Forbidden
 
 ---
+# Source: sriov-operator/templates/operator/admissionpolicy.yaml
+# The node of a replica also translates the address of the replica, if a Service has it as an external address. Nobody knows the
+# addresses of future replicas, so this policy reserves their port for users who may change the Services of the webhooks anyway.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: service-ports.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [services]
+        scope: "*"
+  matchConditions:
+    - name: changes-routing-of-external-ips
+      expression: has(object.spec.externalIPs) && (oldObject == null || object.spec != oldObject.spec)
+  variables:
+    - name: ports
+      expression: object.spec.?ports.orValue([])
+    # The limit keeps the loop short.
+    - name: hasOnlyOtherPorts
+      expression: size(variables.ports) <= 1000 && !variables.ports.exists(port, port.port in [6443])
+  validations:
+    - expression: >-
+        variables.hasOnlyOtherPorts ||
+        authorizer.group('').resource('services').namespace('sriov-network-operator').check('update').allowed()
+      message: >-
+        to use spec.externalIPs with the port of the SR-IOV webhooks (6443) or with more than 1000 ports,
+        you need the right to update services in namespace sriov-network-operator
+      reason: Forbidden
+
+---
 # Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -1496,4 +1535,18 @@ spec:
     namespace: sriov-network-operator
     selector: {}
     parameterNotFoundAction: Allow
+  validationActions: [Deny]
+
+---
+# Source: sriov-operator/templates/operator/admissionpolicy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: service-ports.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  policyName: service-ports.sriovnetwork.openshift.io
   validationActions: [Deny]

@@ -51,12 +51,14 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ValidatingAdmissionPolicy mirror-pods.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy networks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy service-addresses.sriovnetwork.openshift.io",
+                "ValidatingAdmissionPolicy service-ports.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy webhooks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding bindings.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding config-daemon.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding mirror-pods.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding networks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding service-addresses.sriovnetwork.openshift.io",
+                "ValidatingAdmissionPolicyBinding service-ports.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding webhooks.sriovnetwork.openshift.io",
             ]
     );

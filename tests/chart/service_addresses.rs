@@ -5,10 +5,12 @@ use serde_json::{Value, json};
 
 use super::ensure_denied;
 use crate::support::NAMESPACE;
-use crate::support::cluster::Cluster;
+use crate::support::cluster::{Cluster, client};
 use crate::support::kinds::SERVICE;
 use crate::support::manifests;
+use crate::support::operator::account_kubeconfig;
 use crate::support::scene::PATIENCE;
+use crate::support::user::User;
 use crate::support::wait::eventually;
 
 const IPV4: &str = "10.96.0.200";
@@ -102,4 +104,57 @@ async fn a_service_cannot_take_the_address_of_a_webhook() -> Result<()> {
     admin.merge(SERVICE, "default/old", &label).await?;
     let selector = json!({ "spec": { "selector": { "a": "b" } } });
     ensure_denied(admin.merge(SERVICE, "default/old", &selector).await, TAKEN)
+}
+
+#[tokio::test]
+async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    let admin = cluster.admin();
+    manifests::install(admin).await?;
+    let (group, account) = ("rbac.authorization.k8s.io", "tenant");
+    let metadata = json!({ "name": account, "namespace": "default" });
+    for object in [
+        json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": { "name": account, "namespace": NAMESPACE } }),
+        json!({
+            "apiVersion": format!("{group}/v1"), "kind": "Role", "metadata": metadata,
+            "rules": [{ "apiGroups": [""], "resources": ["services"], "verbs": ["*"] }],
+        }),
+        json!({
+            "apiVersion": format!("{group}/v1"), "kind": "RoleBinding", "metadata": metadata,
+            "roleRef": { "apiGroup": group, "kind": "Role", "name": account },
+            "subjects": [{ "kind": "ServiceAccount", "name": account, "namespace": NAMESPACE }],
+        }),
+    ] {
+        admin.create(&object).await?;
+    }
+    let kubeconfig = std::fs::read_to_string(cluster.admin_kubeconfig())?;
+    let tenant = User::new(client(&account_kubeconfig(admin, &kubeconfig, account).await?).await?);
+
+    let with_ports = |name: &str, ports: &[u16]| {
+        let mut service = with_address(name, "10.244.1.5");
+        let ports = ports.iter();
+        let ports = ports.map(|port| json!({ "name": format!("p{port}"), "port": port }));
+        service["spec"]["ports"] = ports.collect();
+        service
+    };
+    let reserved = "you need the right to update services in namespace sriov-network-operator";
+    let attack = with_ports("attack", &[80, 6443]);
+    // The role and the policy apply a moment after their creation.
+    eventually(PATIENCE, "the denial", async || {
+        ensure_denied(tenant.ask_create(&attack).await?.object(), reserved)
+    })
+    .await?;
+    let many: Vec<u16> = (1..=1001).collect();
+    ensure_denied(tenant.create(&with_ports("many", &many)).await, reserved)?;
+
+    tenant.create(&with_ports("web", &[443])).await?;
+    let ports = json!({ "spec": { "ports": [{ "port": 6443 }] } });
+    ensure_denied(tenant.merge(SERVICE, "default/web", &ports).await, reserved)?;
+    let internal = json!({ "spec": { "externalIPs": null, "ports": [{ "port": 6443 }] } });
+    tenant.merge(SERVICE, "default/web", &internal).await?;
+
+    admin.create(&attack).await?;
+    let label = json!({ "metadata": { "labels": { "a": "b" } } });
+    tenant.merge(SERVICE, "default/attack", &label).await?;
+    Ok(())
 }

@@ -195,3 +195,52 @@ spec:
     selector: {}
     parameterNotFoundAction: Allow
   validationActions: [Deny]
+---
+{{- $ports := list (include "sriov-operator.webhookPort" .) }}
+{{- if eq .Values.operator.admissionControllers.serving "dedicated" }}
+{{- $ports = append $ports "6443" | uniq }}
+{{- end }}
+# The node of a replica also translates the address of the replica, if a Service has it as an external address. Nobody knows the
+# addresses of future replicas, so this policy reserves their port for users who may change the Services of the webhooks anyway.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: service-ports.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [services]
+        scope: "*"
+  matchConditions:
+    - name: changes-routing-of-external-ips
+      expression: has(object.spec.externalIPs) && (oldObject == null || object.spec != oldObject.spec)
+  variables:
+    - name: ports
+      expression: object.spec.?ports.orValue([])
+    # The limit keeps the loop short.
+    - name: hasOnlyOtherPorts
+      expression: size(variables.ports) <= 1000 && !variables.ports.exists(port, port.port in [{{ join ", " $ports }}])
+  validations:
+    - expression: >-
+        variables.hasOnlyOtherPorts ||
+        authorizer.group('').resource('services').namespace('{{ .Release.Namespace }}').check('update').allowed()
+      message: >-
+        to use spec.externalIPs with the port of the SR-IOV webhooks ({{ join ", " $ports }}) or with more than 1000 ports,
+        you need the right to update services in namespace {{ .Release.Namespace }}
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: service-ports.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  policyName: service-ports.sriovnetwork.openshift.io
+  validationActions: [Deny]
