@@ -1404,7 +1404,7 @@ spec:
         variables.addresses.matches('(?i) [0:]*' + clusterIP.findAll('[1-9a-f][0-9a-f]*').join(':[0:]*') + '(:[0:]*)? ') :
         variables.addresses.contains(' ' + clusterIP + ' '))
       messageExpression: >-
-        'an external address of this Service is the cluster IP of the Service ' + params.metadata.namespace + '/' + params.metadata.name
+        'an external address of this Service is the cluster IP of the Service sriov-network-operator/' + params.metadata.name
       reason: Forbidden
 
 ---
