@@ -9,6 +9,9 @@ use crate::k8s::call::CallError;
 /// The reason why the objects of a kind cannot be read if its CRD is not installed.
 pub(crate) const UNKNOWN_KIND: &str = "the API server does not know the kind";
 
+/// The beginning of the reason why a user cannot read a part without a right.
+const NO_RIGHT: &str = "you have no right to";
+
 /// A part of the cluster, or the reason why it cannot be read.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
@@ -33,7 +36,7 @@ impl<T> Readable<T> {
     fn with_prefix(result: Result<T, CallError>, right: &str, prefix: &str) -> Self {
         let unreadable = match result {
             Ok(read) => return Self::Read(read),
-            Err(error) if error.is_forbidden() => format!("you have no right to {right}"),
+            Err(error) if error.is_forbidden() => format!("{NO_RIGHT} {right}"),
             Err(error) if error.is_unknown_kind() => format!("{prefix}{UNKNOWN_KIND}"),
             Err(error) => format!("{prefix}{}", error.message()),
         };
@@ -57,6 +60,18 @@ impl<T> Readable<T> {
             Self::Unreadable { unreadable } => Readable::Unreadable {
                 unreadable: unreadable.clone(),
             },
+        }
+    }
+
+    /// Returns the reason why the part cannot be read, unless the user lacks a right or the CRD is missing.
+    pub(crate) fn failure(&self) -> Option<&str> {
+        match self {
+            Self::Unreadable { unreadable }
+                if !unreadable.starts_with(NO_RIGHT) && !unreadable.ends_with(UNKNOWN_KIND) =>
+            {
+                Some(unreadable)
+            }
+            _ => None,
         }
     }
 

@@ -321,6 +321,18 @@ impl Problems<'_> {
 
     fn check_networks(&mut self) {
         let networks = self.report.networks.read().into_iter().flatten();
+        let nad_failure = networks.clone().find_map(|network| network.nads.failure());
+        for (objects, failure) in [
+            ("networks", self.report.networks.failure()),
+            ("NetworkAttachmentDefinitions", nad_failure),
+        ] {
+            if let Some(failure) = failure {
+                self.add(
+                    format!("failed to list the {objects}: {failure}"),
+                    "read the log of the API server. The operator needs the same list",
+                );
+            }
+        }
         for network in networks.filter(|network| network.ready == "False") {
             let (kind, namespace, name) = (network.kind, &network.namespace, &network.name);
             self.add(

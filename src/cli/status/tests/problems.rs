@@ -265,3 +265,21 @@ fn an_upgrade_whose_new_pod_cannot_start() {
         },
     );
 }
+
+#[test]
+fn a_list_of_all_namespaces_that_fails() {
+    one_problem(&["failed to list the networks: broken"], |world| {
+        world.networks.insert(NetworkKind::Ib, unreadable("broken"));
+    });
+    let with_nads = |world: &mut StatusObjects, nads| {
+        let networks = Readable::Read(vec![network("a", "", &json!([]))]);
+        world.networks.insert(NetworkKind::Sriov, networks);
+        world.nads = nads;
+    };
+    one_problem(&["NetworkAttachmentDefinitions: broken"], |world| {
+        with_nads(world, unreadable("broken"));
+    });
+    for nads in [denied(), unreadable(UNKNOWN_KIND)] {
+        assert_eq!(problems(|world| with_nads(world, nads)), [""; 0]);
+    }
+}
