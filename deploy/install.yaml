@@ -1356,6 +1356,37 @@ spec:
 
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
+# A server-side apply can create an object with a deletion time. With some times, the API server then fails to list or watch the kind
+# in all namespaces, and nobody can delete the object.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: new-objects.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: ["*"]
+        scope: "*"
+      - apiGroups: [k8s.cni.cncf.io]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [network-attachment-definitions]
+        scope: "*"
+  validations:
+    - expression: "!has(object.metadata.deletionTimestamp)"
+      message: a new object cannot have metadata.deletionTimestamp
+      reason: Forbidden
+
+---
+# Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # kube-proxy sends the connections for an external address of a Service to the pods of this Service (CVE-2020-8554). Without this
 # policy, a user who may create Services could get the calls of the webhooks. It runs once for each Service of the operator's namespace.
 apiVersion: admissionregistration.k8s.io/v1
@@ -1517,6 +1548,20 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
 spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
+  validationActions: [Deny]
+
+---
+# Source: sriov-operator/templates/operator/admissionpolicy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: new-objects.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  policyName: new-objects.sriovnetwork.openshift.io
   validationActions: [Deny]
 
 ---

@@ -7,9 +7,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt as _, TryStreamExt as _};
+use http::Method;
 use serde_json::{Value, json};
 
-use crate::support::kinds::{CONFIG, CONFIG_MAP, NETWORK, NODE_STATE, POLICY, POOL};
+use crate::support::kinds::{
+    ADMISSION_POLICY_BINDING, CONFIG, CONFIG_MAP, Kind, NAD, NETWORK, NODE_STATE, POLICY, POOL,
+};
 use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::{Answer, DeniedBy, User};
@@ -283,4 +286,51 @@ fn checked(scene: &Scene, object: &Value) -> Result<Outcome> {
     });
     let warnings = result["warnings"].as_array().into_iter().flatten();
     Ok((allowed, errors.collect(), warnings.map(text).collect()))
+}
+
+/// The API server removes the deletion time from a POST, but not from a server-side apply. It cannot read this time again, because
+/// its year in UTC has five digits.
+#[tokio::test]
+async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
+    let scene = Scene::registered().await?;
+    let admin = scene.admin();
+    let apply = async |kind: Kind, spec: Value| {
+        let mut object = world::custom(kind, "deleted", &spec);
+        object["metadata"]["deletionTimestamp"] = "9999-12-31T23:59:59-05:00".into();
+        let path = format!(
+            "{}/deleted?fieldManager=a&dryRun=All",
+            kind.collection(None)
+        );
+        let content_type = "application/apply-patch+yaml";
+        admin
+            .call(Method::PATCH, &path, content_type, Some(&object))
+            .await
+    };
+    let reason = "a new object cannot have metadata.deletionTimestamp";
+
+    // No webhook gets these kinds.
+    for kind in [NODE_STATE, NAD] {
+        eventually(PATIENCE, "the denial", async || {
+            let answer = apply(kind, json!({})).await?;
+            ensure!(answer.message().contains(reason), "{answer:?}");
+            Ok(())
+        })
+        .await?;
+    }
+
+    // The Operator Lifecycle Manager installs no admission policy.
+    let binding = "new-objects.sriovnetwork.openshift.io";
+    admin.delete(ADMISSION_POLICY_BINDING, binding).await?;
+    for (kind, spec) in [
+        (POLICY, policy("a", "ens1f0")["spec"].clone()),
+        (POOL, json!({})),
+        (CONFIG, json!({})),
+        (NETWORK, json!({ "resourceName": "a" })),
+    ] {
+        eventually(PATIENCE, "the denial", async || {
+            is_denied(&apply(kind, spec.clone()).await?, reason)
+        })
+        .await?;
+    }
+    Ok(())
 }

@@ -141,12 +141,25 @@ impl<'a> CustomResource<'a> {
                 old_spec: request.old_object.as_ref().map(spec).transpose()?,
             })
         };
-        Some(read().map_err(|error: serde_json::Error| {
+        let resource = read().map_err(|error: serde_json::Error| {
             Denial::bad_request(format!(
                 "failed to decode the object: {}",
                 json_error(&error)
             ))
-        }))
+        });
+        Some(resource.and_then(Self::check_deletion_time))
+    }
+
+    /// Denies a new object with a deletion time, which a server-side apply can create. The validation would ignore the object, and
+    /// with some times the API server cannot read the objects of its kind any more.
+    fn check_deletion_time(self) -> Result<Self, Denial> {
+        let is_new = matches!(self.request.operation, Operation::Create);
+        if is_new && self.metadata.deletion_timestamp.is_some() {
+            return Err(Denial::forbidden(
+                "a new object cannot have metadata.deletionTimestamp",
+            ));
+        }
+        Ok(self)
     }
 
     pub fn subject(&self) -> ValidationSubject<'_> {

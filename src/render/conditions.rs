@@ -20,7 +20,9 @@ pub(super) fn custom_resources() -> Vec<MatchCondition> {
     vec![
         MatchCondition {
             name: "not-under-deletion",
-            expression: "request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)"
+            // A server-side apply can create an object with a deletion time, which the webhook denies.
+            expression: "request.operation == 'CREATE' || \
+                         (request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp))"
                 .to_owned(),
         },
         MatchCondition {

@@ -47,7 +47,9 @@ webhooks:
       port: 443
   failurePolicy: Ignore
   matchConditions:
-  - expression: request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(object.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -97,7 +99,9 @@ webhooks:
       port: 443
   failurePolicy: Ignore
   matchConditions:
-  - expression: request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(object.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||

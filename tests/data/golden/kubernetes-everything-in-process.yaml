@@ -46,7 +46,9 @@ webhooks:
       port: 443
   failurePolicy: Fail
   matchConditions:
-  - expression: request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(object.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -95,7 +97,9 @@ webhooks:
       port: 443
   failurePolicy: Fail
   matchConditions:
-  - expression: request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(object.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||

@@ -34,7 +34,9 @@ webhooks:
       port: 443
   failurePolicy: Fail
   matchConditions:
-  - expression: request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(object.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -78,7 +80,9 @@ webhooks:
       port: 443
   failurePolicy: Fail
   matchConditions:
-  - expression: request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp)
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(object.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||

@@ -133,6 +133,43 @@ spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
   validationActions: [Deny]
 ---
+# A server-side apply can create an object with a deletion time. With some times, the API server then fails to list or watch the kind
+# in all namespaces, and nobody can delete the object.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: new-objects.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: ["*"]
+        scope: "*"
+      - apiGroups: [k8s.cni.cncf.io]
+        apiVersions: ["*"]
+        operations: [CREATE]
+        resources: [network-attachment-definitions]
+        scope: "*"
+  validations:
+    - expression: "!has(object.metadata.deletionTimestamp)"
+      message: a new object cannot have metadata.deletionTimestamp
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: new-objects.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  policyName: new-objects.sriovnetwork.openshift.io
+  validationActions: [Deny]
+---
 # kube-proxy sends the connections for an external address of a Service to the pods of this Service (CVE-2020-8554). Without this
 # policy, a user who may create Services could get the calls of the webhooks. It runs once for each Service of the operator's namespace.
 apiVersion: admissionregistration.k8s.io/v1
