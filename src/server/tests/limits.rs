@@ -325,14 +325,13 @@ async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     let (server, metrics) = start_without_tls(ServerOptions::for_probes());
     let mut flood = start_flood(server, 1000);
     has_ended(&metrics, "evicted", 1000).await;
-    let probe = async || connect_from(1, server).await?.post("/echo", "x").await;
-    let mut failed = 0;
+    let mut failures = Vec::new();
     for _ in 0..100 {
-        match timeout(PROBE_TIMEOUT, probe()).await {
+        match timeout(PROBE_TIMEOUT, post_at_once(server, "/echo", "x")).await {
             Ok(Ok(answer)) => assert_eq!(answer, ok_and_closes("x")),
-            _ => failed += 1,
+            other => failures.push(other),
         }
-        assert!(failed <= MAX_LATE_CLIENTS);
+        assert!(failures.len() <= MAX_LATE_CLIENTS, "{failures:?}");
     }
     assert!(flood.try_join_next().is_none());
 }

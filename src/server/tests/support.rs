@@ -233,6 +233,21 @@ pub(super) async fn connect_from(
     Ok(Client(socket.connect(server).await?))
 }
 
+/// Connects and sends a request in a thread of its own. In a task, a busy runtime could delay the request after the connection.
+pub(super) async fn post_at_once(
+    server: SocketAddr,
+    path: &str,
+    body: &str,
+) -> std::io::Result<TestResponse> {
+    let request = request(path, body);
+    let sent = tokio::task::spawn_blocking(move || {
+        let mut stream = std::net::TcpStream::connect(server)?;
+        std::io::Write::write_all(&mut stream, request.as_bytes())?;
+        stream.set_nonblocking(true).map(|()| stream)
+    });
+    Client(TcpStream::from_std(sent.await??)?).read().await
+}
+
 impl TestServer {
     pub(super) async fn connect(&self) -> Client<TlsStream<TcpStream>> {
         self.connect_as(self.ca.client()).await.unwrap()
