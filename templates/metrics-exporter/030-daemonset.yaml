@@ -67,6 +67,8 @@ spec:
             - {{ argument }}
             {% endfor %}
             - {{ "--upstream=http://127.0.0.1:" ~ settings.metrics_exporter.port ~ "/" }}
+            # Every user may read /healthz, and such requests would use up the rate limit of the exporter.
+            - --allow-paths=/metrics
             - --tls-private-key-file=/etc/metrics/tls.key
             - --tls-cert-file=/etc/metrics/tls.crt
           ports:

@@ -1197,6 +1197,7 @@ spec:
           --tls-cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA
         - --tls-min-version=VersionTLS12
         - --upstream=http://127.0.0.1:9110/
+        - --allow-paths=/metrics
         - --tls-private-key-file=/etc/metrics/tls.key
         - --tls-cert-file=/etc/metrics/tls.crt
         env:
