@@ -141,25 +141,24 @@ impl<'a> CustomResource<'a> {
                 old_spec: request.old_object.as_ref().map(spec).transpose()?,
             })
         };
-        let resource = read().map_err(|error: serde_json::Error| {
-            Denial::bad_request(format!(
+        let resource: Result<Self, serde_json::Error> = read();
+        Some(match resource {
+            Ok(resource) if resource.is_created_with_deletion_time() => Err(Denial::forbidden(
+                "a new object cannot have metadata.deletionTimestamp",
+            )),
+            Ok(resource) => Ok(resource),
+            Err(error) => Err(Denial::bad_request(format!(
                 "failed to decode the object: {}",
                 json_error(&error)
-            ))
-        });
-        Some(resource.and_then(Self::check_deletion_time))
+            ))),
+        })
     }
 
-    /// Denies a new object with a deletion time, which a server-side apply can create. The validation would ignore the object, and
-    /// with some times the API server cannot read the objects of its kind any more.
-    fn check_deletion_time(self) -> Result<Self, Denial> {
-        let is_new = matches!(self.request.operation, Operation::Create);
-        if is_new && self.metadata.deletion_timestamp.is_some() {
-            return Err(Denial::forbidden(
-                "a new object cannot have metadata.deletionTimestamp",
-            ));
-        }
-        Ok(self)
+    /// Returns true for a new object with a deletion time, which a server-side apply can create. The validation would ignore the
+    /// object, and with some times the API server cannot read the objects of its kind any more.
+    fn is_created_with_deletion_time(&self) -> bool {
+        matches!(self.request.operation, Operation::Create)
+            && self.metadata.deletion_timestamp.is_some()
     }
 
     pub fn subject(&self) -> ValidationSubject<'_> {
