@@ -318,6 +318,10 @@ async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
         .await?;
     }
 
+    let mut generated = world::custom(NAD, "generated", &json!({}));
+    generated["metadata"]["deletionTimestamp"] = Value::Null;
+    admin.apply(&generated).await?;
+
     // The Operator Lifecycle Manager installs no admission policy.
     let binding = "new-objects.sriovnetwork.openshift.io";
     admin.delete(ADMISSION_POLICY_BINDING, binding).await?;

@@ -156,7 +156,8 @@ spec:
         resources: [network-attachment-definitions]
         scope: "*"
   validations:
-    - expression: "!has(object.metadata.deletionTimestamp)"
+    # Some generated manifests contain the field with the value null.
+    - expression: "!has(object.metadata.deletionTimestamp) || object.metadata.deletionTimestamp == null"
       message: a new object cannot have metadata.deletionTimestamp
       reason: Forbidden
 ---
