@@ -6,18 +6,28 @@ use serde::Serialize;
 
 use crate::k8s::call::CallError;
 
-/// The reason why the objects of a kind cannot be read if its CRD is not installed.
-pub(crate) const UNKNOWN_KIND: &str = "the API server does not know the kind";
-
-/// The beginning of the reason why a user cannot read a part without a right.
-const NO_RIGHT: &str = "you have no right to";
-
 /// A part of the cluster, or the reason why it cannot be read.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub(crate) enum Readable<T> {
     Read(T),
-    Unreadable { unreadable: String },
+    Unreadable {
+        /// The reason, as the user reads it.
+        unreadable: String,
+        #[serde(skip)]
+        cause: UnreadableCause,
+    },
+}
+
+/// The cause that keeps a command from reading a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UnreadableCause {
+    /// The user lacks a right.
+    Forbidden,
+    /// The CRD is not installed.
+    UnknownKind,
+    /// The request failed for another reason.
+    Failure,
 }
 
 /// The reason does not name the part, because the report of the caller does.
@@ -34,19 +44,32 @@ impl<T> Readable<T> {
     }
 
     fn with_prefix(result: Result<T, CallError>, right: &str, prefix: &str) -> Self {
-        let unreadable = match result {
+        let (unreadable, cause) = match result {
             Ok(read) => return Self::Read(read),
-            Err(error) if error.is_forbidden() => format!("{NO_RIGHT} {right}"),
-            Err(error) if error.is_unknown_kind() => format!("{prefix}{UNKNOWN_KIND}"),
-            Err(error) => format!("{prefix}{}", error.message()),
+            Err(error) if error.is_forbidden() => (
+                format!("you have no right to {right}"),
+                UnreadableCause::Forbidden,
+            ),
+            Err(error) if error.is_unknown_kind() => (
+                format!("{prefix}the API server does not know the kind"),
+                UnreadableCause::UnknownKind,
+            ),
+            Err(error) => return Self::from_failure(format!("{prefix}{}", error.message())),
         };
-        Self::Unreadable { unreadable }
+        Self::Unreadable { unreadable, cause }
+    }
+
+    pub(crate) fn from_failure(reason: impl Into<String>) -> Self {
+        Self::Unreadable {
+            unreadable: reason.into(),
+            cause: UnreadableCause::Failure,
+        }
     }
 
     pub(crate) fn and_then<U>(self, next: impl FnOnce(T) -> Readable<U>) -> Readable<U> {
         match self {
             Self::Read(read) => next(read),
-            Self::Unreadable { unreadable } => Readable::Unreadable { unreadable },
+            Self::Unreadable { unreadable, cause } => Readable::Unreadable { unreadable, cause },
         }
     }
 
@@ -57,8 +80,9 @@ impl<T> Readable<T> {
     pub(crate) fn as_ref(&self) -> Readable<&T> {
         match self {
             Self::Read(read) => Readable::Read(read),
-            Self::Unreadable { unreadable } => Readable::Unreadable {
+            Self::Unreadable { unreadable, cause } => Readable::Unreadable {
                 unreadable: unreadable.clone(),
+                cause: *cause,
             },
         }
     }
@@ -66,13 +90,23 @@ impl<T> Readable<T> {
     /// Returns the reason why the part cannot be read, unless the user lacks a right or the CRD is missing.
     pub(crate) fn failure(&self) -> Option<&str> {
         match self {
-            Self::Unreadable { unreadable }
-                if !unreadable.starts_with(NO_RIGHT) && !unreadable.ends_with(UNKNOWN_KIND) =>
-            {
-                Some(unreadable)
-            }
+            Self::Unreadable {
+                unreadable,
+                cause: UnreadableCause::Failure,
+            } => Some(unreadable),
             _ => None,
         }
+    }
+
+    /// Returns whether the part cannot be read because its CRD is not installed.
+    pub(crate) fn is_unknown_kind(&self) -> bool {
+        matches!(
+            self,
+            Self::Unreadable {
+                cause: UnreadableCause::UnknownKind,
+                ..
+            }
+        )
     }
 
     /// Returns the part if it could be read.
@@ -87,9 +121,7 @@ impl<T> Readable<T> {
 /// Returns the part with this key.
 pub(crate) fn find<'a, K: Ord, T>(parts: &'a BTreeMap<K, Readable<T>>, key: &K) -> Readable<&'a T> {
     parts.get(key).map_or_else(
-        || Readable::Unreadable {
-            unreadable: "it was not read".to_owned(),
-        },
+        || Readable::from_failure("it was not read"),
         Readable::as_ref,
     )
 }

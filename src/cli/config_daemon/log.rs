@@ -173,6 +173,7 @@ mod tests {
         });
         let log = DaemonLog::read(&denying, "ns", "daemon-x").await;
         let unreadable = "you have no right to get pods/log in namespace ns".to_owned();
-        assert_eq!(log.errors, Readable::Unreadable { unreadable });
+        let cause = crate::cli::readable::UnreadableCause::Forbidden;
+        assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });
     }
 }

@@ -84,7 +84,7 @@ impl<'a> FactReader<'a> {
 
     fn part<T>(&self, right: &str, result: Result<T, CallError>) -> Readable<T> {
         let part = Readable::with_right(right, result);
-        if let Readable::Unreadable { unreadable } = &part {
+        if let Readable::Unreadable { unreadable, .. } = &part {
             self.record(unreadable.clone());
         }
         part

@@ -150,9 +150,7 @@ pub(crate) async fn gather(
         machine_configs,
         held_nodes: match held_nodes {
             Ok(held) => Readable::Read(held),
-            Err(error) => Readable::Unreadable {
-                unreadable: format!("{error:#}"),
-            },
+            Err(error) => Readable::from_failure(format!("{error:#}")),
         },
     }
 }
@@ -188,9 +186,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{
-        cli::readable::UNKNOWN_KIND, k8s::fake_api::FakeApi, network_definition::OWNER_ANNOTATION,
-    };
+    use crate::{k8s::fake_api::FakeApi, network_definition::OWNER_ANNOTATION};
 
     async fn read(api: &FakeApi) -> StatusObjects {
         #[derive(Parser)]
@@ -210,10 +206,7 @@ mod tests {
         let api = FakeApi::default();
         assert!(matches!(read(&api).await.config, Readable::Read(None)));
         api.set_unknown("sriovnetwork.openshift.io", true);
-        let config = read(&api).await.config;
-        assert!(
-            matches!(config, Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND)
-        );
+        assert!(read(&api).await.config.is_unknown_kind());
     }
 
     #[tokio::test]

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::readable::{Readable, UNKNOWN_KIND},
+    cli::readable::Readable,
     drain::{STATE, pause::PAUSED},
     machine_config::machine_config_name,
 };
@@ -35,12 +35,6 @@ pub(crate) fn all(gathered: &StatusObjects) -> Option<Readable<Vec<MachinePoolSt
             name,
         }
     };
-    match &gathered.machine_pools {
-        Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND => None,
-        pools => Some(
-            pools
-                .as_ref()
-                .map(|pools| pools.iter().map(status).collect()),
-        ),
-    }
+    let pools = gathered.machine_pools.as_ref();
+    (!pools.is_unknown_kind()).then(|| pools.map(|pools| pools.iter().map(status).collect()))
 }

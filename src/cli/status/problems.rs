@@ -11,7 +11,7 @@ use super::{
 use crate::{
     cli::{
         config_daemon::{known_errors, log::DaemonLog},
-        readable::{Readable, UNKNOWN_KIND},
+        readable::{Readable, UnreadableCause},
     },
     cluster::node_policy::EFFECT_OF_INVALID,
 };
@@ -51,7 +51,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
 /// Returns false if the cluster has no CRDs, no workload and no webhook of the operator.
 fn is_installed(report: &StatusReport) -> bool {
     let (mut components, mut webhooks) = (report.components.iter(), report.webhooks.iter());
-    !matches!(&report.config, Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND)
+    !report.config.is_unknown_kind()
         || components.any(|component| component.workload != Readable::Read(None))
         || webhooks.any(|webhook| webhook.registered != Readable::Read(None))
 }
@@ -74,7 +74,7 @@ impl Problems<'_> {
 
     fn check_config(&mut self) {
         match &self.report.config {
-            Readable::Unreadable { unreadable } if unreadable == UNKNOWN_KIND => self.add(
+            Readable::Unreadable { cause: UnreadableCause::UnknownKind, .. } => self.add(
                 "the CRDs are not installed",
                 "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -",
             ),
@@ -320,11 +320,12 @@ impl Problems<'_> {
     }
 
     fn check_networks(&mut self) {
-        let networks = self.report.networks.read().into_iter().flatten();
-        let nad_failure = networks.clone().find_map(|network| network.nads.failure());
         for (objects, failure) in [
             ("networks", self.report.networks.failure()),
-            ("NetworkAttachmentDefinitions", nad_failure),
+            (
+                "NetworkAttachmentDefinitions",
+                self.report.nad_list.failure(),
+            ),
         ] {
             if let Some(failure) = failure {
                 self.add(
@@ -333,6 +334,7 @@ impl Problems<'_> {
                 );
             }
         }
+        let networks = self.report.networks.read().into_iter().flatten();
         for network in networks.filter(|network| network.ready == "False") {
             let (kind, namespace, name) = (network.kind, &network.namespace, &network.name);
             self.add(
@@ -371,7 +373,7 @@ impl Problems<'_> {
                 what = format!("{what}. Its log says: {}", texts.join("; "));
                 known = known.or_else(|| errors.iter().find_map(|error| error.known));
             }
-            Some(Readable::Unreadable { unreadable }) => {
+            Some(Readable::Unreadable { unreadable, .. }) => {
                 what = format!("{what}. Its log is not shown: {unreadable}");
             }
             Some(Readable::Read(_)) | None => {}

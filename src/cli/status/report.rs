@@ -47,6 +47,9 @@ pub(crate) struct StatusReport {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
     pub(crate) networks: Readable<Vec<NetworkStatus>>,
+    /// The result of the list of NetworkAttachmentDefinitions. The output shows a failure as a problem.
+    #[serde(skip)]
+    pub(crate) nad_list: Readable<()>,
     /// `None` outside of OpenShift.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) machine_config_pools: Option<Readable<Vec<MachinePoolStatus>>>,
@@ -80,6 +83,7 @@ impl StatusReport {
             held_nodes: gathered.held_nodes.clone(),
             daemon_logs: gathered.daemon_logs.clone(),
             networks: networks::all(&gathered.networks, &gathered.nads),
+            nad_list: gathered.nads.as_ref().map(drop),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
         }

@@ -74,7 +74,7 @@ impl NodeFacts {
         }
         let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);
         let log = DaemonLog::read(&reader.cluster.client, &self.namespace, pod).await;
-        if let Readable::Unreadable { unreadable } = &log.errors {
+        if let Readable::Unreadable { unreadable, .. } = &log.errors {
             reader.record(unreadable.clone());
         }
         Some(log)

@@ -133,9 +133,7 @@ fn a_node_that_works_has_no_problems() {
 #[test]
 fn what_cannot_be_read_is_not_explained() {
     fn denied<T>() -> Readable<T> {
-        Readable::Unreadable {
-            unreadable: "no".to_owned(),
-        }
+        Readable::from_failure("no")
     }
     let mut facts = facts();
     facts.node = denied();

@@ -37,7 +37,7 @@ impl PodFacts {
         let pod: Pod = match reader.get(&pods, name).await {
             Readable::Read(Some(pod)) => pod,
             Readable::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
-            Readable::Unreadable { unreadable } => bail!("{unreadable}"),
+            Readable::Unreadable { unreadable, .. } => bail!("{unreadable}"),
         };
         let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
         let settings = settings.admission.injector;

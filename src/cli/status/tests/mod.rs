@@ -15,7 +15,7 @@ use crate::{
         published::WebhookConfiguration,
         testing::{HOUR, ca, now, serving_certificate},
     },
-    cli::readable::{Readable, UNKNOWN_KIND},
+    cli::readable::{Readable, UnreadableCause},
     network_definition::NetworkKind,
     settings::SecretNames,
     time::after,
@@ -30,12 +30,16 @@ fn object<T: DeserializeOwned>(value: Value) -> T {
 }
 
 fn denied<T>() -> Readable<T> {
-    unreadable("you have no right to read it")
+    Readable::Unreadable {
+        unreadable: "you have no right to read it".to_owned(),
+        cause: UnreadableCause::Forbidden,
+    }
 }
 
-fn unreadable<T>(reason: &str) -> Readable<T> {
+fn unknown_kind<T>() -> Readable<T> {
     Readable::Unreadable {
-        unreadable: reason.to_owned(),
+        unreadable: "the API server does not know the kind".to_owned(),
+        cause: UnreadableCause::UnknownKind,
     }
 }
 
@@ -156,7 +160,7 @@ fn world() -> StatusObjects {
             .map(|kind| (kind, Readable::Read(Vec::new())))
             .into(),
         nads: Readable::Read(Vec::new()),
-        machine_pools: unreadable(UNKNOWN_KIND),
+        machine_pools: unknown_kind(),
         machine_configs: denied(),
         daemon_logs: BTreeMap::new(),
     }

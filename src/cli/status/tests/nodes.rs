@@ -176,7 +176,8 @@ fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
     let unreadable = "you have no right to get pods/log in namespace sriov".to_owned();
     let said = [&*unreadable.clone(), "explain node/bm-0"];
     one_problem(&said, |world| {
-        let denied = Readable::Unreadable { unreadable };
+        let cause = UnreadableCause::Forbidden;
+        let denied = Readable::Unreadable { unreadable, cause };
         world.daemon_logs = [("bm-0".to_owned(), log(denied))].into();
     });
     let quiet = problems(|world| {

@@ -6,11 +6,7 @@ use super::*;
 fn the_config() {
     one_problem(
         &["not installed", "sriov-operator crds | kubectl apply"],
-        |world| {
-            world.config = Readable::Unreadable {
-                unreadable: "the API server does not know the kind".to_owned(),
-            };
-        },
+        |world| world.config = unknown_kind(),
     );
     one_problem(&["there is no SriovOperatorConfig default"], |world| {
         world.config = Readable::Read(None);
@@ -238,7 +234,7 @@ fn workloads_and_nodes() {
 #[test]
 fn an_empty_cluster_needs_the_chart() {
     one_problem(&["is not installed", "install the Helm chart"], |world| {
-        world.config = unreadable(UNKNOWN_KIND);
+        world.config = unknown_kind();
         world.lease = Readable::Read(None);
         world.deployments = Readable::Read(Vec::new());
         world.daemon_sets = Readable::Read(Vec::new());
@@ -269,17 +265,15 @@ fn an_upgrade_whose_new_pod_cannot_start() {
 #[test]
 fn a_list_of_all_namespaces_that_fails() {
     one_problem(&["failed to list the networks: broken"], |world| {
-        world.networks.insert(NetworkKind::Ib, unreadable("broken"));
+        world
+            .networks
+            .insert(NetworkKind::Ib, Readable::from_failure("broken"));
     });
-    let with_nads = |world: &mut StatusObjects, nads| {
-        let networks = Readable::Read(vec![network("a", "", &json!([]))]);
-        world.networks.insert(NetworkKind::Sriov, networks);
-        world.nads = nads;
-    };
+    // The cluster has no network.
     one_problem(&["NetworkAttachmentDefinitions: broken"], |world| {
-        with_nads(world, unreadable("broken"));
+        world.nads = Readable::from_failure("broken");
     });
-    for nads in [denied(), unreadable(UNKNOWN_KIND)] {
-        assert_eq!(problems(|world| with_nads(world, nads)), [""; 0]);
+    for nads in [denied(), unknown_kind()] {
+        assert_eq!(problems(|world| world.nads = nads), [""; 0]);
     }
 }
