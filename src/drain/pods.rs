@@ -12,29 +12,25 @@ const ROUNDS: u32 = 3;
 
 /// The parts of a pod that decide about its eviction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PodView<'a> {
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub struct PodView {
     /// True if the pod is a mirror of a static pod, which an eviction does not stop.
     pub is_mirror: bool,
     /// True if the phase is Succeeded or Failed.
     pub is_finished: bool,
     /// True if an existing DaemonSet controls the pod.
     pub has_daemon_set: bool,
-    /// The names of the resources that the containers and init containers request.
-    pub requests: &'a [Box<str>],
+    /// True if a container or an init container requests an SR-IOV resource.
+    pub has_virtual_functions: bool,
 }
 
-/// Returns whether to evict a pod. `prefix` is the resource prefix without the slash.
-pub fn is_to_evict(pod: PodView<'_>, request: DrainRequest, prefix: &str) -> bool {
+/// Returns whether to evict a pod.
+pub fn is_to_evict(pod: PodView, request: DrainRequest) -> bool {
     let leaves = !pod.is_mirror && (pod.is_finished || !pod.has_daemon_set);
-    let uses = |resource: &str| {
-        resource
-            .strip_prefix(prefix)
-            .is_some_and(|rest| rest.starts_with('/'))
-    };
     leaves
         && match request {
             DrainRequest::Reboot => true,
-            DrainRequest::Drain => pod.requests.iter().any(|resource| uses(resource)),
+            DrainRequest::Drain => pod.has_virtual_functions,
         }
 }
 
@@ -63,30 +59,13 @@ mod tests {
 
     #[test]
     fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_pods() {
-        let resources =
-            |names: &[&str]| -> Vec<Box<str>> { names.iter().map(|&n| n.into()).collect() };
-        let vf = resources(&["cpu", "openshift.io/fast"]);
-        let none = resources(&["cpu", "memory"]);
-        let similar = resources(&[
-            "openshift.iox/y",
-            "openshift.io",
-            "example.com/openshift.io/y",
-        ]);
-        let pod = |requests| PodView {
-            requests,
+        let vf_pod = PodView {
+            has_virtual_functions: true,
             ..PodView::default()
         };
-        let vf_pod = pod(&vf);
         for (what, pod, drain, reboot) in [
             ("a pod with a virtual function", vf_pod, true, true),
-            ("a pod without one", pod(&none), false, true),
-            (
-                "a pod with a resource of a similar name",
-                pod(&similar),
-                false,
-                true,
-            ),
-            ("a pod without requests", pod(&[]), false, true),
+            ("a pod without one", PodView::default(), false, true),
             (
                 "a static pod",
                 PodView {
@@ -126,7 +105,7 @@ mod tests {
                 false,
             ),
         ] {
-            let evicted = |request| is_to_evict(pod, request, "openshift.io");
+            let evicted = |request| is_to_evict(pod, request);
             assert_eq!(
                 (evicted(DrainRequest::Drain), evicted(DrainRequest::Reboot)),
                 (drain, reboot),

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::{
     cli::{lists::for_each, output::print_to_stderr},
-    controllers::drain::pod::DrainedPod,
+    controllers::drain::pod::{DrainedPod, PodFields},
     drain::{DrainRequest, pods::is_to_evict},
     k8s::collection::Collection,
 };
@@ -97,11 +97,11 @@ async fn pods_of(
 ) -> Result<Vec<ProtectedPod>> {
     let mut pods = Vec::new();
     let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
-    let add = |pod: DrainedPod| {
+    let add = |pod: PodFields| {
+        let pod = DrainedPod::new(pod, prefix);
         let request = evictions.get(&*pod.node);
-        if request.is_some_and(|request| {
-            is_to_evict(pod.view(pod.daemon_set.is_some()), *request, prefix)
-        }) {
+        if request.is_some_and(|request| is_to_evict(pod.view(pod.daemon_set.is_some()), *request))
+        {
             pods.push(ProtectedPod {
                 node: pod.node.into(),
                 namespace: pod.namespace.into(),

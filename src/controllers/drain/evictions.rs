@@ -75,12 +75,20 @@ pub(crate) struct Evictions {
 
 impl Evictions {
     /// Starts to watch the pods of a node. The node must be cordoned, so that the first list contains all pods to evict.
-    pub(crate) fn start(client: &Client, node: &str, queue: &Queue<DrainKey>) -> Self {
+    /// `prefix` is the prefix of the SR-IOV resources.
+    pub(crate) fn start(
+        client: &Client,
+        node: &str,
+        prefix: &str,
+        queue: &Queue<DrainKey>,
+    ) -> Self {
         let pods = Collection::new("/api/v1/pods")
             .with_field("spec.nodeName", node)
             .in_small_pages()
             .required();
-        let (pods, watch) = Cache::new(client, pods, from_json);
+        let prefix = prefix.to_owned();
+        let decode = move |text: &str| Ok(DrainedPod::new(from_json(text)?, &prefix));
+        let (pods, watch) = Cache::new(client, pods, decode);
         let key = DrainKey::Node(node.into());
         let subscription = pods.subscribe({
             let (pods, queue, key) = (pods.clone(), queue.clone(), key.clone());
@@ -117,7 +125,6 @@ impl Evictions {
         &mut self,
         calls: &PodCalls,
         request: DrainRequest,
-        prefix: &str,
         exceeded: Option<TimeoutAction>,
     ) -> EvictionProgress {
         if !self.pods.health().is_filled() {
@@ -125,12 +132,12 @@ impl Evictions {
         }
         let (mut pods, mut unclear) = (Vec::new(), Vec::new());
         for pod in self.pods.list() {
-            if !is_to_evict(pod.view(false), request, prefix) {
+            if !is_to_evict(pod.view(false), request) {
                 continue;
             }
             match self.has_daemon_set(calls, &pod).await {
                 Ok(has_daemon_set) => {
-                    if has_daemon_set && !is_to_evict(pod.view(true), request, prefix) {
+                    if has_daemon_set && !is_to_evict(pod.view(true), request) {
                         continue;
                     }
                 }
@@ -272,10 +279,10 @@ mod tests {
         api.fail("daemonsets", Some(http::StatusCode::FORBIDDEN));
         let (calls, mut evictions) = started(&api).await;
         // No pod uses a virtual function, so the operator asks for no DaemonSet.
-        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
         assert_eq!(progress.await, EvictionProgress::Done);
         let (calls, mut evictions) = started(&api).await;
-        let progress = evictions.advance(&calls, DrainRequest::Reboot, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Reboot, None);
         let EvictionProgress::Waiting { reason, .. } = progress.await else {
             panic!("the node is not drained");
         };
@@ -293,7 +300,7 @@ mod tests {
         let api = FakeApi::default();
         api.fail("pods", Some(http::StatusCode::FORBIDDEN));
         let (calls, mut evictions) = started(&api).await;
-        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
         let EvictionProgress::Waiting { reason, .. } = progress.await else {
             panic!("the drain reports no reason");
         };
@@ -313,10 +320,10 @@ mod tests {
         }
         api.set_delay(Duration::from_secs(15));
         let (calls, mut evictions) = started(&api).await;
-        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
         assert_eq!(progress.await, EvictionProgress::Listing);
         sleep(SLOW).await;
-        let progress = evictions.advance(&calls, DrainRequest::Drain, "openshift.io", None);
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
         let expected = EvictionProgress::Waiting {
             reason: Some("the API server is still listing the pods of the node".to_owned()),
             again: RETRY_PAUSE,
@@ -336,9 +343,7 @@ mod tests {
         }
         let (calls, mut evictions) = started(&api).await;
         api.set_silent(true);
-        evictions
-            .advance(&calls, DrainRequest::Reboot, "openshift.io", None)
-            .await;
+        evictions.advance(&calls, DrainRequest::Reboot, None).await;
         assert_eq!(api.requests("eviction"), [""; 0]);
     }
 
@@ -346,7 +351,7 @@ mod tests {
         let client = api.client();
         let calls = PodCalls::new(&client, &client, &CallSlots::default());
         let queue = Queue::new(Duration::from_secs(30));
-        let evictions = Evictions::start(&client, "a", &queue);
+        let evictions = Evictions::start(&client, "a", "openshift.io", &queue);
         sleep(Duration::from_secs(1)).await;
         (calls, evictions)
     }
@@ -363,7 +368,7 @@ mod tests {
             let pod = json!({"metadata": {"name": "web", "namespace": "ns", "uid": "u"}, "spec": {"containers": []}});
             api.put("/api/v1/pods", pod);
             let (calls, mut evictions) = started(&api).await;
-            let progress = evictions.advance(&calls, DrainRequest::Reboot, "openshift.io", action);
+            let progress = evictions.advance(&calls, DrainRequest::Reboot, action);
             assert!(matches!(progress.await, EvictionProgress::Waiting { .. }));
             assert_eq!(api.requests("eviction").len(), evictions_sent, "{action:?}");
             let deleted = api.requests("DELETE");
@@ -388,11 +393,7 @@ mod tests {
         api.put("/api/v1/pods", pod("interrupted", &[]));
         api.put("/api/v1/pods", pod("held", &["example.com/hold"]));
         let (calls, mut evictions) = started(&api).await;
-        let mut advance = async || {
-            evictions
-                .advance(&calls, DrainRequest::Reboot, "openshift.io", None)
-                .await
-        };
+        let mut advance = async || evictions.advance(&calls, DrainRequest::Reboot, None).await;
         let expected = EvictionProgress::Waiting {
             reason: None,
             again: RETRY_PAUSE,

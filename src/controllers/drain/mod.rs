@@ -336,13 +336,13 @@ impl DrainController {
             .map(|limit| limit.remaining(Timestamp::now()));
         let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
         let known = self.evictions.lock().remove(name);
-        let mut evictions =
-            known.unwrap_or_else(|| Evictions::start(&self.client, name, &self.queue));
+        let mut evictions = known.unwrap_or_else(|| {
+            Evictions::start(&self.client, name, &self.resource_prefix, &self.queue)
+        });
         let progress = evictions
             .advance(
                 &self.pod_calls,
                 request,
-                &self.resource_prefix,
                 exceeded.as_ref().map(|limit| limit.timeout.action),
             )
             .await;

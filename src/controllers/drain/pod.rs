@@ -9,9 +9,8 @@ use serde::{Deserialize, de::IgnoredAny};
 
 use crate::{drain::pods::PodView, names::check_dns_subdomain};
 
-/// A pod of a draining node.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(from = "PodFields")]
+/// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DrainedPod {
     pub(crate) namespace: Box<str>,
     pub(crate) name: Box<str>,
@@ -21,8 +20,7 @@ pub(crate) struct DrainedPod {
     pub(crate) deletion: PodDeletion,
     is_mirror: bool,
     is_finished: bool,
-    /// The names of the resources that the containers request.
-    requests: Vec<Box<str>>,
+    has_virtual_functions: bool,
 }
 
 /// The progress of the deletion of a pod.
@@ -33,13 +31,14 @@ pub(crate) enum PodDeletion {
     /// The pod stops, or a finalizer delays its end.
     Running,
     /// The pod should not exist any more. The API server first marks a pod as deleted, and then removes it. If the client
-    /// disconnects in between, the pod stays until the kubelet or another client deletes it again.
+    /// disconnects in between, the pod stays until the kubelet or another client deletes it again. So does a pod that a server-side
+    /// apply has created with a deletion time, but without a grace period.
     Interrupted,
 }
 
 /// The decoded fields of a pod. Other fields are skipped, because an error in one of them would hide the pod from the drain.
 #[derive(Deserialize)]
-struct PodFields {
+pub(crate) struct PodFields {
     metadata: PodMetadataFields,
     spec: Option<PodSpecFields>,
     status: Option<PodStatusFields>,
@@ -75,8 +74,9 @@ struct PodStatusFields {
     phase: Option<String>,
 }
 
-impl From<PodFields> for DrainedPod {
-    fn from(pod: PodFields) -> Self {
+impl DrainedPod {
+    /// `prefix` is the prefix of the SR-IOV resources, without the slash.
+    pub(crate) fn new(pod: PodFields, prefix: &str) -> Self {
         let PodFields {
             metadata,
             spec,
@@ -84,7 +84,7 @@ impl From<PodFields> for DrainedPod {
         } = pod;
         let deletion = if metadata.deletion_timestamp.is_none() {
             PodDeletion::None
-        } else if metadata.deletion_grace_period_seconds == Some(0)
+        } else if metadata.deletion_grace_period_seconds.unwrap_or(0) == 0
             && metadata.finalizers.is_none_or(|all| all.is_empty())
         {
             PodDeletion::Interrupted
@@ -103,9 +103,13 @@ impl From<PodFields> for DrainedPod {
         let spec = spec.unwrap_or_default();
         let init_containers = spec.init_containers.into_iter().flatten();
         let containers = spec.containers.into_iter().chain(init_containers);
-        let requests = containers
+        let mut requests = containers
             .filter_map(|container| container.resources?.requests)
             .flatten();
+        let has_virtual_functions = requests.any(|(resource, _)| {
+            let rest = resource.strip_prefix(prefix);
+            rest.is_some_and(|rest| rest.starts_with('/'))
+        });
         Self {
             namespace: metadata.namespace.unwrap_or_default().into(),
             name: metadata.name.unwrap_or_default().into(),
@@ -116,19 +120,17 @@ impl From<PodFields> for DrainedPod {
                 .annotations
                 .is_some_and(|all| all.contains_key("kubernetes.io/config.mirror")),
             is_finished: matches!(phase.as_deref(), Some("Succeeded" | "Failed")),
-            requests: requests.map(|(resource, _)| resource.into()).collect(),
+            has_virtual_functions,
         }
     }
-}
 
-impl DrainedPod {
     /// Returns the pod as the rules for evictions see it. `has_daemon_set` says if the DaemonSet of the pod exists.
-    pub(crate) fn view(&self, has_daemon_set: bool) -> PodView<'_> {
+    pub(crate) fn view(&self, has_daemon_set: bool) -> PodView {
         PodView {
             is_mirror: self.is_mirror,
             is_finished: self.is_finished,
             has_daemon_set,
-            requests: &self.requests,
+            has_virtual_functions: self.has_virtual_functions,
         }
     }
 }
@@ -139,23 +141,26 @@ mod tests {
 
     use super::*;
 
+    fn decode(pod: Value) -> DrainedPod {
+        DrainedPod::new(serde_json::from_value(pod).unwrap(), "openshift.io")
+    }
+
     fn pod(metadata: &Value) -> DrainedPod {
-        let pod = json!({"metadata": metadata, "spec": {"containers": []}});
-        serde_json::from_value(pod).unwrap()
+        decode(json!({"metadata": metadata, "spec": {"containers": []}}))
     }
 
     /// The API server accepts later times than the library for times.
     #[test]
     fn a_time_that_cannot_be_decoded_does_not_hide_a_pod() {
         let late = "9999-12-31T23:59:59Z";
-        let pod = json!({"metadata": {"deletionTimestamp": late}, "status": {"startTime": late}});
-        let pod: DrainedPod = serde_json::from_value(pod).unwrap();
+        let metadata = json!({"deletionTimestamp": late, "deletionGracePeriodSeconds": 30});
+        let pod = decode(json!({"metadata": metadata, "status": {"startTime": late}}));
         assert_eq!(pod.deletion, PodDeletion::Running);
     }
 
     #[test]
     fn a_pod_has_the_resources_of_all_containers() {
-        let pod: DrainedPod = serde_json::from_value(json!({
+        let pod = decode(json!({
             "metadata": {"name": "web", "namespace": "ns"},
             "spec": {
                 "containers": [{"name": "app"}, {"name": "b", "resources": {"limits": {"cpu": "1"}}}],
@@ -164,12 +169,25 @@ mod tests {
                 }],
             },
             "status": {"phase": "Running"},
-        }))
-        .unwrap();
+        }));
         let view = pod.view(false);
-        assert_eq!(view.requests, ["openshift.io/x".into()]);
+        assert!(view.has_virtual_functions);
         assert!(!view.is_finished && !view.is_mirror);
         assert_eq!(pod.deletion, PodDeletion::None);
+    }
+
+    #[test]
+    fn a_resource_with_a_similar_name_is_no_virtual_function() {
+        for resource in [
+            "cpu",
+            "openshift.iox/y",
+            "openshift.io",
+            "example.com/openshift.io/y",
+        ] {
+            let container = json!({"resources": {"requests": {resource: "1"}}});
+            let pod = decode(json!({"metadata": {}, "spec": {"containers": [container]}}));
+            assert!(!pod.view(false).has_virtual_functions, "{resource}");
+        }
     }
 
     #[test]
@@ -205,5 +223,7 @@ mod tests {
         assert_eq!(deletion(0, &[]), PodDeletion::Interrupted);
         assert_eq!(deletion(30, &[]), PodDeletion::Running);
         assert_eq!(deletion(0, &["example.com/hold"]), PodDeletion::Running);
+        let created = pod(&json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}));
+        assert_eq!(created.deletion, PodDeletion::Interrupted);
     }
 }
