@@ -5,14 +5,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use crate::support::cluster::{Cluster, client};
+use crate::support::account::{Account, all_verbs};
+use crate::support::cluster::Cluster;
 use crate::support::kinds::{
     ACCOUNT, CLUSTER_ROLE, CONFIG, LEASE, NETWORK, NODE, NODE_STATE, POOL, ROLE_BINDING, SECRET,
     VALIDATING, text,
 };
-use crate::support::operator::account_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
-use crate::support::user::User;
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, cli, world};
 
@@ -215,30 +214,11 @@ async fn missing_rights_are_named_and_the_rest_is_deleted() -> Result<()> {
     scene.operator.start()?;
     scene.is_ready().await?;
     scene.operator.stop().await?;
-    let all_of = |group| json!({ "apiGroups": [group], "resources": ["*"], "verbs": ["*"] });
-    let role = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
-        "metadata": { "name": "some-rights" },
-        "rules": [all_of("sriovnetwork.openshift.io"), all_of("")],
-    });
-    let binding = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
-        "metadata": { "name": "some-rights" },
-        "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "some-rights" },
-        "subjects": [{ "kind": "ServiceAccount", "name": "somebody", "namespace": NAMESPACE }],
-    });
-    let account = json!({
-        "apiVersion": "v1", "kind": "ServiceAccount",
-        "metadata": { "name": "somebody", "namespace": NAMESPACE },
-    });
-    for object in [role, binding, account] {
-        scene.admin().create(&object).await?;
-    }
-    let admin = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
-    let directory = tempfile::tempdir()?;
-    let kubeconfig = directory.path().join("somebody.kubeconfig");
-    let own = account_kubeconfig(scene.admin(), &admin, "somebody").await?;
-    std::fs::write(&kubeconfig, own)?;
+    let all_of = |group| all_verbs(group, &["*"]);
+    let account = Account::create(&scene.cluster, "somebody").await?;
+    let rules = json!([all_of("sriovnetwork.openshift.io"), all_of("")]);
+    account.grant("some-rights", &rules, None).await?;
+    let kubeconfig = account.write_kubeconfig().await?;
 
     // While the webhooks stay registered, their certificates stay too.
     cli::run(&kubeconfig, &["cleanup", "--timeout=1s"])
@@ -253,7 +233,7 @@ async fn missing_rights_are_named_and_the_rest_is_deleted() -> Result<()> {
         .admin()
         .merge(CLUSTER_ROLE, "some-rights", &rules)
         .await?;
-    let user = User::new(client(&std::fs::read_to_string(&kubeconfig)?).await?);
+    let user = account.user().await?;
     eventually(PATIENCE, "the new rights", async || {
         user.list(VALIDATING).await
     })

@@ -9,11 +9,11 @@ use sriov_operator::k8s::apply::{AdoptedFields, Preview};
 
 use crate::adoption::create_upstream_objects;
 use crate::migration::upstream_installation;
+use crate::support::account::Account;
 use crate::support::cli::{self, Outcome};
 use crate::support::kinds::{
     CONFIG, DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, POOL, text,
 };
-use crate::support::operator::account_kubeconfig;
 use crate::support::rights::has_right;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
@@ -30,25 +30,11 @@ async fn reader(scene: &Scene) -> Result<PathBuf> {
         .nth(1)
         .and_then(|rest| rest.split("```").next());
     let role: Value = serde_saphyr::from_str(role.context("the page has no role")?)?;
-    let account = json!({
-        "apiVersion": "v1", "kind": "ServiceAccount",
-        "metadata": { "name": READER, "namespace": NAMESPACE },
-    });
-    let binding = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
-        "metadata": { "name": READER },
-        "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role["metadata"]["name"] },
-        "subjects": [{ "kind": "ServiceAccount", "name": READER, "namespace": NAMESPACE }],
-    });
-    for object in [&role, &account, &binding] {
-        scene.admin().create(object).await?;
-    }
+    scene.admin().ask_create(&role).await?.object()?;
+    let account = Account::create(&scene.cluster, READER).await?;
+    account.grant(READER, &role["rules"], None).await?;
     has_right(scene.admin(), READER, "list", CONFIG).await?;
-    let admin = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
-    let kubeconfig = scene.cluster.directory().join("reader.kubeconfig");
-    let own = account_kubeconfig(scene.admin(), &admin, READER).await?;
-    std::fs::write(&kubeconfig, own)?;
-    Ok(kubeconfig)
+    account.write_kubeconfig().await
 }
 
 async fn diff(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {

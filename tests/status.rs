@@ -1,12 +1,12 @@
 //! `sriov-operator status` and `sriov-operator explain` show the state of an installation with the rights of the user.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
+use crate::support::account::Account;
 use crate::support::kinds::{CONFIG, NODE_STATE, text};
-use crate::support::operator::account_kubeconfig;
 use crate::support::rights::has_right;
 use crate::support::scene::{Scene, both_webhooks};
 use crate::support::{NAMESPACE, cli, world};
@@ -74,31 +74,11 @@ async fn the_status_follows_an_installation_until_it_is_ready() -> Result<()> {
 }
 
 /// Creates a kubeconfig of a user who has only these rights in the namespace of the operator.
-async fn viewer(scene: &Scene, directory: &Path, rules: &Value) -> Result<PathBuf> {
-    let account = json!({
-        "apiVersion": "v1", "kind": "ServiceAccount",
-        "metadata": { "name": "viewer", "namespace": NAMESPACE },
-    });
-    let role = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
-        "metadata": { "name": "viewer", "namespace": NAMESPACE },
-        "rules": rules,
-    });
-    let binding = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding",
-        "metadata": { "name": "viewer", "namespace": NAMESPACE },
-        "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": "viewer" },
-        "subjects": [{ "kind": "ServiceAccount", "name": "viewer", "namespace": NAMESPACE }],
-    });
-    for object in [account, role, binding] {
-        scene.admin().create(&object).await?;
-    }
+async fn viewer(scene: &Scene, rules: &Value) -> Result<PathBuf> {
+    let account = Account::create(&scene.cluster, "viewer").await?;
+    account.grant("viewer", rules, Some(NAMESPACE)).await?;
     has_right(scene.admin(), "viewer", "get", CONFIG).await?;
-    let admin = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
-    let kubeconfig = directory.join("viewer.kubeconfig");
-    let own = account_kubeconfig(scene.admin(), &admin, "viewer").await?;
-    std::fs::write(&kubeconfig, own)?;
-    Ok(kubeconfig)
+    account.write_kubeconfig().await
 }
 
 #[tokio::test]
@@ -109,8 +89,7 @@ async fn a_user_without_rights_sees_the_missing_rights_and_the_rest() -> Result<
         "apiGroups": ["sriovnetwork.openshift.io"],
         "resources": ["sriovoperatorconfigs"], "verbs": ["get"],
     }]);
-    let directory = tempfile::tempdir()?;
-    let kubeconfig = viewer(&scene, directory.path(), &rules).await?;
+    let kubeconfig = viewer(&scene, &rules).await?;
     let output = cli::run(&kubeconfig, &["status", "--output=json"])
         .await?
         .succeeded()?;
@@ -149,8 +128,7 @@ async fn a_failed_node_and_a_pod_without_a_virtual_function_are_explained() -> R
         { "apiGroups": [""], "resources": ["pods", "events", "configmaps"], "verbs": read },
         { "apiGroups": ["apps"], "resources": ["daemonsets"], "verbs": read },
     ]);
-    let directory = tempfile::tempdir()?;
-    let viewer = viewer(&scene, directory.path(), &rules).await?;
+    let viewer = viewer(&scene, &rules).await?;
     let missing = format!("you have no right to get pods/log in namespace {NAMESPACE}");
     let status = cli::run(&viewer, &["status"]).await?.succeeded()?;
     for said in [

@@ -9,13 +9,14 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::helm::{Helm, Objects, RELEASE, chart, environment, path, values_file};
+use crate::support::account::Account;
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{
     ACCOUNT, ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CLUSTER_ROLE, CLUSTER_ROLE_BINDING,
     CONFIG, CRD, DEPLOYMENT, NAMESPACES, ROLE, ROLE_BINDING, text,
 };
 use crate::support::manifests::{self, root};
-use crate::support::operator::{account_kubeconfig, binary};
+use crate::support::operator::binary;
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, Scene};
 use crate::support::user::User;
 use crate::support::{NAMESPACE, assets, cli, world};
@@ -127,7 +128,8 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     // The command runs as with `kubectl exec` in a pod of the operator. During a pause, it reads the most objects.
     let pause = json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": "true" } } });
     scene.admin().merge(CONFIG, "default", &pause).await?;
-    let screen = cli::run(&kubeconfig_of(&scene, RELEASE).await?, &["status"]).await?;
+    let account = Account::new(&scene.cluster, RELEASE);
+    let screen = cli::run(&account.write_kubeconfig().await?, &["status"]).await?;
     let screen = screen.succeeded()?;
     ensure!(!screen.contains("no right"), "{screen}");
 
@@ -204,16 +206,6 @@ async fn only_the_policy_for_networks(admin: &User) -> Result<Value> {
         ensure!(names == [name], "{}: {names:?}", kind.name);
     }
     admin.must_get(ADMISSION_POLICY, name).await
-}
-
-/// Writes a kubeconfig for a ServiceAccount in the operator's namespace.
-async fn kubeconfig_of(scene: &Scene, account: &str) -> Result<PathBuf> {
-    let admin = scene.cluster.admin_kubeconfig();
-    let text = std::fs::read_to_string(&admin)?;
-    let own = account_kubeconfig(scene.admin(), &text, account).await?;
-    let file = admin.with_file_name(format!("{account}.kubeconfig"));
-    std::fs::write(&file, own)?;
-    Ok(file)
 }
 
 /// The important parts of the upstream chart: the names, the selector of the Deployment, and the config.
@@ -379,7 +371,9 @@ impl Cleanup {
             .flatten();
         let account = text(pod, "/serviceAccountName");
         Ok(Self {
-            kubeconfig: kubeconfig_of(scene, account).await?,
+            kubeconfig: Account::new(&scene.cluster, account)
+                .write_kubeconfig()
+                .await?,
             arguments: arguments
                 .filter_map(Value::as_str)
                 .map(str::to_owned)

@@ -12,10 +12,11 @@ use sriov_operator::render::{CONTROL_SWITCHES, Component, ObjectName};
 
 use super::helm::{Objects, RELEASE, render};
 use super::{ensure_denied, grant};
+use crate::support::account::Account;
 use crate::support::cluster::{Cluster, client};
 use crate::support::kinds::{MUTATING, NODE, NODE_STATE, POD, text};
 use crate::support::manifests::{self, read_yaml, root};
-use crate::support::operator::{account_kubeconfig, pod_kubeconfig};
+use crate::support::operator::pod_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::User;
 use crate::support::wait::eventually;
@@ -162,9 +163,7 @@ fn bound_roles() -> Result<BTreeSet<Right>> {
 async fn the_operators_token_cannot_get_more_rights() -> Result<()> {
     let scene = Scene::installed().await?;
     grant(scene.admin(), "dedicated").await?;
-    let admin = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
-    let token = account_kubeconfig(scene.admin(), &admin, RELEASE).await?;
-    let thief = User::new(client(&token).await?);
+    let thief = Account::new(&scene.cluster, RELEASE).user().await?;
     let group = "rbac.authorization.k8s.io";
     let write = async |object: &Value| {
         let (kind, name) = (text(object, "/kind"), text(object, "/metadata/name"));
@@ -478,8 +477,8 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     ensure_denied(answer, own_node)?;
 
     // On OpenShift, a kubelet can read a token that belongs to no pod from the pull secret of the ServiceAccount.
-    let without_pod = account_kubeconfig(admin, &kubeconfig, "sriov-network-config-daemon").await?;
-    let without_pod = User::new(client(&without_pod).await?);
+    let account = Account::new(&cluster, "sriov-network-config-daemon");
+    let without_pod = account.user().await?;
     for kind in [NODE, POD, NODE_STATE] {
         let answer = without_pod.merge(kind, "other", &annotation).await;
         ensure_denied(answer, "only with the token of a pod")?;
@@ -529,9 +528,7 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;
     scene.is_ready().await?;
-    let kubeconfig = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
-    let kubeconfig = account_kubeconfig(scene.admin(), &kubeconfig, SERVICE_ACCOUNT).await?;
-    let operator = User::new(client(&kubeconfig).await?);
+    let operator = Account::new(&scene.cluster, SERVICE_ACCOUNT).user().await?;
     let name = "network-resources-injector-config";
     let registered = scene.admin().must_get(MUTATING, name).await?;
     let with = |change: &dyn Fn(&mut Value)| {

@@ -1,16 +1,16 @@
 //! A user cannot get the calls of the webhooks with the external addresses of a Service.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::ensure_denied;
+use super::helm::{Objects, render};
 use crate::support::NAMESPACE;
-use crate::support::cluster::{Cluster, client};
+use crate::support::account::{Account, all_verbs};
+use crate::support::cluster::Cluster;
 use crate::support::kinds::SERVICE;
 use crate::support::manifests;
-use crate::support::operator::account_kubeconfig;
 use crate::support::scene::PATIENCE;
-use crate::support::user::User;
 use crate::support::wait::eventually;
 
 const IPV4: &str = "10.96.0.200";
@@ -111,24 +111,10 @@ async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() 
     let cluster = Cluster::boot().await?;
     let admin = cluster.admin();
     manifests::install(admin).await?;
-    let (group, account) = ("rbac.authorization.k8s.io", "tenant");
-    let metadata = json!({ "name": account, "namespace": "default" });
-    for object in [
-        json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": { "name": account, "namespace": NAMESPACE } }),
-        json!({
-            "apiVersion": format!("{group}/v1"), "kind": "Role", "metadata": metadata,
-            "rules": [{ "apiGroups": [""], "resources": ["services"], "verbs": ["*"] }],
-        }),
-        json!({
-            "apiVersion": format!("{group}/v1"), "kind": "RoleBinding", "metadata": metadata,
-            "roleRef": { "apiGroup": group, "kind": "Role", "name": account },
-            "subjects": [{ "kind": "ServiceAccount", "name": account, "namespace": NAMESPACE }],
-        }),
-    ] {
-        admin.create(&object).await?;
-    }
-    let kubeconfig = std::fs::read_to_string(cluster.admin_kubeconfig())?;
-    let tenant = User::new(client(&account_kubeconfig(admin, &kubeconfig, account).await?).await?);
+    let account = Account::create(&cluster, "tenant").await?;
+    let rules = json!([all_verbs("", &["services"])]);
+    account.grant("services", &rules, Some("default")).await?;
+    let tenant = account.user().await?;
 
     let with_ports = |name: &str, ports: &[u16]| {
         let mut service = with_address(name, "10.244.1.5");
@@ -156,5 +142,23 @@ async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() 
     admin.create(&attack).await?;
     let label = json!({ "metadata": { "labels": { "a": "b" } } });
     tenant.merge(SERVICE, "default/attack", &label).await?;
+    Ok(())
+}
+
+/// The operator chooses the port of the dedicated servers, and the chart repeats it.
+#[test]
+fn the_port_of_the_dedicated_servers_is_reserved() -> Result<()> {
+    let deployed = manifests::root().join("tests/data/golden/kubernetes-dedicated.yaml");
+    let deployed = Objects(manifests::read_yaml(&deployed)?);
+    let admission = json!({ "serving": "dedicated", "port": 9443 });
+    let chart = render(&json!({ "operator": { "admissionControllers": admission } }))?;
+    let name = "service-ports.sriovnetwork.openshift.io";
+    let variables = chart.get("ValidatingAdmissionPolicy", name)?["spec"]["variables"].to_string();
+    for server in ["operator-webhook", "network-resources-injector"] {
+        let pod = &deployed.get("DaemonSet", server)?["spec"]["template"]["spec"];
+        let port = &pod["containers"][0]["ports"][0]["containerPort"];
+        let rule = format!("port.port in [9443, {port}]");
+        ensure!(variables.contains(&rule), "{server}: {variables}");
+    }
     Ok(())
 }

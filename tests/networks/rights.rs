@@ -4,9 +4,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::{FINALIZER, KINDS, LAST, installed, is_deleted, is_provisioned, network, resident};
-use crate::support::cluster::{Cluster, client};
+use crate::support::account::{Account, all_verbs};
+use crate::support::cluster::Cluster;
 use crate::support::kinds::NETWORK;
-use crate::support::operator::account_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::{Answer, User};
 use crate::support::wait::eventually;
@@ -14,47 +14,26 @@ use crate::support::{NAMESPACE, manifests};
 
 const TENANT: &str = "tenant";
 
-fn role(name: &str, group: &str, resources: &[&str]) -> Value {
-    json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": { "name": name },
-        "rules": [{ "apiGroups": [group], "resources": resources, "verbs": ["*"] }],
-    })
+/// Gives the tenant all rights for networks in a namespace.
+async fn grant_networks(cluster: &Cluster, namespace: &str) -> Result<()> {
+    let networks = KINDS.map(|kind| kind.plural);
+    let rules = json!([all_verbs("sriovnetwork.openshift.io", &networks)]);
+    let account = Account::new(cluster, TENANT);
+    account.grant("networks", &rules, Some(namespace)).await
 }
 
-/// Gives the tenant a role in a namespace.
-async fn grant(admin: &User, role: &str, namespace: &str) -> Result<()> {
-    let binding = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding",
-        "metadata": { "name": role, "namespace": namespace },
-        "roleRef": { "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role },
-        "subjects": [{ "kind": "ServiceAccount", "name": TENANT, "namespace": NAMESPACE }],
-    });
-    admin.create(&binding).await.map(drop)
+/// Gives the tenant all rights for NetworkAttachmentDefinitions in the namespace `team`.
+async fn grant_nads(cluster: &Cluster) -> Result<()> {
+    let rule = all_verbs("k8s.cni.cncf.io", &["network-attachment-definitions"]);
+    let account = Account::new(cluster, TENANT);
+    account.grant("nads", &json!([rule]), Some("team")).await
 }
 
 /// Creates a user with all rights for networks in the namespace `team`, and without rights for NetworkAttachmentDefinitions.
 async fn tenant(cluster: &Cluster) -> Result<User> {
-    let admin = cluster.admin();
-    let networks = KINDS.map(|kind| kind.plural);
-    let account = json!({
-        "apiVersion": "v1", "kind": "ServiceAccount",
-        "metadata": { "name": TENANT, "namespace": NAMESPACE },
-    });
-    for object in [
-        role("networks", "sriovnetwork.openshift.io", &networks),
-        role(
-            "nads",
-            "k8s.cni.cncf.io",
-            &["network-attachment-definitions"],
-        ),
-        account,
-    ] {
-        admin.create(&object).await?;
-    }
-    grant(admin, "networks", "team").await?;
-    let kubeconfig = std::fs::read_to_string(cluster.admin_kubeconfig())?;
-    let own = account_kubeconfig(admin, &kubeconfig, TENANT).await?;
-    Ok(User::new(client(&own).await?))
+    let account = Account::create(cluster, TENANT).await?;
+    grant_networks(cluster, "team").await?;
+    account.user().await
 }
 
 fn is_denied(answer: &Answer, verb: &str, namespace: &str) -> Result<()> {
@@ -124,7 +103,7 @@ async fn a_network_gives_no_more_rights_than_its_nad() -> Result<()> {
         is_deleted(admin, kind, &existing).await?;
     }
 
-    grant(admin, "nads", "team").await?;
+    grant_nads(&scene.cluster).await?;
     let mut elsewhere = resident(NETWORK, "net", "team");
     elsewhere["spec"]["networkNamespace"] = "other".into();
     eventually(PATIENCE, "the right to be known", async || {
@@ -140,7 +119,7 @@ async fn a_network_gives_no_more_rights_than_its_nad() -> Result<()> {
     }
 
     // For a network in the operator's namespace, the target namespace counts.
-    grant(admin, "networks", NAMESPACE).await?;
+    grant_networks(&scene.cluster, NAMESPACE).await?;
     eventually(PATIENCE, "the right to be known", async || {
         tenant
             .ask_create(&network(NETWORK, "net", "team"))

@@ -9,6 +9,7 @@
 //! cluster     -> starts the control plane, and provides credentials
 //! config_daemons -> a stand-in for the config daemons of all nodes
 //! user        -> REST requests of an account
+//! account     -> a ServiceAccount with the rights that a test gives it
 //! manifests   -> the CRDs and roles that an administrator applies
 //! dockerfile  -> the content of the image
 //! probe       -> requests to the health and metrics ports
@@ -26,6 +27,7 @@
 //! audit       -> the requests of the operator in the audit log
 //! ```
 
+pub(crate) mod account;
 pub(crate) mod assets;
 pub(crate) mod audit;
 pub(crate) mod caller;
