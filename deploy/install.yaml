@@ -845,7 +845,7 @@ spec:
         openshift.io/required-scc: restricted-v2
     spec:
       serviceAccountName: sriov-network-operator
-      priorityClassName: "system-cluster-critical"
+      priorityClassName: "system-node-critical"
       securityContext:
         # The image sets the user, and OpenShift replaces it by one from the range of the namespace.
         runAsNonRoot: true

@@ -43,8 +43,8 @@ operator:
     requests:
       cpu: 100m
       memory: 100Mi
-  # -- Priority class of the operator's pods.
-  priorityClassName: system-cluster-critical
+  # -- Priority class of the operator's pods. With a lower class, every user who may create pods can evict them.
+  priorityClassName: system-node-critical
   # -- More environment variables of the operator, by name. Every setting has a variable. These values override those of
   # the chart.
   extraEnv: {}

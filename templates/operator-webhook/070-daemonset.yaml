@@ -26,7 +26,7 @@ spec:
         openshift.io/required-scc: restricted-v2
     spec:
       serviceAccountName: operator-webhook-sa
-      priorityClassName: {{ pods.priorityClassName | default("system-cluster-critical") }}
+      priorityClassName: {{ pods.priorityClassName | default("system-node-critical") }}
       imagePullSecrets: {{ image_pull_secrets }}
       securityContext:
         runAsNonRoot: true

@@ -102,6 +102,14 @@ fn two_replicas_stay_available_during_upgrades_and_drains() -> Result<()> {
     Ok(())
 }
 
+/// Every user can give a pod the highest class, and the kubelet then evicts pods of lower classes despite their disruption budget.
+#[test]
+fn no_pod_can_preempt_the_operator() -> Result<()> {
+    let objects = render(&json!({}))?;
+    ensure!(objects.pod()?["spec"]["priorityClassName"] == "system-node-critical");
+    Ok(())
+}
+
 #[test]
 fn the_webhook_services_select_the_operator_but_not_the_cleanup() -> Result<()> {
     let objects = render(&json!({}))?;

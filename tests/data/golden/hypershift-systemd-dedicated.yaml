@@ -206,7 +206,7 @@ spec:
             type: RuntimeDefault
       nodeSelector:
         kubernetes.io/os: linux
-      priorityClassName: system-cluster-critical
+      priorityClassName: system-node-critical
       securityContext:
         runAsNonRoot: true
       serviceAccountName: operator-webhook-sa
@@ -580,7 +580,7 @@ spec:
             type: RuntimeDefault
       nodeSelector:
         kubernetes.io/os: linux
-      priorityClassName: system-cluster-critical
+      priorityClassName: system-node-critical
       securityContext:
         runAsNonRoot: true
       serviceAccountName: network-resources-injector-sa

@@ -229,7 +229,7 @@ spec:
       - name: "123"
       nodeSelector:
         kubernetes.io/os: linux
-      priorityClassName: system-cluster-critical
+      priorityClassName: system-node-critical
       securityContext:
         runAsNonRoot: true
       serviceAccountName: operator-webhook-sa
@@ -634,7 +634,7 @@ spec:
       - name: "123"
       nodeSelector:
         kubernetes.io/os: linux
-      priorityClassName: system-cluster-critical
+      priorityClassName: system-node-critical
       securityContext:
         runAsNonRoot: true
       serviceAccountName: network-resources-injector-sa
