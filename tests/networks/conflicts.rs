@@ -1,5 +1,7 @@
 //! Conflicts: the first of two networks gets the NetworkAttachmentDefinition, and objects of others do not change.
 
+use std::net::TcpListener;
+
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
@@ -8,7 +10,7 @@ use super::{
     migration::create_as_upstream, namespace, network, owner, resident, scene, stays,
 };
 use crate::support::NAMESPACE;
-use crate::support::kinds::{IB_NETWORK, NAD, NETWORK, text};
+use crate::support::kinds::{IB_NETWORK, NAD, NETWORK, VALIDATING, text};
 use crate::support::scene::PATIENCE;
 use crate::support::wait::eventually;
 use crate::support::world::condition;
@@ -215,4 +217,44 @@ async fn an_object_that_cannot_be_deleted_does_not_block_a_network() -> Result<(
     has_no_nad(admin, "victim/prod").await?;
     is_deleted(admin, NETWORK, "prod").await?;
     admin.must_get(NAD, "tenant/prod").await.map(drop)
+}
+
+/// A tenant can make the requests about its objects slow, for example with very large objects. Here, a webhook does not answer.
+#[tokio::test]
+async fn slow_objects_of_one_namespace_delay_no_network_of_another() -> Result<()> {
+    let scene = scene(&["tenant", "victim"]).await?;
+    let admin = scene.admin();
+    let silent = TcpListener::bind("127.0.0.1:0")?;
+    let webhook = json!({
+        "name": "slow.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None", "timeoutSeconds": 5,
+        "clientConfig": { "url": format!("https://{}/", silent.local_addr()?) },
+        "rules": [{ "apiGroups": ["k8s.cni.cncf.io"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*"] }],
+        "matchConditions": [{
+            "name": "operator-in-tenant",
+            "expression": "request.namespace == 'tenant' && (request.name == 'probe' || request.userInfo.username.startsWith('system:serviceaccount:'))",
+        }],
+    });
+    let configuration = json!({
+        "apiVersion": VALIDATING.api_version, "kind": VALIDATING.name,
+        "metadata": { "name": "slow" }, "webhooks": [webhook],
+    });
+    admin.create(&configuration).await?;
+    eventually(PATIENCE, "the webhook", async || {
+        let answer = admin.ask_create(&plain("probe", "tenant")).await?;
+        ensure!(answer.message().contains("slow.example.com"), "{answer:?}");
+        Ok(())
+    })
+    .await?;
+
+    // With four reconciles at a time, each of the two kinds of work would take more than a minute.
+    for number in 0..60 {
+        let name = format!("forged-{number}");
+        let mut forged = plain(&name, "tenant");
+        forged["metadata"]["annotations"] = json!({ OWNER: owner(NETWORK, NAMESPACE, &name) });
+        create_as_upstream(admin, &forged).await?;
+        let name = format!("of-tenant-{number}");
+        admin.create(&network(NETWORK, &name, "tenant")).await?;
+    }
+    admin.create(&network(NETWORK, "prod", "victim")).await?;
+    is_provisioned(admin, NETWORK, "prod").await.map(drop)
 }

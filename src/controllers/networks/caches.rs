@@ -7,12 +7,12 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::objects::StoredNetwork;
+use super::{key::NetworkKey, objects::StoredNetwork};
 use crate::{
     api::{API_VERSION, SriovOperatorConfig},
     controllers::ControllerInputs,
     k8s::{
-        cache::{Cache, CacheChange},
+        cache::{Cache, CacheChange, Cached},
         collection::Collection,
         object::ObjectKey,
     },
@@ -34,14 +34,15 @@ pub(crate) struct NetworkCaches {
 
 impl NetworkCaches {
     /// Watches the objects, and adds the affected networks to the queue.
-    pub(crate) fn new(caches: &Caches, inputs: &mut ControllerInputs<NetworkRef>) -> Self {
+    pub(crate) fn new(caches: &Caches, inputs: &mut ControllerInputs<NetworkKey>) -> Self {
         let networks = NetworkKind::ALL.map(|kind| {
             let all =
                 Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural())).in_small_pages();
             inputs.watch(
                 caches.get_with(all, StoredNetwork::decode),
                 move |change, queue| {
-                    queue.add(network(kind, &change.key.namespace, &change.key.name));
+                    let network = network(kind, &change.key.namespace, &change.key.name);
+                    queue.add(NetworkKey::Network(network));
                 },
             )
         });
@@ -55,7 +56,7 @@ impl NetworkCaches {
                     affected.extend(named(&networks, namespace, &change.key.name));
                 }
                 for network in affected {
-                    queue.add(network);
+                    queue.add(NetworkKey::Network(network));
                 }
             }
         });
@@ -64,7 +65,7 @@ impl NetworkCaches {
             move |change: &CacheChange<'_, NamespaceSummary>, queue| {
                 if change.has_changed(NamespaceSummary::is_terminating) {
                     for network in related_to(&networks, &change.key.name) {
-                        queue.add(network);
+                        queue.add(NetworkKey::Network(network));
                     }
                 }
             }
@@ -74,7 +75,7 @@ impl NetworkCaches {
             move |change, queue| {
                 if change.has_changed(|config| config.metadata.deletion_timestamp.is_some()) {
                     for network in related_to(&networks, &change.key.namespace) {
-                        queue.add(network);
+                        queue.add(NetworkKey::Network(network));
                     }
                 }
             }
@@ -91,6 +92,11 @@ impl NetworkCaches {
     /// The networks of a kind.
     pub(crate) fn networks(&self, kind: NetworkKind) -> &Cache<StoredNetwork> {
         of_kind(&self.networks, kind)
+    }
+
+    pub(crate) fn network(&self, network: &NetworkRef) -> Option<Arc<Cached<StoredNetwork>>> {
+        self.networks(network.kind)
+            .get(&network.namespace, &network.name)
     }
 
     /// Returns the namespaces that have a `NetworkAttachmentDefinition` with the name and the owner annotation of the network.

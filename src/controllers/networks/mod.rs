@@ -9,18 +9,18 @@
 //! It does not write an object that has the wanted content already.
 
 mod caches;
+mod key;
 pub(crate) mod objects;
 pub(crate) mod plan;
 mod turns;
 mod writer;
-
-use std::mem;
 
 use jiff::Timestamp;
 use tracing::info;
 
 use self::{
     caches::NetworkCaches,
+    key::NetworkKey,
     objects::StoredNetwork,
     plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView, StaleNad, plan},
     turns::NamespaceTurns,
@@ -31,7 +31,7 @@ use super::{
     controller::{Controller, ControllerContext, Error},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
-    queue::ReconcileOutcome,
+    queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::{Condition, condition::READY},
@@ -53,70 +53,120 @@ pub struct NetworkController {
     settings: NetworkSettings,
     caches: NetworkCaches,
     writer: NetworkWriter,
-    turns: NamespaceTurns,
+    queue: Queue<NetworkKey>,
+    /// The turns of the networks in the operator's namespace, by the namespace of their `NetworkAttachmentDefinition`.
+    admin_turns: NamespaceTurns,
+    /// The turns of the objects that users can create.
+    user_turns: NamespaceTurns,
     events: Events,
     /// The fingerprint of the `NetworkAttachmentDefinition` that each network has.
     drift: Drift<NetworkRef, u64>,
 }
 
 impl Controller for NetworkController {
-    type Key = NetworkRef;
+    type Key = NetworkKey;
     type Context = ControllerContext;
     const NAME: &'static str = "networks";
     const DUTY: &'static str = "create NetworkAttachmentDefinitions";
     // `NamespaceTurns` limits the number of concurrent reconciles.
     const WORKERS: usize = usize::MAX;
 
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<NetworkRef>) -> Self {
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<NetworkKey>) -> Self {
         let namespace = context.caches.namespace();
         Self {
             settings: NetworkSettings::new(&context.settings, namespace),
             caches: NetworkCaches::new(&context.caches, inputs),
             writer: NetworkWriter::new(context.client.clone()),
-            turns: NamespaceTurns::new(namespace),
+            queue: inputs.queue().clone(),
+            admin_turns: NamespaceTurns::new(4),
+            user_turns: NamespaceTurns::new(1),
             events: context.events.clone(),
             drift: Drift::new(COMPONENT, &context.metrics),
         }
     }
 
-    async fn reconcile(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
-        self.turns
-            .run(&network.namespace, || self.reconcile_network(network))
-            .await
+    async fn reconcile(&self, key: &NetworkKey) -> Result<ReconcileOutcome, Error> {
+        match key {
+            NetworkKey::Network(network) => {
+                let (turns, namespace) = self.turn_of(network);
+                turns
+                    .run(&namespace, || self.reconcile_network(network))
+                    .await
+            }
+            NetworkKey::Leftover { network, namespace } => {
+                let delete = || self.delete_leftover(network, namespace);
+                self.user_turns.run(namespace, delete).await
+            }
+        }
     }
 }
 
 impl NetworkController {
-    async fn reconcile_network(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
-        let object = self
-            .caches
-            .networks(network.kind)
-            .get(&network.namespace, &network.name);
+    /// Returns the turns of a network, and the namespace whose users can make its requests slow.
+    fn turn_of(&self, network: &NetworkRef) -> (&NamespaceTurns, String) {
+        if network.namespace != self.settings.operator_namespace {
+            return (&self.user_turns, network.namespace.clone());
+        }
+        let object = self.caches.network(network);
+        let target = object.as_ref().and_then(|it| it.network_namespace());
+        (
+            &self.admin_turns,
+            target.unwrap_or(&network.namespace).to_owned(),
+        )
+    }
+
+    /// Returns the plan of a network. The objects to delete are those in the namespaces that the network names, and the leftovers
+    /// are returned separately.
+    fn plan(
+        &self,
+        network: &NetworkRef,
+        object: Option<&Cached<StoredNetwork>>,
+    ) -> (NetworkPlan, Vec<StaleNad>) {
         let marked = self.caches.marked_namespaces(network);
-        let plan = plan(&NetworkView {
+        let mut plan = plan(&NetworkView {
             network,
-            object: object.as_deref(),
+            object,
             settings: &self.settings,
             nad: &|namespace| self.caches.nads.get(namespace, &network.name),
             marked: &marked,
             is_installed: self.caches.config.installed().is_some(),
             namespace: &|namespace| self.caches.namespaces.get("", namespace),
         });
-        match &object {
-            Some(object) => self.apply(network, object, plan).await,
-            None => self.clean_up(network, &plan).await,
-        }
+        let is_leftover = |stale: &mut StaleNad| {
+            let mut named = object
+                .into_iter()
+                .flat_map(|it| it.named_namespaces(&network.namespace));
+            named.all(|namespace| namespace != stale.namespace)
+        };
+        let leftovers = plan.delete.extract_if(.., is_leftover).collect();
+        (plan, leftovers)
     }
 
-    /// Deletes what a deleted network has left, after the API server has confirmed that the network does not exist.
-    async fn clean_up(
+    async fn reconcile_network(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
+        let object = self.caches.network(network);
+        let (plan, leftovers) = self.plan(network, object.as_deref());
+        for StaleNad { namespace, .. } in leftovers {
+            let network = network.clone();
+            self.queue.add(NetworkKey::Leftover { network, namespace });
+        }
+        let Some(object) = object else {
+            self.drift.forget(network);
+            return Ok(ReconcileOutcome::Done);
+        };
+        self.apply(network, &object, plan).await
+    }
+
+    /// Deletes a leftover. If the cache lacks the network, the API server has to confirm that the network does not exist.
+    async fn delete_leftover(
         &self,
         network: &NetworkRef,
-        plan: &NetworkPlan,
+        namespace: &str,
     ) -> Result<ReconcileOutcome, Error> {
-        self.drift.forget(network);
-        if !plan.delete.is_empty() && self.writer.is_deleted(network).await? {
-            self.delete(network, &plan.delete).await?;
+        let object = self.caches.network(network);
+        let (_, mut leftovers) = self.plan(network, object.as_deref());
+        leftovers.retain(|stale| stale.namespace == namespace);
+        if !leftovers.is_empty() && (object.is_some() || self.writer.is_deleted(network).await?) {
+            self.delete(network, &leftovers).await?;
         }
         Ok(ReconcileOutcome::Done)
     }
@@ -134,22 +184,14 @@ impl NetworkController {
                 .await?;
             self.record_network(network, answer);
         }
-        // A user can put the owner annotation of any network on an object, and make its deletion fail. So the objects in namespaces
-        // that the network does not name are deleted last, where they cannot block a write.
-        let stale = mem::take(&mut plan.delete).into_iter();
-        let (named, others): (Vec<_>, Vec<_>) = stale.partition(|stale| {
-            let mut named = object.named_namespaces(&network.namespace);
-            named.any(|namespace| namespace == stale.namespace)
-        });
-        let deleted = self.delete(network, &named).await;
+        let deleted = self.delete(network, &plan.delete).await;
         if deleted.is_err() {
             // The next reconcile needs the finalizer and the annotation to delete these objects.
             plan.finalizer = None;
             plan.last_namespace = LastNamespaceChange::None;
         }
         let outcome = self.write(network, object, plan).await;
-        deleted.and(self.delete(network, &others).await)?;
-        outcome
+        deleted.and(outcome)
     }
 
     /// Writes the `NetworkAttachmentDefinition` and the network.
