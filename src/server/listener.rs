@@ -13,8 +13,9 @@ use tokio::net::TcpListener;
 const BACKLOG: i32 = 4096;
 /// With this period, the kernel notices after about a minute that a client has disappeared.
 const KEEPALIVE: Duration = Duration::from_secs(30);
-/// The memory of the kernel for the unsent data of a connection. Without a limit, each client that does not read takes megabytes.
-const SEND_BUFFER: usize = 64 * 1024;
+/// The memory of the kernel for the unread and for the unsent data of a connection. Without these limits, each client that does not
+/// read its answers takes megabytes. Linux doubles the value.
+const SOCKET_BUFFER: usize = 64 * 1024;
 
 /// Listens on `port` of `host`. Without a host, it listens on `[::]`, which includes IPv4, or on `0.0.0.0` if there is no
 /// IPv6. Port 0 selects a free port.
@@ -51,7 +52,8 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     }
     socket.set_reuse_address(true)?;
     // Accepted sockets inherit these options.
-    socket.set_send_buffer_size(SEND_BUFFER)?;
+    socket.set_send_buffer_size(SOCKET_BUFFER)?;
+    socket.set_recv_buffer_size(SOCKET_BUFFER)?;
     let keepalive = TcpKeepalive::new()
         .with_time(KEEPALIVE)
         .with_interval(KEEPALIVE / 3);
@@ -64,7 +66,11 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpStream;
+    use socket2::SockRef;
+    use tokio::{
+        io::{AsyncReadExt, copy, repeat, sink},
+        net::TcpStream,
+    };
 
     use super::*;
 
@@ -93,7 +99,21 @@ mod tests {
             sent += bytes;
         }
         // This includes the buffer of the client.
-        assert!(sent < 8 * SEND_BUFFER, "{sent}");
+        assert!(sent < 8 * SOCKET_BUFFER, "{sent}");
+    }
+
+    /// Without a limit, the kernel enlarges the buffer of a fast connection. The client can fill it later.
+    #[tokio::test]
+    async fn a_large_request_does_not_enlarge_the_receive_buffer() {
+        let listener = bind(Some(Ipv4Addr::LOCALHOST.into()), 0).unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut client = TcpStream::connect(address).await.unwrap();
+        let (mut server, _) = listener.accept().await.unwrap();
+        let send = async move { copy(&mut repeat(0).take(16 << 20), &mut client).await };
+        let receive = async { copy(&mut server, &mut sink()).await };
+        tokio::try_join!(send, receive).unwrap();
+        let size = SockRef::from(&server).recv_buffer_size().unwrap();
+        assert!(size <= 2 * SOCKET_BUFFER, "{size}");
     }
 
     #[tokio::test]
