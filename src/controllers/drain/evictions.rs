@@ -37,6 +37,9 @@ use crate::{
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
+/// The time in which one reconcile starts reads of DaemonSets. The pods of a user can name any number of them, and the time limit of the
+/// drain applies only between two reconciles.
+const READ_TIME: Duration = Duration::from_secs(1);
 /// The number of evictions of one node that run at the same time.
 const PARALLEL: usize = 8;
 /// The number of pods that a message names.
@@ -131,16 +134,18 @@ impl Evictions {
             return self.progress_of_list();
         }
         let (mut pods, mut unclear) = (Vec::new(), Vec::new());
+        let read_until = Instant::now() + READ_TIME;
         for pod in self.pods.list() {
             if !is_to_evict(pod.view(false), request) {
                 continue;
             }
-            match self.has_daemon_set(calls, &pod).await {
-                Ok(has_daemon_set) => {
+            match self.has_daemon_set(calls, &pod, read_until).await {
+                Ok(Some(has_daemon_set)) => {
                     if has_daemon_set && !is_to_evict(pod.view(true), request) {
                         continue;
                     }
                 }
+                Ok(None) => unclear.push(pod.uid.clone()),
                 // Only this pod has to wait. The next attempt reads the DaemonSet again.
                 Err(error) => {
                     unclear.push(pod.uid.clone());
@@ -243,17 +248,26 @@ impl Evictions {
         }
     }
 
-    async fn has_daemon_set(&mut self, calls: &PodCalls, pod: &DrainedPod) -> Result<bool, Error> {
+    /// Returns if the DaemonSet of a pod exists, or `None` if that needs a read after `read_until`.
+    async fn has_daemon_set(
+        &mut self,
+        calls: &PodCalls,
+        pod: &DrainedPod,
+        read_until: Instant,
+    ) -> Result<Option<bool>, Error> {
         let Some(name) = &pod.daemon_set else {
-            return Ok(false);
+            return Ok(Some(false));
         };
         let key = (pod.namespace.clone(), name.clone());
         if let Some(known) = self.daemon_sets.get(&key) {
-            return Ok(*known);
+            return Ok(Some(*known));
+        }
+        if Instant::now() > read_until {
+            return Ok(None);
         }
         let exists = calls.has_daemon_set(&pod.namespace, name).await?;
         self.daemon_sets.insert(key, exists);
-        Ok(exists)
+        Ok(Some(exists))
     }
 }
 
@@ -263,18 +277,14 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::k8s::{call::CallSlots, fake_api::FakeApi};
+    use crate::k8s::{apply::Kind, call::CallSlots, fake_api::FakeApi};
 
     /// Everybody who can create a pod can write an owner reference. One pod must not stop the drain of a node.
     #[tokio::test(start_paused = true)]
     async fn a_pod_whose_daemon_set_cannot_be_read_delays_no_other_pod() {
         let api = FakeApi::default();
         for (name, daemon_set) in [("bad", "a/b"), ("unknown", "agent"), ("web", "")] {
-            let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": daemon_set, "uid": "o", "controller": true});
-            api.put("/api/v1/pods", json!({
-                "metadata": {"name": name, "namespace": "ns", "uid": name, "ownerReferences": [owner]},
-                "spec": {"containers": []},
-            }));
+            put_pod_of(&api, name, daemon_set);
         }
         api.fail("daemonsets", Some(http::StatusCode::FORBIDDEN));
         let (calls, mut evictions) = started(&api).await;
@@ -335,16 +345,56 @@ mod tests {
     async fn no_pod_is_evicted_while_its_daemon_set_cannot_be_read() {
         let api = FakeApi::default();
         for name in ["a", "b"] {
-            let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": name, "uid": "o", "controller": true});
-            api.put("/api/v1/pods", json!({
-                "metadata": {"name": name, "namespace": "ns", "uid": name, "ownerReferences": [owner]},
-                "spec": {"containers": []},
-            }));
+            put_pod_of(&api, name, name);
         }
         let (calls, mut evictions) = started(&api).await;
         api.set_silent(true);
         evictions.advance(&calls, DrainRequest::Reboot, None).await;
         assert_eq!(api.requests("eviction"), [""; 0]);
+    }
+
+    /// The API server accepts later times than the library for times.
+    #[tokio::test(start_paused = true)]
+    async fn a_daemon_set_with_an_undecodable_time_exists() {
+        let api = FakeApi::default();
+        put_pod_of(&api, "web", "agent");
+        let metadata = json!({"name": "agent", "namespace": "ns", "deletionTimestamp": "9999-12-31T23:59:59Z"});
+        api.put(&Kind::DAEMON_SET.path("ns"), json!({"metadata": metadata}));
+        let (calls, mut evictions) = started(&api).await;
+        let progress = evictions.advance(&calls, DrainRequest::Reboot, None);
+        assert_eq!(progress.await, EvictionProgress::Done);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_daemon_sets_are_read_in_several_short_steps() {
+        let api = FakeApi::default();
+        for index in 0..100 {
+            let name = format!("agent-{index}");
+            put_pod_of(&api, &name, &name);
+            let daemon_set = json!({"metadata": {"name": name, "namespace": "ns"}});
+            api.put(&Kind::DAEMON_SET.path("ns"), daemon_set);
+        }
+        let (calls, mut evictions) = started(&api).await;
+        api.set_delay(READ_TIME / 10);
+        let mut progress = EvictionProgress::Listing;
+        for _ in 0..10 {
+            let began = Instant::now();
+            progress = evictions.advance(&calls, DrainRequest::Reboot, None).await;
+            assert!(began.elapsed() < 2 * READ_TIME);
+            sleep(RETRY_PAUSE).await;
+        }
+        assert_eq!(progress, EvictionProgress::Done);
+        assert_eq!(api.requests("eviction"), [""; 0]);
+    }
+
+    fn put_pod_of(api: &FakeApi, name: &str, daemon_set: &str) {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": daemon_set, "uid": "o", "controller": true});
+        let metadata =
+            json!({"name": name, "namespace": "ns", "uid": name, "ownerReferences": [owner]});
+        api.put(
+            "/api/v1/pods",
+            json!({"metadata": metadata, "spec": {"containers": []}}),
+        );
     }
 
     async fn started(api: &FakeApi) -> (PodCalls, Evictions) {

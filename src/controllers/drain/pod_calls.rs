@@ -1,7 +1,11 @@
 //! The requests of a drain about single pods: evictions, deletions, and the check for a DaemonSet.
 
 use k8s_openapi::api::core::v1::Pod;
-use kube::{Api, Client, api::PostParams, core::Request};
+use kube::{
+    Api, Client,
+    api::{GetParams, PostParams},
+    core::Request,
+};
 use serde_json::{Value, json};
 
 use super::pod::DrainedPod;
@@ -66,10 +70,16 @@ impl PodCalls {
         ignore_missing_pod(deleted.await)
     }
 
+    /// Does not decode the answer, because a user can store a DaemonSet that cannot be decoded.
     pub(super) async fn has_daemon_set(&self, namespace: &str, name: &str) -> Result<bool, Error> {
-        let api = Kind::DAEMON_SET.api(&self.client, namespace);
+        let read = async {
+            let request = Request::new(Kind::DAEMON_SET.path(namespace));
+            let request = request.get_metadata(name, &GetParams::default());
+            let request = request.map_err(kube::Error::BuildRequest)?;
+            self.client.request_text(request).await
+        };
         let object = format!("DaemonSet {namespace}/{name}");
-        let read = self.slots.call("read", object, api.get_metadata(name));
+        let read = self.slots.call("read", object, read);
         Ok(found(read.await)?.is_some())
     }
 }
