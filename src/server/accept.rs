@@ -17,10 +17,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{Level, debug, enabled, info, warn};
 
 use super::{
-    connection::{
-        self, CloseReason, EVICTED_ANSWER_WITHIN, EVICTED_REQUEST_WITHIN, PhaseTimeouts,
-        ShutdownStages,
-    },
+    connection::{self, CloseReason, EVICTED_REQUEST_WITHIN, PhaseTimeouts, ShutdownStages},
     connection_limit::{ConnectionLimit, ConnectionPermit},
     tls::SharedTlsConfig,
 };
@@ -53,6 +50,8 @@ pub struct ServerOptions {
     pub request_timeout: Duration,
     /// The time between two requests of a connection.
     pub idle_timeout: Duration,
+    /// The time for a request in progress after the eviction of its connection.
+    pub eviction_timeout: Duration,
     /// The time for requests in progress after the listener has closed.
     pub shutdown_timeout: Duration,
     /// Canceled after `shutdown_timeout`. The handlers must respond within one second then.
@@ -76,6 +75,7 @@ impl Default for ServerOptions {
             header_timeout: Duration::from_secs(10),
             request_timeout: Duration::from_secs(35),
             idle_timeout: Duration::from_secs(150),
+            eviction_timeout: Duration::from_secs(1),
             shutdown_timeout: Duration::from_secs(10),
             give_up: CancellationToken::new(),
         }
@@ -282,7 +282,7 @@ impl Server {
         tasks.spawn(async move {
             let _open = InProgress::enter(&server.metrics.open);
             let connection = pin!(server.run(stream, &permit));
-            let give_up = server.wait_for_end(&permit, EVICTED_ANSWER_WITHIN);
+            let give_up = server.wait_for_end(&permit, server.options.eviction_timeout);
             let reason = permit.time_share.run(connection, give_up).await;
             server.metrics.record_end(reason);
         });
@@ -319,7 +319,7 @@ impl Server {
             .handshake_step(hello, deadline, permit, EVICTED_REQUEST_WITHIN)
             .await?;
         let rest = begun.into_stream(tls.load_full());
-        self.handshake_step(rest, deadline, permit, EVICTED_ANSWER_WITHIN)
+        self.handshake_step(rest, deadline, permit, self.options.eviction_timeout)
             .await
     }
 
@@ -378,6 +378,7 @@ impl Server {
             idle: self.options.idle_timeout,
             head: self.options.header_timeout,
             request: self.options.request_timeout,
+            eviction: self.options.eviction_timeout,
             linger: LINGER,
         };
         let router = self.router.clone();

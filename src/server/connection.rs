@@ -38,8 +38,6 @@ use super::connection_limit::ConnectionPermit;
 /// The time for the request of an evicted connection. A working client sends its request immediately, so that the server can
 /// respond even if another client opens too many connections.
 pub(super) const EVICTED_REQUEST_WITHIN: Duration = Duration::from_millis(100);
-/// The time for a request in progress after the eviction of its connection.
-pub(super) const EVICTED_ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// The most received data that a connection keeps in memory, and thereby the longest header. With hyper's default of 400 KiB,
 /// thousands of unfinished headers would take gigabytes.
@@ -65,6 +63,8 @@ pub(super) struct PhaseTimeouts {
     pub(super) head: Duration,
     /// From the header of a request to the response.
     pub(super) request: Duration,
+    /// From an eviction to the end of a request in progress.
+    pub(super) eviction: Duration,
     /// Between requests during the shutdown.
     pub(super) linger: Duration,
 }
@@ -180,7 +180,7 @@ where
                 (Some(at), _, ConnectionPhase::Idle | ConnectionPhase::Head) => {
                     at + EVICTED_REQUEST_WITHIN
                 }
-                (Some(at), _, _) => at + EVICTED_ANSWER_WITHIN,
+                (Some(at), _, _) => at + timeouts.eviction,
                 (None, Some(until), ConnectionPhase::Idle) => until,
                 _ => tracker.deadline(timeouts, is_listener_closed),
             };

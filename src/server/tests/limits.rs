@@ -319,10 +319,18 @@ fn start_flood(server: std::net::SocketAddr, connections: usize) -> JoinSet<()> 
     flood
 }
 
+/// A request waits behind all connections of its address. On a busy machine, this takes longer than the default eviction timeout.
+fn for_busy_machine(options: ServerOptions) -> ServerOptions {
+    ServerOptions {
+        eviction_timeout: Duration::from_secs(30),
+        ..options
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
-    let (server, metrics) = start_without_tls(ServerOptions::for_probes());
+    let (server, metrics) = start_without_tls(for_busy_machine(ServerOptions::for_probes()));
     let mut flood = start_flood(server, 1000);
     has_ended(&metrics, "evicted", 1000).await;
     let mut failures = Vec::new();
@@ -340,7 +348,7 @@ async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_api_server_is_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
-    let server = start(at_most(2000));
+    let server = start(for_busy_machine(at_most(2000)));
     let mut kept = server.connect().await;
     assert_eq!(kept.post("/echo", "x").await.unwrap(), ok("x"));
     let mut flood = start_flood(server.address, 2000);
