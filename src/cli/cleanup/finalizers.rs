@@ -3,6 +3,7 @@
 
 use std::fmt::Debug;
 
+use http::StatusCode;
 use kube::{
     Api, Resource,
     api::{ObjectMeta, Patch},
@@ -74,11 +75,8 @@ impl Cleaner {
             match self.remove_from(&api, &what, object, finalizer).await {
                 Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
-                // Otherwise, a user who keeps changing a large object could make each uninstallation fail.
-                Err(error)
-                    if namespace != self.namespace
-                        && (error.is_conflict() || error.is_timeout()) =>
-                {
+                // Otherwise, a user could make each uninstallation fail.
+                Err(error) if namespace != self.namespace && can_user_cause(&error) => {
                     output::print_to_stderr(format_args!(
                         "warning: {what} keeps finalizer {finalizer}: {}",
                         error.message()
@@ -142,16 +140,24 @@ impl Cleaner {
     }
 }
 
+/// Returns true if the owner of an object can cause the error. The owner can keep changing a large object. On Kubernetes 1.30, the owner
+/// can also store invalid metadata, which makes each later write invalid.
+fn can_user_cause(error: &CallError) -> bool {
+    let is_invalid = error
+        .status()
+        .is_some_and(|status| status.code == StatusCode::UNPROCESSABLE_ENTITY);
+    error.is_conflict() || error.is_timeout() || is_invalid
+}
+
 #[cfg(test)]
 mod tests {
-    use http::StatusCode;
     use serde_json::json;
 
     use super::*;
     use crate::k8s::fake_api::FakeApi;
 
     #[tokio::test]
-    async fn a_user_who_keeps_changing_a_network_does_not_fail_the_cleanup() {
+    async fn a_network_of_a_user_does_not_fail_the_cleanup() {
         let api = FakeApi::default();
         for namespace in ["sriov", "tenant"] {
             let metadata = json!({"name": namespace, "namespace": namespace, "finalizers": [NETWORK_FINALIZER]});
@@ -165,6 +171,7 @@ mod tests {
         for (status, attempts, failed) in [
             (StatusCode::CONFLICT, ATTEMPTS, 1),
             (StatusCode::GATEWAY_TIMEOUT, 1, 1),
+            (StatusCode::UNPROCESSABLE_ENTITY, 1, 1),
             (StatusCode::INTERNAL_SERVER_ERROR, 1, 2),
         ] {
             let before = api.requests("PATCH").len();
