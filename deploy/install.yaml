@@ -824,6 +824,8 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
 spec:
   replicas: 2
+  # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.
+  revisionHistoryLimit: 0
   # The selector is that of the upstream chart, because a selector cannot change when a release of that chart is upgraded.
   selector:
     matchLabels:

@@ -110,6 +110,14 @@ fn no_pod_can_preempt_the_operator() -> Result<()> {
     Ok(())
 }
 
+/// A node gets tokens for a finished pod too. Kubernetes deletes such a pod with its ReplicaSet.
+#[test]
+fn a_move_to_other_nodes_leaves_no_pod_behind() -> Result<()> {
+    let objects = render(&json!({}))?;
+    ensure!(objects.get("Deployment", RELEASE)?["spec"]["revisionHistoryLimit"] == 0);
+    Ok(())
+}
+
 #[test]
 fn the_webhook_services_select_the_operator_but_not_the_cleanup() -> Result<()> {
     let objects = render(&json!({}))?;

@@ -8,6 +8,8 @@ metadata:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.operator.replicas }}
+  # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.
+  revisionHistoryLimit: 0
   # The selector is that of the upstream chart, because a selector cannot change when a release of that chart is upgraded.
   selector:
     matchLabels:
