@@ -110,7 +110,7 @@ fn no_pod_can_preempt_the_operator() -> Result<()> {
     Ok(())
 }
 
-/// A node gets tokens for a finished pod too. Kubernetes deletes such a pod with its ReplicaSet.
+/// A node gets tokens for a finished pod too. Kubernetes deletes such a pod with its `ReplicaSet`.
 #[test]
 fn a_move_to_other_nodes_leaves_no_pod_behind() -> Result<()> {
     let objects = render(&json!({}))?;
