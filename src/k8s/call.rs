@@ -88,9 +88,14 @@ impl CallSlots {
         object: impl Display,
         request: impl Future<Output = Result<T, kube::Error>>,
     ) -> Result<T, CallError> {
+        self.run(call(verb, object, request)).await
+    }
+
+    /// Runs calls one after the other in one slot, such as the pages of a list.
+    pub async fn run<T>(&self, calls: impl Future<Output = T>) -> T {
         // Fails only if the semaphore is closed, which nobody does.
         let _slot = self.0.acquire().await;
-        call(verb, object, request).await
+        calls.await
     }
 }
 

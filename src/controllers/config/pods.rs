@@ -80,7 +80,8 @@ impl ComponentPods {
             .into_iter()
             .filter_map(Component::daemon_set)
             .collect();
-        let pods = Collection::of::<Pod>(Some(namespace));
+        // A compromised node can collect many large pods.
+        let pods = Collection::of::<Pod>(Some(namespace)).in_small_pages();
         let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
         let cache: Cache<ComponentPod> = caches.get_with(pods, decode_limited);
         let daemon_sets = caches.daemon_sets();

@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{
-    Api, Client, ResourceExt,
-    api::{DeleteParams, GetParams, ListParams, ObjectMeta, Patch, Preconditions},
+    Api, Client,
+    api::{DeleteParams, GetParams, ObjectMeta, Patch, Preconditions},
     core::Request,
 };
 use serde::Deserialize;
@@ -15,11 +15,13 @@ use super::state_object::{new_state, state_patch};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     controllers::{Error, calls::undecodable},
+    json_scan::member,
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{CallSlots, Deletion, delete, found, with_uid},
+        call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
         collection::Collection,
+        object::RawObject,
     },
     render::DEVICE_PLUGIN,
     stores::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
@@ -208,21 +210,9 @@ impl NodeWriter {
 
     /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which read the new configuration.
     pub(crate) async fn restart_plugin(&self, node: &str) -> Result<(), Error> {
-        let params = ListParams::default()
-            .labels(&format!("app={DEVICE_PLUGIN}"))
-            .fields(&format!("spec.nodeName={node}"));
-        let what = format!("the device plugins on node {node}");
-        let pods = self
-            .slots
-            .call("list", &what, self.pods.list_metadata(&params))
-            .await?;
-        for pod in pods {
-            if pod.metadata.deletion_timestamp.is_some() {
-                continue;
-            }
-            let name = pod.name_any();
-            info!(node, pod = name, "restarting the device plugin");
-            let params = with_uid(pod.metadata.uid.as_deref().unwrap_or_default());
+        for (name, uid) in self.list_plugins(node).await? {
+            info!(node, pod = &*name, "restarting the device plugin");
+            let params = with_uid(&uid);
             let delete = self.pods.delete(&name, &params);
             found(
                 self.slots
@@ -232,6 +222,30 @@ impl NodeWriter {
         }
         Ok(())
     }
+
+    /// Returns the name and the uid of each pod of the device plugin on a node, except those that are being deleted.
+    async fn list_plugins(&self, node: &str) -> Result<Vec<(Box<str>, Box<str>)>, Error> {
+        // A compromised node can collect many large pods.
+        let all = Collection::new(self.pods.resource_url())
+            .with_label("app", DEVICE_PLUGIN)
+            .with_field("spec.nodeName", node)
+            .metadata_only()
+            .in_small_pages();
+        let mut pods = Vec::new();
+        let listed = all.list(&self.client, |page| {
+            let running = page.into_iter().filter(|pod| !is_being_deleted(pod));
+            pods.extend(running.map(|pod| (pod.key.name, pod.uid)));
+        });
+        let what = format!("the device plugins on node {node}");
+        let listed = limit_time(CALL_TIMEOUT, "list", what, listed);
+        self.slots.run(listed).await?;
+        Ok(pods)
+    }
+}
+
+fn is_being_deleted(pod: &RawObject) -> bool {
+    let metadata = member(&pod.text, "metadata");
+    metadata.is_some_and(|metadata| member(metadata, "deletionTimestamp").is_some())
 }
 
 /// Returns the name of the node state for messages.
