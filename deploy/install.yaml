@@ -1358,6 +1358,49 @@ spec:
 
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
+# A node writes the status of its pods, and can change their metadata with it. A compromised node could make a replica too large to
+# delete, and so keep the token of the operator. The operator and its commands also read these pods.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pod-status.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: sriov-network-operator
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [UPDATE]
+        resources: [pods/status]
+        scope: "*"
+  matchConditions:
+    - name: is-node
+      expression: "'system:nodes' in request.userInfo.groups"
+  variables:
+    # The creator of a pod can give it a large spec and large annotations, so they do not count.
+    - name: unchangedAnnotations
+      expression: >-
+        object.metadata.?annotations == oldObject.metadata.?annotations ? object.metadata.?annotations.orValue({}) : {}
+    - name: characters
+      expression: >-
+        size('%s'.format([dyn(object)])) - size('%s'.format([dyn(object.spec)])) - size('%s'.format([variables.unchangedAnnotations]))
+  validations:
+    - expression: object.metadata.?finalizers == oldObject.metadata.?finalizers
+      message: a node cannot change the finalizers of pods in the namespace of the operator
+      reason: Forbidden
+    - expression: variables.characters <= 100000
+      message: in the namespace of the operator, the status and the metadata of a pod can have at most 100000 characters
+      reason: Forbidden
+
+---
+# Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # A server-side apply can create an object with a deletion time. With some times, the API server then fails to list or watch the kind
 # in all namespaces, and nobody can delete the object.
 apiVersion: admissionregistration.k8s.io/v1
@@ -1551,6 +1594,20 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
 spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
+  validationActions: [Deny]
+
+---
+# Source: sriov-operator/templates/operator/admissionpolicy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pod-status.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  policyName: pod-status.sriovnetwork.openshift.io
   validationActions: [Deny]
 
 ---
