@@ -30,6 +30,10 @@ use super::workload::Workload;
 const BOOT_TIME: Duration = Duration::from_secs(120);
 /// An API server needs a processor for some seconds while it starts.
 static AT_ONCE: Semaphore = Semaphore::const_new(2);
+/// Enables an admission plugin that is active on OpenShift. Only the first start has this flag. After a restart, the plugin can miss
+/// the CRDs for 30 seconds, and then denies each new object that a custom resource owns.
+const CHECK_OWNER_REFERENCES: &str =
+    "--enable-admission-plugins=OwnerReferencesPermissionEnforcement";
 
 /// A running control plane.
 pub(crate) struct Cluster {
@@ -87,7 +91,8 @@ impl Cluster {
         if known_to_webhooks {
             write_admission_configuration(&pki, directory.path())?;
         }
-        let mut api_server = start_api_server(&addresses, &pki, directory.path(), flags)?;
+        let first_flags = [flags, &[CHECK_OWNER_REFERENCES]].concat();
+        let mut api_server = start_api_server(&addresses, &pki, directory.path(), &first_flags)?;
         let kubeconfig = admin_kubeconfig(&addresses, &pki);
         std::fs::write(directory.path().join("admin.kubeconfig"), &kubeconfig)?;
         let admin = User::new(client(&kubeconfig).await?);
@@ -320,10 +325,8 @@ fn start_api_server(
         ),
         "--authorization-mode=RBAC".to_owned(),
         "--allow-privileged=true".to_owned(),
-        // The two disabled plugins change pods, but the recorded results do not contain their changes. The enabled one is active
-        // on OpenShift.
+        // These plugins change pods, but the recorded results do not contain their changes.
         "--disable-admission-plugins=ServiceAccount,DefaultTolerationSeconds".to_owned(),
-        "--enable-admission-plugins=OwnerReferencesPermissionEnforcement".to_owned(),
         format!("--audit-policy-file={}", audit_policy.display()),
         format!("--audit-log-path={}", directory.join("audit.log").display()),
         // The size is in MiB. After a rotation of the log, the tests would miss calls.
