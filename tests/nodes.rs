@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
+use crate::support::audit::Call;
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{
     CONFIG, CONFIG_MAP, DAEMON_SET, EVENT, NODE, NODE_STATE, POD, POLICY, POOL, text,
@@ -437,6 +438,13 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
     .await?;
     let after = version(admin, NODE_STATE, "node-0").await?;
     ensure!(before == after, "the state was written");
+
+    // A compromised node can collect many large pods, so the lists for the restart and for the condition `Ready` have small pages.
+    let mut lists = scene.cluster.calls()?;
+    lists.retain(|call| call.verb == "list" && call.uri.contains("/pods?"));
+    lists.retain(|call| call.uri.contains("sriov-device-plugin"));
+    let is_small = |call: &Call| call.uri.split('&').any(|part| part == "limit=20");
+    ensure!(lists.len() >= 2 && lists.iter().all(is_small), "{lists:?}");
 
     // A change of the priority without an effect causes no write.
     let before = versions(admin).await?;

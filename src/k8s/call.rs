@@ -20,7 +20,10 @@ use kube::{
     core::{Request, Status},
 };
 use serde::{Serialize, de::DeserializeOwned};
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::{
+    sync::{Semaphore, SemaphorePermit},
+    time::timeout,
+};
 
 use crate::text::{error_chain, one_line};
 
@@ -88,14 +91,14 @@ impl CallSlots {
         object: impl Display,
         request: impl Future<Output = Result<T, kube::Error>>,
     ) -> Result<T, CallError> {
-        self.run(call(verb, object, request)).await
+        let _slot = self.acquire().await;
+        call(verb, object, request).await
     }
 
-    /// Runs calls one after the other in one slot, such as the pages of a list.
-    pub async fn run<T>(&self, calls: impl Future<Output = T>) -> T {
+    /// Waits for a slot, for several calls in a row such as the pages of a list. Dropping the result frees the slot.
+    pub async fn acquire(&self) -> Option<SemaphorePermit<'_>> {
         // Fails only if the semaphore is closed, which nobody does.
-        let _slot = self.0.acquire().await;
-        calls.await
+        self.0.acquire().await.ok()
     }
 }
 

@@ -237,8 +237,8 @@ impl NodeWriter {
             pods.extend(running.map(|pod| (pod.key.name, pod.uid)));
         });
         let what = format!("the device plugins on node {node}");
-        let listed = limit_time(CALL_TIMEOUT, "list", what, listed);
-        self.slots.run(listed).await?;
+        let _slot = self.slots.acquire().await;
+        limit_time(CALL_TIMEOUT, "list", what, Box::pin(listed)).await?;
         Ok(pods)
     }
 }
