@@ -579,10 +579,8 @@ async fn the_token_of_the_operator_registers_no_other_webhooks() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test]
-async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Result<()> {
-    let cluster = Cluster::boot().await?;
-    manifests::install(cluster.admin()).await?;
+/// Returns the kubelet of node `a`, with all rights.
+async fn kubelet(cluster: &Cluster) -> Result<User> {
     let kubeconfig = Kubeconfig::read_from(cluster.admin_kubeconfig())?;
     let mut config =
         Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
@@ -590,7 +588,14 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
     // The second group replaces the node authorizer.
     config.auth_info.impersonate_groups =
         Some(vec!["system:nodes".into(), "system:masters".into()]);
-    let node = User::new(config.try_into()?);
+    Ok(User::new(config.try_into()?))
+}
+
+#[tokio::test]
+async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    manifests::install(cluster.admin()).await?;
+    let node = kubelet(&cluster).await?;
     let create = async |label: &str, value: &str| {
         let pod = json!({
             "apiVersion": "v1", "kind": "Pod",
@@ -617,4 +622,55 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
         .await?;
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn a_node_cannot_make_a_pod_of_the_operator_large_or_keep_it() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    let admin = cluster.admin();
+    manifests::install(admin).await?;
+    let node = kubelet(&cluster).await?;
+    let large = "x".repeat(110_000);
+    for namespace in [NAMESPACE, "default"] {
+        let pod = json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": { "name": "p", "namespace": namespace, "annotations": { "a": large }, "finalizers": ["example.com/a"] },
+            "spec": { "nodeName": "a", "containers": [{ "name": "main", "image": "example.com/main:1", "args": [large] }] },
+        });
+        admin.create(&pod).await?;
+    }
+    let write = async |namespace: &str, patch: &Value| {
+        let path = format!("{}/p/status?dryRun=All", POD.collection(Some(namespace)));
+        let merge = "application/merge-patch+json";
+        let answer = node.call(Method::PATCH, &path, merge, Some(patch)).await?;
+        answer.object()
+    };
+
+    let conditions: Vec<Value> = (0..3000)
+        .map(|number| json!({ "type": format!("c{number}"), "status": "True" }))
+        .collect();
+    let too_large = "at most 100000 characters";
+    for (patch, message) in [
+        (json!({ "status": { "message": large } }), too_large),
+        (json!({ "status": { "conditions": conditions } }), too_large),
+        (json!({ "metadata": { "generateName": large } }), too_large),
+        (
+            json!({ "metadata": { "annotations": { "b": large } } }),
+            too_large,
+        ),
+        (
+            json!({ "metadata": { "finalizers": ["example.com/a", "example.com/b"] } }),
+            "cannot change the finalizers",
+        ),
+    ] {
+        // The policy applies a moment after the installation.
+        eventually(PATIENCE, "the denial", async || {
+            ensure_denied(write(NAMESPACE, &patch).await, message)
+        })
+        .await?;
+        write("default", &patch).await?;
+    }
+    // The large spec and the large annotation of the creator do not count.
+    let usual = json!({ "status": { "phase": "Failed", "message": "x".repeat(20_000) } });
+    write(NAMESPACE, &usual).await.map(drop)
 }
