@@ -115,15 +115,9 @@ impl NetworkController {
         )
     }
 
-    /// Returns the plan of a network. The objects to delete are those in the namespaces that the network names, and the leftovers
-    /// are returned separately.
-    fn plan(
-        &self,
-        network: &NetworkRef,
-        object: Option<&Cached<StoredNetwork>>,
-    ) -> (NetworkPlan, Vec<StaleNad>) {
+    fn plan(&self, network: &NetworkRef, object: Option<&Cached<StoredNetwork>>) -> NetworkPlan {
         let marked = self.caches.marked_namespaces(network);
-        let mut plan = plan(&NetworkView {
+        plan(&NetworkView {
             network,
             object,
             settings: &self.settings,
@@ -131,21 +125,13 @@ impl NetworkController {
             marked: &marked,
             is_installed: self.caches.config.installed().is_some(),
             namespace: &|namespace| self.caches.namespaces.get("", namespace),
-        });
-        let is_leftover = |stale: &mut StaleNad| {
-            let mut named = object
-                .into_iter()
-                .flat_map(|it| it.named_namespaces(&network.namespace));
-            named.all(|namespace| namespace != stale.namespace)
-        };
-        let leftovers = plan.delete.extract_if(.., is_leftover).collect();
-        (plan, leftovers)
+        })
     }
 
     async fn reconcile_network(&self, network: &NetworkRef) -> Result<ReconcileOutcome, Error> {
         let object = self.caches.network(network);
-        let (plan, leftovers) = self.plan(network, object.as_deref());
-        for StaleNad { namespace, .. } in leftovers {
+        let mut plan = self.plan(network, object.as_deref());
+        for StaleNad { namespace, .. } in plan.delete.extract_if(.., |stale| stale.is_leftover) {
             let network = network.clone();
             self.queue.add(NetworkKey::Leftover { network, namespace });
         }
@@ -163,8 +149,8 @@ impl NetworkController {
         namespace: &str,
     ) -> Result<ReconcileOutcome, Error> {
         let object = self.caches.network(network);
-        let (_, mut leftovers) = self.plan(network, object.as_deref());
-        leftovers.retain(|stale| stale.namespace == namespace);
+        let mut leftovers = self.plan(network, object.as_deref()).delete;
+        leftovers.retain(|stale| stale.is_leftover && stale.namespace == namespace);
         if !leftovers.is_empty() && (object.is_some() || self.writer.is_deleted(network).await?) {
             self.delete(network, &leftovers).await?;
         }

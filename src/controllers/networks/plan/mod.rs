@@ -30,6 +30,8 @@ pub(crate) struct NetworkView<'a> {
 pub(crate) struct StaleNad {
     pub(crate) namespace: String,
     pub(crate) uid: String,
+    /// The network does not name the namespace. A user of that namespace can have forged the object.
+    pub(crate) is_leftover: bool,
 }
 
 /// The way to write the `NetworkAttachmentDefinition`.
@@ -168,10 +170,11 @@ impl NetworkView<'_> {
     /// Returns the `NetworkAttachmentDefinition`s that belong to the network, except the one in namespace `kept`.
     fn own_nads(&self, kept: Option<&str>) -> Vec<StaleNad> {
         // The annotations only name the namespaces to search. `owner` decides if an object belongs to the network.
+        let named = self.object.into_iter();
+        let named = named.flat_map(|object| object.named_namespaces(&self.network.namespace));
+        let named: Vec<&str> = named.collect();
         let mut namespaces: BTreeSet<&str> = self.marked.iter().map(String::as_str).collect();
-        if let Some(object) = self.object {
-            namespaces.extend(object.named_namespaces(&self.network.namespace));
-        }
+        namespaces.extend(&named);
         namespaces.retain(|namespace| {
             Some(*namespace) != kept
                 && (self.can_reach_others() || *namespace == self.network.namespace)
@@ -182,6 +185,7 @@ impl NetworkView<'_> {
             is_stale.then(|| StaleNad {
                 namespace: namespace.to_owned(),
                 uid: nad.uid.to_string(),
+                is_leftover: !named.contains(&namespace),
             })
         });
         own.collect()

@@ -130,6 +130,14 @@ fn stale(namespace: &str, uid: &str) -> StaleNad {
     StaleNad {
         namespace: namespace.into(),
         uid: uid.into(),
+        is_leftover: false,
+    }
+}
+
+fn leftover(namespace: &str, uid: &str) -> StaleNad {
+    StaleNad {
+        is_leftover: true,
+        ..stale(namespace, uid)
     }
 }
 
@@ -295,8 +303,8 @@ fn a_change_of_the_namespace_deletes_the_old_nad() {
 
     // The annotation does not name the old namespace. The operator deletes a NetworkAttachmentDefinition of an operator, but not the copy of a user.
     for (manager, delete) in [
-        ("sriov-operator", vec![stale("c", "d")]),
-        ("sriov-network-operator", vec![stale("c", "d")]),
+        ("sriov-operator", vec![leftover("c", "d")]),
+        ("sriov-network-operator", vec![leftover("c", "d")]),
         ("kubectl", vec![]),
     ] {
         let world = World::new(&["a", "c"])
@@ -424,7 +432,7 @@ fn the_nad_of_a_missing_network_is_deleted() {
     let world = World::new(&["a", "b"])
         .nad("a", "d", &json!({}))
         .nad("b", "copy", &by("kubectl"));
-    assert_eq!(world.plan().delete, [stale("a", "d")]);
+    assert_eq!(world.plan().delete, [leftover("a", "d")]);
 }
 
 #[test]
