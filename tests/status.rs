@@ -6,10 +6,11 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::account::Account;
-use crate::support::kinds::{CONFIG, NODE_STATE, text};
+use crate::support::kinds::{ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CONFIG, NODE_STATE, text};
 use crate::support::rights::has_right;
-use crate::support::scene::{Scene, both_webhooks};
-use crate::support::{NAMESPACE, cli, world};
+use crate::support::scene::{PATIENCE, Scene, both_webhooks};
+use crate::support::wait::eventually;
+use crate::support::{NAMESPACE, SERVICE_ACCOUNT, cli, world};
 
 async fn report(scene: &Scene) -> Result<Value> {
     let output = cli::run(
@@ -71,6 +72,34 @@ async fn the_status_follows_an_installation_until_it_is_ready() -> Result<()> {
     let yaml: Value = serde_saphyr::from_str(&yaml)?;
     ensure!(yaml["namespace"] == NAMESPACE, "{yaml}");
     Ok(())
+}
+
+#[tokio::test]
+async fn a_pod_of_the_operator_reports_each_missing_admission_policy() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let admin = scene.admin();
+    let account = Account::new(&scene.cluster, SERVICE_ACCOUNT);
+    let kubeconfig = account.write_kubeconfig().await?;
+    let reports = async |expected: &[&str]| {
+        let arguments = ["status", "--output=json", "--namespace", NAMESPACE];
+        let output = cli::run(&kubeconfig, &arguments).await?.succeeded()?;
+        let report: Value = serde_json::from_str(&output)?;
+        let missing = &report["missingAdmissionPolicies"];
+        ensure!(*missing == json!(expected), "{missing}");
+        Ok(())
+    };
+    // The API server learns the roles a moment after the installation.
+    eventually(PATIENCE, "the first report", async || reports(&[]).await).await?;
+
+    let policies = admin.list(ADMISSION_POLICY).await?;
+    let names = policies.iter().map(|it| text(it, "/metadata/name"));
+    let names: Vec<&str> = names.collect();
+    admin.delete(ADMISSION_POLICY, names[0]).await?;
+    reports(&names[..1]).await?;
+    for name in &names[1..] {
+        admin.delete(ADMISSION_POLICY_BINDING, name).await?;
+    }
+    reports(&names).await
 }
 
 /// Creates a kubeconfig of a user who has only these rights in the namespace of the operator.

@@ -13,7 +13,10 @@ use k8s_openapi::api::{
 use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
 
-use super::networks::{ListedNad, ListedNetwork};
+use super::{
+    admission_policies,
+    networks::{ListedNad, ListedNetwork},
+};
 use crate::{
     api::{
         API_VERSION, CA_SECRET, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
@@ -59,6 +62,7 @@ pub(crate) struct StatusObjects {
     /// The Secrets with the serving certificates and the CA, by name.
     pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
+    pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
     /// The networks of all namespaces.
     pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
@@ -104,6 +108,7 @@ pub(crate) async fn gather(
         node_states,
         secrets,
         configurations,
+        missing_admission_policies,
         networks,
         nads,
         machine_pools,
@@ -121,6 +126,7 @@ pub(crate) async fn gather(
         cluster.list().map(Readable::from),
         join_all(secrets),
         join_all(configurations),
+        admission_policies::find_missing(client).map(Readable::from),
         join_all(networks),
         list(client, &nads).map(Readable::from),
         list(client, &pools).map(Readable::from),
@@ -144,6 +150,7 @@ pub(crate) async fn gather(
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
+        missing_admission_policies,
         networks: networks.into_iter().collect(),
         nads,
         machine_pools,

@@ -7,6 +7,7 @@
 //! [`gather()`] sends the requests, with the rights of the user. Everything else is pure. If the user may not read a part, the
 //! screen says so, and shows the others. The command writes nothing and shows no private key.
 
+mod admission_policies;
 mod certificates;
 mod components;
 mod gather;

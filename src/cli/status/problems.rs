@@ -42,6 +42,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         problems.check_certificate(certificate);
     }
     problems.check_components();
+    problems.check_admission_policies();
     problems.check_policies();
     problems.check_networks();
     problems.check_nodes();
@@ -316,6 +317,19 @@ impl Problems<'_> {
                     format!("{kubectl} edit sriovnetworknodepolicy {name}"),
                 );
             }
+        }
+    }
+
+    fn check_admission_policies(&mut self) {
+        let missing = self.report.missing_admission_policies.read();
+        if let Some(missing) = missing.filter(|missing| !missing.is_empty()) {
+            self.add(
+                format!(
+                    "users and nodes have more rights than intended, because these ValidatingAdmissionPolicies or their bindings are missing: {}",
+                    missing.join(", ")
+                ),
+                "upgrade the Helm release, or apply the manifests again. With the Operator Lifecycle Manager, follow docs/olm.md",
+            );
         }
     }
 

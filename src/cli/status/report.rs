@@ -33,6 +33,8 @@ pub(crate) struct StatusReport {
     pub(crate) leader: Readable<Option<LeaderStatus>>,
     /// `None` if the operator has no pod.
     pub(crate) webhook_access: Readable<Option<WebhookAccess>>,
+    /// The admission policies of the chart that are missing or have no binding.
+    pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
     /// The components. The first one is the operator.
     pub(crate) components: Vec<ComponentStatus>,
     pub(crate) webhooks: Vec<WebhookStatus>,
@@ -74,6 +76,7 @@ impl StatusReport {
             config: config.map(|config| config.as_ref().map(ConfigStatus::new)),
             leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
             webhook_access: webhooks::access(gathered),
+            missing_admission_policies: gathered.missing_admission_policies.clone(),
             components: components::all(gathered),
             webhooks: webhooks::all(gathered),
             certificate_mode: certificates::mode(gathered),

@@ -43,6 +43,10 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]
+  # `sriov-operator status` reports the admission policies of the chart that are missing.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    verbs: [list]
   # The objects of the components.
   {{- (include "sriov-operator.objectRights" . | fromYaml).cluster | toYaml | nindent 2 }}
   {{- if eq .Values.operator.clusterType "openshift" }}

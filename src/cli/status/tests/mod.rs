@@ -89,6 +89,7 @@ fn world() -> StatusObjects {
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     StatusObjects {
         held_nodes: Readable::Read(Vec::new()),
+        missing_admission_policies: Readable::Read(Vec::new()),
         now: now(),
         namespace: "sriov".to_owned(),
         secret_names: SecretNames {

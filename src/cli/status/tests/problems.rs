@@ -269,11 +269,24 @@ fn a_list_of_all_namespaces_that_fails() {
             .networks
             .insert(NetworkKind::Ib, Readable::from_failure("broken"));
     });
-    // The cluster has no network.
-    one_problem(&["NetworkAttachmentDefinitions: broken"], |world| {
-        world.nads = Readable::from_failure("broken");
-    });
+    for networks in [vec![], vec![network("new", "", &json!([]))]] {
+        one_problem(&["NetworkAttachmentDefinitions: broken"], |world| {
+            world
+                .networks
+                .insert(NetworkKind::Sriov, Readable::Read(networks));
+            world.nads = Readable::from_failure("broken");
+        });
+    }
     for nads in [denied(), unknown_kind()] {
         assert_eq!(problems(|world| world.nads = nads), [""; 0]);
     }
+}
+
+#[test]
+fn missing_admission_policies() {
+    one_problem(&["bindings are missing: a, b", "docs/olm.md"], |world| {
+        world.missing_admission_policies = Readable::Read(vec!["a", "b"]);
+    });
+    let unknown = problems(|world| world.missing_admission_policies = denied());
+    assert_eq!(unknown, [""; 0]);
 }
