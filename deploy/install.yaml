@@ -1089,6 +1089,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1159,8 +1162,6 @@ spec:
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
 # with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
 # finalizers, deletions, and labels and annotations that the object does not get need no more rights than before.
-#
-# Like the CRDs, the policy stays after an uninstallation, because the next installation trusts every network that exists.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1169,7 +1170,7 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
-    app.kubernetes.io/component: networks
+    sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -1339,6 +1340,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1372,6 +1376,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1415,6 +1422,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1537,6 +1547,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   policyName: config-daemon.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1551,7 +1564,7 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
-    app.kubernetes.io/component: networks
+    sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -1596,6 +1609,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1610,6 +1626,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   policyName: pod-status.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1624,6 +1643,9 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
+    sriovnetwork.openshift.io/keep: "true"
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   policyName: new-objects.sriovnetwork.openshift.io
   validationActions: [Deny]

@@ -174,9 +174,10 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     Ok(())
 }
 
-/// Without the policy, a tenant could create any network, and the next installation would run it as root.
+/// Without the policies, a tenant could create any network, and the next installation would run it as root. A node that has kept a pod
+/// could change all nodes while Helm has created the roles, but not yet the policies.
 #[tokio::test]
-async fn the_policy_for_networks_stays_between_installations() -> Result<()> {
+async fn the_policies_for_users_and_nodes_stay_between_installations() -> Result<()> {
     let cluster = Cluster::boot().await?;
     let (kubeconfig, chart) = (path(&cluster.admin_kubeconfig()), chart());
     for (helm, release, namespace, adoption) in [
@@ -189,23 +190,32 @@ async fn the_policy_for_networks_stays_between_installations() -> Result<()> {
         let install = ["install", release, &chart, "--create-namespace"];
         helm.run(&[&install[..], &place, adoption.as_slice()].concat())?;
         helm.run(&[&["uninstall", release, "--no-hooks"][..], &place].concat())?;
-        let policy = only_the_policy_for_networks(cluster.admin()).await?;
+        let policy = only_the_kept_policies(cluster.admin()).await?;
         let own_namespace = format!("request.namespace != '{namespace}'");
         ensure!(policy.to_string().contains(&own_namespace), "{policy}");
     }
     Ok(())
 }
 
-/// Returns the admission policy for networks, and checks that it has a binding and that no other policy exists.
-async fn only_the_policy_for_networks(admin: &User) -> Result<Value> {
-    let name = "networks.sriovnetwork.openshift.io";
+/// Returns the admission policy for networks, and checks that only the policies for users and nodes exist, with their bindings.
+async fn only_the_kept_policies(admin: &User) -> Result<Value> {
+    let kept = [
+        "config-daemon",
+        "mirror-pods",
+        "networks",
+        "new-objects",
+        "pod-status",
+    ];
+    let kept = kept.map(|name| format!("{name}.sriovnetwork.openshift.io"));
     for kind in [ADMISSION_POLICY, ADMISSION_POLICY_BINDING] {
         let objects = admin.list(kind).await?;
         let names = objects.iter().map(|it| text(it, "/metadata/name"));
         let names: Vec<&str> = names.collect();
-        ensure!(names == [name], "{}: {names:?}", kind.name);
+        ensure!(names == kept, "{}: {names:?}", kind.name);
     }
-    admin.must_get(ADMISSION_POLICY, name).await
+    admin
+        .must_get(ADMISSION_POLICY, "networks.sriovnetwork.openshift.io")
+        .await
 }
 
 /// The important parts of the upstream chart: the names, the selector of the Deployment, and the config.
@@ -461,13 +471,13 @@ async fn kubectl_applies_the_manifests_and_deletes_only_the_operator() -> Result
         "{words}"
     );
 
-    // The operator is deleted. The CRDs, the objects of the users and the policy for networks stay.
+    // The operator is deleted. The CRDs, the objects of the users and some admission policies stay.
     kubectl(&[
         "delete",
         "--filename=deploy/install.yaml",
-        "--selector=app.kubernetes.io/component!=networks",
+        "--selector=sriovnetwork.openshift.io/keep!=true",
     ])?;
-    only_the_policy_for_networks(admin).await?;
+    only_the_kept_policies(admin).await?;
     ensure!(admin.get(DEPLOYMENT, RELEASE).await?.is_none());
     admin.must_get(NAMESPACES, NAMESPACE).await?;
     admin.must_get(CONFIG, "default").await.map(drop)

@@ -19,6 +19,18 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{- end -}}
 
+{{/*
+The labels and annotations of an admission policy that stays after an uninstallation, like the CRDs. The next installation trusts what
+users and nodes have left behind, and Helm creates the roles before the policies.
+*/}}
+{{- define "sriov-operator.keptMetadata" -}}
+labels:
+  {{- include "sriov-operator.labels" . | nindent 2 }}
+  sriovnetwork.openshift.io/keep: "true"
+annotations:
+  helm.sh/resource-policy: keep
+{{- end -}}
+
 {{- define "sriov-operator.image" -}}
 {{- .Values.images.operator | default (printf "sriov-operator:%s" .Chart.AppVersion) -}}
 {{- end -}}

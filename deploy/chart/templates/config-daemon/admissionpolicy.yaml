@@ -4,8 +4,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: config-daemon.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -75,8 +74,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: config-daemon.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   policyName: config-daemon.sriovnetwork.openshift.io
   validationActions: [Deny]

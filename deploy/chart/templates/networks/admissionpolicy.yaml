@@ -1,17 +1,11 @@
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
 # with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
 # finalizers, deletions, and labels and annotations that the object does not get need no more rights than before.
-#
-# Like the CRDs, the policy stays after an uninstallation, because the next installation trusts every network that exists.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: networks.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
-    app.kubernetes.io/component: networks
-  annotations:
-    helm.sh/resource-policy: keep
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -90,11 +84,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: networks.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
-    app.kubernetes.io/component: networks
-  annotations:
-    helm.sh/resource-policy: keep
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   policyName: networks.sriovnetwork.openshift.io
   validationActions: [Deny]

@@ -100,8 +100,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: mirror-pods.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -127,8 +126,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: mirror-pods.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -139,8 +137,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: pod-status.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -176,8 +173,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: pod-status.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   policyName: pod-status.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -188,8 +184,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: new-objects.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -214,8 +209,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: new-objects.sriovnetwork.openshift.io
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- include "sriov-operator.keptMetadata" . | nindent 2 }}
 spec:
   policyName: new-objects.sriovnetwork.openshift.io
   validationActions: [Deny]
