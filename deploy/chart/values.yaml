@@ -158,6 +158,10 @@ networkPolicy:
   # -- Ports of the API server that the operator's pods can reach. Empty: the pods can reach everything.
   apiServerPorts: []
 
+# -- Allow `spec.externalIPs` of a Service only for users who may update the Services of the operator. With such an address, every
+# user can stop the webhooks. If false, this applies only to the port of the webhooks.
+restrictExternalIPs: false
+
 flowControl:
   # -- Give the operator its own priority level at the API server, so that the requests of other pods cannot stop it.
   enabled: true

@@ -15,6 +15,7 @@ use crate::support::wait::eventually;
 
 const IPV4: &str = "10.96.0.200";
 const IPV6: &str = "fd00:10:96::a0";
+const PORTS_POLICY: &str = "service-ports.sriovnetwork.openshift.io";
 const TAKEN: &str = "is the cluster IP of the Service sriov-network-operator/webhook";
 const UNUSUAL: &str = "write each external IPv4 address without leading zeros";
 
@@ -142,7 +143,20 @@ async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() 
     admin.create(&attack).await?;
     let label = json!({ "metadata": { "labels": { "a": "b" } } });
     tenant.merge(SERVICE, "default/attack", &label).await?;
-    Ok(())
+
+    let chart = render(&json!({ "restrictExternalIPs": true }))?;
+    admin
+        .apply(chart.get("ValidatingAdmissionPolicy", PORTS_POLICY)?)
+        .await?;
+    let other_port = with_ports("other", &[443]);
+    eventually(PATIENCE, "the denial of all ports", async || {
+        ensure_denied(tenant.ask_create(&other_port).await?.object(), reserved)
+    })
+    .await?;
+    tenant
+        .create(&service("default", "internal", json!({})))
+        .await?;
+    admin.create(&other_port).await.map(drop)
 }
 
 /// The operator chooses the port of the dedicated servers, and the chart repeats it.
@@ -152,8 +166,8 @@ fn the_port_of_the_dedicated_servers_is_reserved() -> Result<()> {
     let deployed = Objects(manifests::read_yaml(&deployed)?);
     let admission = json!({ "serving": "dedicated", "port": 9443 });
     let chart = render(&json!({ "operator": { "admissionControllers": admission } }))?;
-    let name = "service-ports.sriovnetwork.openshift.io";
-    let variables = chart.get("ValidatingAdmissionPolicy", name)?["spec"]["variables"].to_string();
+    let variables =
+        chart.get("ValidatingAdmissionPolicy", PORTS_POLICY)?["spec"]["variables"].to_string();
     for server in ["operator-webhook", "network-resources-injector"] {
         let pod = &deployed.get("DaemonSet", server)?["spec"]["template"]["spec"];
         let port = &pod["containers"][0]["ports"][0]["containerPort"];

@@ -301,6 +301,13 @@ spec:
   matchConditions:
     - name: changes-routing-of-external-ips
       expression: has(object.spec.externalIPs) && (oldObject == null || object.spec != oldObject.spec)
+  {{- $isAdministrator := printf "authorizer.group('').resource('services').namespace('%s').check('update').allowed()" .Release.Namespace }}
+  {{- if .Values.restrictExternalIPs }}
+  validations:
+    - expression: {{ $isAdministrator }}
+      message: to use spec.externalIPs, you need the right to update services in namespace {{ .Release.Namespace }}
+      reason: Forbidden
+  {{- else }}
   variables:
     - name: ports
       expression: object.spec.?ports.orValue([])
@@ -310,11 +317,12 @@ spec:
   validations:
     - expression: >-
         variables.hasOnlyOtherPorts ||
-        authorizer.group('').resource('services').namespace('{{ .Release.Namespace }}').check('update').allowed()
+        {{ $isAdministrator }}
       message: >-
         to use spec.externalIPs with the port of the SR-IOV webhooks ({{ join ", " $ports }}) or with more than 1000 ports,
         you need the right to update services in namespace {{ .Release.Namespace }}
       reason: Forbidden
+  {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
