@@ -471,6 +471,19 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     }
     plugin.merge(POD, "own-plugin", &annotation).await?;
     ensure_denied(plugin.merge(POD, "other", &annotation).await, own_node)?;
+    let padding = json!({ "metadata": { "managedFields": [{
+        "manager": "m", "operation": "Update", "apiVersion": "v1",
+        "fieldsType": "FieldsV1", "fieldsV1": { format!("f:{}", "x".repeat(110_000)): {} },
+    }] } });
+    for (user, pod) in [(daemon, "own"), (plugin, "own-plugin")] {
+        eventually(PATIENCE, "the denial of a large pod", async || {
+            ensure_denied(
+                user.merge(POD, pod, &padding).await,
+                "at most 100000 characters",
+            )
+        })
+        .await?;
+    }
     let status = json!({ "syncStatus": "Succeeded" });
     daemon.merge_status(NODE_STATE, "own", &status).await?;
     let answer = daemon.merge_status(NODE_STATE, "other", &status).await;

@@ -148,11 +148,14 @@ spec:
       - apiGroups: [""]
         apiVersions: ["*"]
         operations: [UPDATE]
-        resources: [pods/status]
+        resources: [pods, pods/status]
         scope: "*"
   matchConditions:
+    # The config daemon and the device plugin can write the managedFields of the pods of their node.
     - name: is-node
-      expression: "'system:nodes' in request.userInfo.groups"
+      expression: >-
+        'system:nodes' in request.userInfo.groups ||
+        request.userInfo.username in ['{{ $prefix }}sriov-network-config-daemon', '{{ $prefix }}sriov-device-plugin']
   variables:
     # The creator of a pod can give it a large spec and large annotations, so they do not count.
     - name: unchangedAnnotations
@@ -162,7 +165,8 @@ spec:
       expression: >-
         size('%s'.format([dyn(object)])) - size('%s'.format([dyn(object.spec)])) - size('%s'.format([variables.unchangedAnnotations]))
   validations:
-    - expression: object.metadata.?finalizers == oldObject.metadata.?finalizers
+    # The policy of the config daemon protects the finalizers from the two ServiceAccounts.
+    - expression: "!('system:nodes' in request.userInfo.groups) || object.metadata.?finalizers == oldObject.metadata.?finalizers"
       message: a node cannot change the finalizers of pods in the namespace of the operator
       reason: Forbidden
     - expression: variables.characters <= 100000
