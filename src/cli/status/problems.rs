@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{
     certificates::CertificateStatus,
-    report::{ConfigStatus, StatusProblem, StatusReport},
+    report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
 use crate::{
@@ -33,6 +33,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         );
         return problems.found;
     }
+    problems.check_mirror_pods();
     problems.check_config();
     problems.check_leader();
     for webhook in &report.webhooks {
@@ -70,6 +71,22 @@ impl Problems<'_> {
         let problem = StatusProblem { what, remedy };
         if !self.found.contains(&problem) {
             self.found.push(problem);
+        }
+    }
+
+    fn check_mirror_pods(&mut self) {
+        let pods = &self.report.mirror_pods;
+        if let Some(MirrorPod { name, node }) = pods.first() {
+            self.add(
+                format!(
+                    "mirror pods can receive the calls of the webhooks, and the namespace has {}, such as {name} of node {node}",
+                    pods.len()
+                ),
+                format!(
+                    "find out if the node is compromised, and delete each of them: {} delete pod {name} --force",
+                    self.kubectl
+                ),
+            );
         }
     }
 

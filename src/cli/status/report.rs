@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
+use kube::ResourceExt;
 use serde::Serialize;
 
 use super::{
@@ -19,7 +20,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
     cluster::ParsedPolicy,
-    k8s::lease::current_holder,
+    k8s::{lease::current_holder, pod::MIRROR_ANNOTATION},
     rollout_hold::rollout_settings,
 };
 
@@ -35,6 +36,9 @@ pub(crate) struct StatusReport {
     pub(crate) webhook_access: Readable<Option<WebhookAccess>>,
     /// The admission policies of the chart that are missing or have no binding.
     pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
+    /// The mirror pods in the namespace. The output shows them as a problem.
+    #[serde(skip)]
+    pub(crate) mirror_pods: Vec<MirrorPod>,
     /// The components. The first one is the operator.
     pub(crate) components: Vec<ComponentStatus>,
     pub(crate) webhooks: Vec<WebhookStatus>,
@@ -77,6 +81,7 @@ impl StatusReport {
             leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
             webhook_access: webhooks::access(gathered),
             missing_admission_policies: gathered.missing_admission_policies.clone(),
+            mirror_pods: MirrorPod::all(gathered),
             components: components::all(gathered),
             webhooks: webhooks::all(gathered),
             certificate_mode: certificates::mode(gathered),
@@ -103,6 +108,31 @@ impl StatusReport {
             report
         };
         without_times(self) == without_times(other)
+    }
+}
+
+/// A pod that a node has created before the admission policy of the chart existed. The node chooses its labels and its address.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct MirrorPod {
+    pub(crate) name: String,
+    pub(crate) node: String,
+}
+
+impl MirrorPod {
+    fn all(gathered: &StatusObjects) -> Vec<Self> {
+        // The control plane has static pods in this namespace.
+        if gathered.namespace == "kube-system" {
+            return Vec::new();
+        }
+        let pods = gathered.pods.read().into_iter().flatten();
+        let mirrors = pods.filter(|pod| pod.annotations().contains_key(MIRROR_ANNOTATION));
+        let mirrors = mirrors.filter_map(|pod| {
+            Some(Self {
+                name: pod.name_any(),
+                node: pod.spec.as_ref()?.node_name.clone()?,
+            })
+        });
+        mirrors.collect()
     }
 }
 

@@ -7,7 +7,7 @@ use k8s_openapi::{
 };
 use serde::{Deserialize, de::IgnoredAny};
 
-use crate::{drain::pods::PodView, names::check_dns_subdomain};
+use crate::{drain::pods::PodView, k8s::pod::MIRROR_ANNOTATION, names::check_dns_subdomain};
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,7 +118,7 @@ impl DrainedPod {
             deletion,
             is_mirror: metadata
                 .annotations
-                .is_some_and(|all| all.contains_key("kubernetes.io/config.mirror")),
+                .is_some_and(|all| all.contains_key(MIRROR_ANNOTATION)),
             is_finished: matches!(phase.as_deref(), Some("Succeeded" | "Failed")),
             has_virtual_functions,
         }

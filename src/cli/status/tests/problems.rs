@@ -290,3 +290,27 @@ fn missing_admission_policies() {
     let unknown = problems(|world| world.missing_admission_policies = denied());
     assert_eq!(unknown, [""; 0]);
 }
+
+#[test]
+fn mirror_pods() {
+    let with_mirror_pod = |world: &mut StatusObjects| {
+        let mut mirror = operator_pod();
+        mirror["metadata"]["name"] = json!("m");
+        mirror["metadata"]["annotations"] = json!({"kubernetes.io/config.mirror": ""});
+        mirror["spec"]["nodeName"] = json!("a");
+        world.pods = Readable::Read(vec![object(operator_pod()), object(mirror)]);
+    };
+    one_problem(
+        &["has 1, such as m of node a", "delete pod m --force"],
+        with_mirror_pod,
+    );
+    let beside_the_control_plane = problems(|world| {
+        with_mirror_pod(world);
+        world.namespace = "kube-system".to_owned();
+    });
+    assert!(
+        beside_the_control_plane
+            .iter()
+            .all(|it| !it.contains("mirror"))
+    );
+}
