@@ -1398,7 +1398,8 @@ spec:
         'system:nodes' in request.userInfo.groups ||
         request.userInfo.username in ['system:serviceaccount:sriov-network-operator:sriov-network-config-daemon', 'system:serviceaccount:sriov-network-operator:sriov-device-plugin']
   variables:
-    # The creator of a pod can give it a large spec and large annotations, so they do not count.
+    # The creator of a pod can give it a large spec and large annotations, so they do not count. The managedFields count, because
+    # a node can forge them. They reach the limit if a pod has more than about a thousand environment variables.
     - name: unchangedAnnotations
       expression: >-
         object.metadata.?annotations == oldObject.metadata.?annotations ? object.metadata.?annotations.orValue({}) : {}

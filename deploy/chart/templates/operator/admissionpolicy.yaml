@@ -157,7 +157,8 @@ spec:
         'system:nodes' in request.userInfo.groups ||
         request.userInfo.username in ['{{ $prefix }}sriov-network-config-daemon', '{{ $prefix }}sriov-device-plugin']
   variables:
-    # The creator of a pod can give it a large spec and large annotations, so they do not count.
+    # The creator of a pod can give it a large spec and large annotations, so they do not count. The managedFields count, because
+    # a node can forge them. They reach the limit if a pod has more than about a thousand environment variables.
     - name: unchangedAnnotations
       expression: >-
         object.metadata.?annotations == oldObject.metadata.?annotations ? object.metadata.?annotations.orValue({}) : {}
