@@ -59,10 +59,12 @@ pub(crate) struct WebhookBackend {
     pub(crate) ready: usize,
 }
 
-/// The clients that can connect to the webhooks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+/// The clients that can connect to the webhooks. The widest access comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum WebhookAccess {
+    /// Every client that the firewall of the nodes allows. A NetworkPolicy has no effect.
+    HostNetwork,
     /// Every client that reaches the pod network.
     Everyone,
     /// The clients that a NetworkPolicy names.
@@ -143,14 +145,7 @@ pub(crate) fn access(gathered: &StatusObjects) -> Readable<Option<WebhookAccess>
     gathered.network_policies.as_ref().and_then(|policies| {
         gathered.pods.as_ref().map(|pods| {
             let serving = pods.iter().filter(|pod| webhook_port(pod).is_some());
-            let access: Vec<_> = serving.map(|pod| webhook_access(pod, policies)).collect();
-            let is_open = access.contains(&WebhookAccess::Everyone);
-            let limited = access.first().copied();
-            if is_open {
-                Some(WebhookAccess::Everyone)
-            } else {
-                limited
-            }
+            serving.map(|pod| webhook_access(pod, policies)).min()
         })
     })
 }
@@ -168,7 +163,9 @@ fn webhook_access(pod: &Pod, policies: &[NetworkPolicy]) -> WebhookAccess {
         || selecting
             .flat_map(|policy| policy.ingress.iter().flatten())
             .any(|rule| rule.from.as_ref().is_none_or(Vec::is_empty) && has_port(rule, port));
-    if is_on_host || is_open {
+    if is_on_host {
+        WebhookAccess::HostNetwork
+    } else if is_open {
         WebhookAccess::Everyone
     } else {
         WebhookAccess::Limited
@@ -260,7 +257,7 @@ mod tests {
         by_expression["podSelector"] =
             json!({ "matchExpressions": [{ "key": "name", "operator": "Exists" }] });
         assert_eq!(access(&usual, &[by_expression]), WebhookAccess::Limited);
-        assert_eq!(access(&on_host, alone), WebhookAccess::Everyone);
+        assert_eq!(access(&on_host, alone), WebhookAccess::HostNetwork);
         assert_eq!(access(&usual, &[]), WebhookAccess::Everyone);
         assert_eq!(
             access(&usual, &[of_others, egress]),

@@ -163,3 +163,13 @@ fn text_of_the_cluster_is_escaped() {
     let text = serde_json::to_value(&report).unwrap();
     assert_eq!(text["nodes"]["states"][0]["syncStatus"], "Fail\ned");
 }
+
+#[test]
+fn the_screen_names_the_firewall_for_the_host_network() {
+    let mut world = world();
+    let mut pod = operator_pod();
+    pod["spec"]["hostNetwork"] = json!(true);
+    world.pods = Readable::Read(vec![object(operator_pod()), object(pod)]);
+    let screen = StatusReport::new(&world).screen(false).unwrap();
+    assert!(screen.contains("the firewall of the nodes"), "{screen}");
+}
