@@ -75,8 +75,19 @@ impl Problems<'_> {
     }
 
     fn check_mirror_pods(&mut self) {
-        let pods = &self.report.mirror_pods;
-        if let Some(MirrorPod { name, node }) = pods.first() {
+        // A compromised node can hide its pods with a time that cannot be decoded.
+        if let Some(failure) = self.report.mirror_pods.failure() {
+            self.add(
+                format!("failed to list the pods: {failure}"),
+                format!(
+                    "if a pod is malformed, find out if its node is compromised: {} get pods -o wide",
+                    self.kubectl
+                ),
+            );
+        }
+        if let Some(pods) = self.report.mirror_pods.read()
+            && let Some(MirrorPod { name, node }) = pods.first()
+        {
             self.add(
                 format!(
                     "mirror pods can receive the calls of the webhooks, and the namespace has {}, such as {name} of node {node}",

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::{coordination::v1::Lease, core::v1::Pod};
 use kube::ResourceExt;
 use serde::Serialize;
 
@@ -38,7 +38,7 @@ pub(crate) struct StatusReport {
     pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
     /// The mirror pods in the namespace. The output shows them as a problem.
     #[serde(skip)]
-    pub(crate) mirror_pods: Vec<MirrorPod>,
+    pub(crate) mirror_pods: Readable<Vec<MirrorPod>>,
     /// The components. The first one is the operator.
     pub(crate) components: Vec<ComponentStatus>,
     pub(crate) webhooks: Vec<WebhookStatus>,
@@ -74,6 +74,7 @@ impl StatusReport {
         let StatusObjects { now, .. } = *gathered;
         let config = gathered.config.as_ref();
         let lease = gathered.lease.as_ref();
+        let pods = gathered.pods.as_ref();
         Self {
             namespace: gathered.namespace.clone(),
             observed_at: now,
@@ -81,7 +82,7 @@ impl StatusReport {
             leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
             webhook_access: webhooks::access(gathered),
             missing_admission_policies: gathered.missing_admission_policies.clone(),
-            mirror_pods: MirrorPod::all(gathered),
+            mirror_pods: pods.map(|pods| MirrorPod::all(pods, &gathered.namespace)),
             components: components::all(gathered),
             webhooks: webhooks::all(gathered),
             certificate_mode: certificates::mode(gathered),
@@ -119,13 +120,14 @@ pub(crate) struct MirrorPod {
 }
 
 impl MirrorPod {
-    fn all(gathered: &StatusObjects) -> Vec<Self> {
+    fn all(pods: &[Pod], namespace: &str) -> Vec<Self> {
         // The control plane has static pods in this namespace.
-        if gathered.namespace == "kube-system" {
+        if namespace == "kube-system" {
             return Vec::new();
         }
-        let pods = gathered.pods.read().into_iter().flatten();
-        let mirrors = pods.filter(|pod| pod.annotations().contains_key(MIRROR_ANNOTATION));
+        let mirrors = pods
+            .iter()
+            .filter(|pod| pod.annotations().contains_key(MIRROR_ANNOTATION));
         let mirrors = mirrors.filter_map(|pod| {
             Some(Self {
                 name: pod.name_any(),

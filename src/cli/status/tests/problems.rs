@@ -304,6 +304,9 @@ fn mirror_pods() {
         &["has 1, such as m of node a", "delete pod m --force"],
         with_mirror_pod,
     );
+    one_problem(&["failed to list the pods: malformed object m"], |world| {
+        world.pods = Readable::from_failure("malformed object m");
+    });
     let beside_the_control_plane = problems(|world| {
         with_mirror_pod(world);
         world.namespace = "kube-system".to_owned();
