@@ -418,6 +418,19 @@ async fn create_plugin_account(admin: &User) -> Result<()> {
     Ok(())
 }
 
+/// Checks that the user cannot make the pod so large that nobody can delete it.
+async fn ensure_padding_is_denied(user: &User, pod: &str) -> Result<()> {
+    let padding = json!({ "metadata": { "managedFields": [{
+        "manager": "m", "operation": "Update", "apiVersion": "v1",
+        "fieldsType": "FieldsV1", "fieldsV1": { format!("f:{}", "x".repeat(110_000)): {} },
+    }] } });
+    eventually(PATIENCE, "the denial of a large pod", async || {
+        let answer = user.merge(POD, pod, &padding).await;
+        ensure_denied(answer, "at most 100000 characters")
+    })
+    .await
+}
+
 #[tokio::test]
 async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<()> {
     let cluster = Cluster::boot().await?;
@@ -471,19 +484,8 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     }
     plugin.merge(POD, "own-plugin", &annotation).await?;
     ensure_denied(plugin.merge(POD, "other", &annotation).await, own_node)?;
-    let padding = json!({ "metadata": { "managedFields": [{
-        "manager": "m", "operation": "Update", "apiVersion": "v1",
-        "fieldsType": "FieldsV1", "fieldsV1": { format!("f:{}", "x".repeat(110_000)): {} },
-    }] } });
-    for (user, pod) in [(daemon, "own"), (plugin, "own-plugin")] {
-        eventually(PATIENCE, "the denial of a large pod", async || {
-            ensure_denied(
-                user.merge(POD, pod, &padding).await,
-                "at most 100000 characters",
-            )
-        })
-        .await?;
-    }
+    ensure_padding_is_denied(daemon, "own").await?;
+    ensure_padding_is_denied(plugin, "own-plugin").await?;
     let status = json!({ "syncStatus": "Succeeded" });
     daemon.merge_status(NODE_STATE, "own", &status).await?;
     let answer = daemon.merge_status(NODE_STATE, "other", &status).await;
