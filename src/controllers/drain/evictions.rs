@@ -40,6 +40,8 @@ const SLOW: Duration = Duration::from_secs(90);
 /// The time in which one reconcile starts reads of DaemonSets. The pods of a user can name any number of them, and the time limit of the
 /// drain applies only between two reconciles.
 const READ_TIME: Duration = Duration::from_secs(1);
+/// The time in which one reconcile starts evictions. A user can create many pods that the API server needs seconds to evict.
+const EVICTION_TIME: Duration = Duration::from_secs(5);
 /// The number of evictions of one node that run at the same time.
 const PARALLEL: usize = 8;
 /// The number of pods that a message names.
@@ -191,30 +193,37 @@ impl Evictions {
         let now = Instant::now();
         let mut due = Vec::new();
         for pod in pods {
-            let is_due = match (pod.deletion, self.attempts.get(&pod.uid)) {
-                (PodDeletion::Running, _) => continue,
+            match (pod.deletion, self.attempts.get(&pod.uid)) {
+                (PodDeletion::Running, _) => {}
                 // The API server may be removing the pod right now.
-                (PodDeletion::Interrupted, None) => false,
-                (_, Some(last)) if now.duration_since(*last) < RETRY_PAUSE => continue,
-                (PodDeletion::None, None) | (_, Some(_)) => true,
-            };
-            self.attempts.insert(pod.uid.clone(), now);
-            if is_due {
-                due.push(pod);
+                (PodDeletion::Interrupted, None) => {
+                    self.attempts.insert(pod.uid.clone(), now);
+                }
+                (_, Some(last)) if now.duration_since(*last) < RETRY_PAUSE => {}
+                (PodDeletion::None, None) | (_, Some(_)) => due.push(pod),
             }
         }
+        // The pods that have waited longest come first, so that each pod gets its turn.
+        due.sort_by_key(|pod| self.attempts.get(&pod.uid).copied());
         let evictions = due.into_iter().map(|pod| async move {
+            if now.elapsed() >= EVICTION_TIME {
+                return None;
+            }
             let evicted = if deletes {
                 calls.delete(pod).await
             } else {
                 calls.evict(pod).await
             };
-            (pod.uid.clone(), evicted)
+            Some((pod.uid.clone(), evicted))
         });
         // Collected first, because the compiler cannot prove that a borrowed iterator is `Send`.
         let evictions: Vec<_> = evictions.collect();
         let mut answers = stream::iter(evictions).buffer_unordered(PARALLEL);
-        while let Some((uid, evicted)) = answers.next().await {
+        while let Some(answer) = answers.next().await {
+            let Some((uid, evicted)) = answer else {
+                continue;
+            };
+            self.attempts.insert(uid.clone(), now);
             match evicted {
                 Ok(()) => self.denials.remove(&uid),
                 Err(reason) => self.denials.insert(uid, reason),
@@ -385,6 +394,24 @@ mod tests {
         }
         assert_eq!(progress, EvictionProgress::Done);
         assert_eq!(api.requests("eviction"), [""; 0]);
+    }
+
+    /// The time limit of a drain applies only between two reconciles.
+    #[tokio::test(start_paused = true)]
+    async fn many_slow_evictions_are_sent_in_several_short_steps() {
+        let api = FakeApi::default();
+        for index in 0..10 * PARALLEL {
+            put_pod_of(&api, &format!("web-{index}"), "");
+        }
+        let (calls, mut evictions) = started(&api).await;
+        api.set_delay(2 * EVICTION_TIME);
+        for _ in 0..10 {
+            let began = Instant::now();
+            evictions.advance(&calls, DrainRequest::Reboot, None).await;
+            assert!(began.elapsed() < 3 * EVICTION_TIME);
+        }
+        let tried: BTreeSet<_> = api.requests("eviction").into_iter().collect();
+        assert_eq!(tried.len(), 10 * PARALLEL);
     }
 
     fn put_pod_of(api: &FakeApi, name: &str, daemon_set: &str) {
