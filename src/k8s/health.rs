@@ -21,6 +21,9 @@ pub(crate) const FRESH_FOR: Duration = Duration::from_secs(90);
 /// After an interruption, missed events arrive within this time.
 const CATCHES_UP_WITHIN: Duration = Duration::from_secs(1);
 
+/// Lists that fail for this time will probably keep failing. An API server that has just started denies lists for a shorter time.
+pub(crate) const LASTING_AFTER: Duration = Duration::from_secs(60);
+
 /// The state of one watch.
 #[derive(Debug)]
 pub struct WatchHealth {
@@ -42,6 +45,15 @@ struct WatchState {
     connection: Connection,
     /// The reason why the watch is interrupted.
     error: Option<CallError>,
+    /// The time since which all lists have failed, and the last error. A page of a list does not reset it.
+    failed_lists: Option<(Instant, CallError)>,
+}
+
+impl WatchState {
+    fn record_list(&mut self, now: Instant, result: &Result<(), CallError>) {
+        let since = self.failed_lists.take().map_or(now, |(since, _)| since);
+        self.failed_lists = result.clone().err().map(|error| (since, error));
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -167,6 +179,16 @@ impl WatchHealth {
         self.state.lock().error.clone()
     }
 
+    /// Returns an error that will not end by itself: a missing right, or the error of lists that have failed for `LASTING_AFTER`.
+    pub fn lasting_error(&self, now: Instant) -> Option<CallError> {
+        let state = self.state.lock();
+        match (&state.error, &state.failed_lists) {
+            (Some(error), _) if error.is_forbidden() => Some(error.clone()),
+            (_, Some((since, error))) if now >= *since + LASTING_AFTER => Some(error.clone()),
+            _ => None,
+        }
+    }
+
     /// Adds something that the process cannot do without the objects, such as "drain nodes".
     pub(crate) fn add_duty(&self, duty: &'static str) {
         self.duties.lock().insert(duty);
@@ -212,6 +234,7 @@ impl WatchHealth {
         if result.is_ok() {
             self.mark_filled();
         }
+        self.state.lock().record_list(Instant::now(), &result);
         drop(self.answers.send_replace((requests, result)));
     }
 

@@ -23,7 +23,6 @@ use crate::{
     k8s::{
         apply::{Kind, LiveObject},
         cache::{Cache, CacheStatus, Cached},
-        call::CallError,
         collection::Collection,
         reflectors::Reflectors,
     },
@@ -207,20 +206,20 @@ impl Caches {
         self.reflectors.status()
     }
 
-    /// Names what the operator cannot do because it lacks rights, each with the answers of the API server.
-    pub fn missing_rights(&self) -> Vec<String> {
-        let mut missing: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    /// Names what the operator cannot do because it cannot read objects, each with the answers of the API server.
+    pub fn blocked_duties(&self) -> Vec<String> {
+        let mut blocked: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for cache in self.status() {
-            if let Some(error) = cache.error.filter(CallError::is_forbidden) {
+            if let Some(error) = cache.lasting_error {
                 let duties = match cache.duties.as_slice() {
                     [] => "notice changes of objects".to_owned(),
                     duties => duties.join(", "),
                 };
-                let errors = missing.entry(duties).or_default();
-                errors.push(error.message().to_owned());
+                let errors = blocked.entry(duties).or_default();
+                errors.push(error.to_string());
             }
         }
-        let texts = missing
+        let texts = blocked
             .into_iter()
             .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")));
         texts.collect()
@@ -229,10 +228,14 @@ impl Caches {
 
 #[cfg(test)]
 mod tests {
+    use http::StatusCode;
+    use tokio::time::sleep;
+
     use super::*;
     use crate::k8s::{
         apply::{Applier, ObjectRef},
         fake_api::FakeApi,
+        health::LASTING_AFTER,
     };
 
     #[tokio::test]
@@ -261,5 +264,25 @@ mod tests {
         });
         let _applier = Applier::watching(client, "sriov", &reflectors, &objects, || {});
         assert_eq!(caches.status().len(), objects.len());
+    }
+
+    /// One stored object can make the API server fail each list of its kind.
+    #[tokio::test(start_paused = true)]
+    async fn lists_that_keep_failing_block_a_duty() {
+        let api = FakeApi::default();
+        api.fail("services", Some(StatusCode::INTERNAL_SERVER_ERROR));
+        let (reflectors, run) = Reflectors::new(api.client());
+        let _run = tokio::spawn(run);
+        let caches = Caches::new(reflectors, "sriov");
+        caches.services().health().add_duty("deploy");
+        sleep(LASTING_AFTER / 2).await;
+        assert_eq!(caches.blocked_duties(), [""; 0]);
+        sleep(LASTING_AFTER).await;
+        let blocked = caches.blocked_duties().concat();
+        let expected = "the operator cannot deploy: failed to list services";
+        assert!(blocked.starts_with(expected), "{blocked}");
+        api.fail("services", None);
+        sleep(LASTING_AFTER / 2).await;
+        assert_eq!(caches.blocked_duties(), [""; 0]);
     }
 }

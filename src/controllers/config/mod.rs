@@ -63,8 +63,8 @@ use crate::{
 
 /// The time for which the operator waits for the reports of all keys before the condition `Ready` names those that are missing.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The interval at which the operator checks if it lacks a right. This sends no request.
-const RIGHTS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// The interval at which the operator checks if it can read all objects. This sends no request.
+const CACHE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The controller for one leadership.
 pub struct ConfigController {
@@ -108,11 +108,11 @@ impl ConfigController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Triggers [`ConfigKey::Status`] if the conditions do not name the rights that the operator lacks now.
-    async fn follow_rights(&self) {
+    /// Triggers [`ConfigKey::Status`] if the conditions do not name what the operator cannot do now.
+    async fn follow_blocked_duties(&self) {
         loop {
-            sleep(RIGHTS_CHECK_INTERVAL).await;
-            if self.context.caches.missing_rights() != *self.status.missing_rights.lock() {
+            sleep(CACHE_CHECK_INTERVAL).await;
+            if self.context.caches.blocked_duties() != *self.status.blocked_duties.lock() {
                 self.queue.add(ConfigKey::Status);
             }
         }
@@ -165,7 +165,7 @@ impl Controller for ConfigController {
                 caches: Arc::clone(&config_caches),
                 events: Arc::clone(&events),
                 pods: ComponentPods::new(client, caches, queue.clone()),
-                missing_rights: Mutex::default(),
+                blocked_duties: Mutex::default(),
             },
             context: context.clone(),
             caches: config_caches,
@@ -192,7 +192,7 @@ impl Controller for ConfigController {
             follow(self.context.serving.changes(), add_all),
             follow(self.context.control_switches.clone(), add_all),
             pods,
-            self.follow_rights()
+            self.follow_blocked_duties()
         );
     }
 

@@ -30,8 +30,8 @@ pub(crate) struct ConfigStatusWriter {
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) events: Arc<ConfigEvents>,
     pub(crate) pods: ComponentPods,
-    /// The missing rights that the conditions name.
-    pub(crate) missing_rights: Mutex<Vec<String>>,
+    /// What the operator cannot do, as the conditions name it.
+    pub(crate) blocked_duties: Mutex<Vec<String>>,
 }
 
 impl ConfigStatusWriter {
@@ -55,7 +55,7 @@ impl ConfigStatusWriter {
             .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
-    /// Adds the warnings about the rights of the operator, the config, the injector and the TLS settings.
+    /// Adds the warnings about unreadable objects, the config, the injector and the TLS settings.
     fn add_warnings(&self, config: &SriovOperatorConfig, report: &mut KeyReport) {
         let ControllerContext {
             settings,
@@ -66,9 +66,9 @@ impl ConfigStatusWriter {
         let unknown_gates = config.spec.features().warnings();
         self.events
             .publish_current(config, Reason::UnknownFeatureGate, &unknown_gates);
-        let missing_rights = caches.missing_rights();
-        self.missing_rights.lock().clone_from(&missing_rights);
-        for warning in missing_rights.into_iter().chain(unknown_gates) {
+        let blocked_duties = caches.blocked_duties();
+        self.blocked_duties.lock().clone_from(&blocked_duties);
+        for warning in blocked_duties.into_iter().chain(unknown_gates) {
             report.add_warning(warning);
         }
         let loaded = control_switches.borrow().clone();

@@ -19,6 +19,8 @@ pub struct CacheStatus {
     pub ignored: u64,
     /// The reason why the API server does not show the objects at the moment.
     pub error: Option<CallError>,
+    /// A missing right, or the error of lists that keep failing.
+    pub lasting_error: Option<CallError>,
     /// The tasks that need this cache, such as `drain nodes`.
     pub duties: Vec<&'static str>,
 }
@@ -32,6 +34,7 @@ impl CacheStatus {
             objects: cache.len(),
             ignored: health.ignored(),
             error: health.error(),
+            lasting_error: health.lasting_error(Instant::now()),
             duties: health.duties(),
         }
     }
