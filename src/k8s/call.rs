@@ -193,6 +193,11 @@ impl CallError {
         self.has_status(|status| status.code == 403 && !is_namespace_terminating(status))
     }
 
+    /// The API server does not accept the content of the object.
+    pub fn is_invalid(&self) -> bool {
+        self.has_status(|status| status.code == 422)
+    }
+
     /// A list or a watch asked for a version that the API server no longer has.
     pub fn is_expired(&self) -> bool {
         self.has_status(|status| status.code == 410)

@@ -3,7 +3,6 @@
 
 use std::fmt::Debug;
 
-use http::StatusCode;
 use kube::{
     Api, Resource,
     api::{ObjectMeta, Patch},
@@ -143,14 +142,12 @@ impl Cleaner {
 /// Returns true if the owner of an object can cause the error. The owner can keep changing a large object. On Kubernetes 1.30, the owner
 /// can also store invalid metadata, which makes each later write invalid.
 fn can_user_cause(error: &CallError) -> bool {
-    let is_invalid = error
-        .status()
-        .is_some_and(|status| status.code == StatusCode::UNPROCESSABLE_ENTITY);
-    error.is_conflict() || error.is_timeout() || is_invalid
+    error.is_conflict() || error.is_timeout() || error.is_invalid()
 }
 
 #[cfg(test)]
 mod tests {
+    use http::StatusCode;
     use serde_json::json;
 
     use super::*;

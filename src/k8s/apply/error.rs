@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use kube::core::Status;
-
 use super::{ObjectRef, UnmanagedKind};
 use crate::k8s::call::CallError;
 
@@ -68,7 +66,7 @@ impl Error {
 
     /// The content of the object is invalid.
     pub(super) fn is_invalid(&self) -> bool {
-        matches!(self, Self::Call(error) if error.status().is_some_and(Status::is_invalid))
+        matches!(self, Self::Call(error) if error.is_invalid())
     }
 
     /// Converts the error of a request about this object.
