@@ -231,7 +231,7 @@ async fn slow_objects_of_one_namespace_delay_no_network_of_another() -> Result<(
         "rules": [{ "apiGroups": ["k8s.cni.cncf.io"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*"] }],
         "matchConditions": [{
             "name": "operator-in-tenant",
-            "expression": "request.namespace == 'tenant' && (request.name == 'probe' || request.userInfo.username.startsWith('system:serviceaccount:'))",
+            "expression": "request.namespace.startsWith('tenant') && (request.name == 'probe' || request.userInfo.username.startsWith('system:serviceaccount:'))",
         }],
     });
     let configuration = json!({
@@ -246,7 +246,7 @@ async fn slow_objects_of_one_namespace_delay_no_network_of_another() -> Result<(
     })
     .await?;
 
-    // With four reconciles at a time, each of the two kinds of work would take more than a minute.
+    // With four reconciles at a time, each of the three kinds of work would take more than a minute.
     for number in 0..60 {
         let name = format!("forged-{number}");
         let mut forged = plain(&name, "tenant");
@@ -254,6 +254,9 @@ async fn slow_objects_of_one_namespace_delay_no_network_of_another() -> Result<(
         create_as_upstream(admin, &forged).await?;
         let name = format!("of-tenant-{number}");
         admin.create(&network(NETWORK, &name, "tenant")).await?;
+        let other = format!("tenant-{number}");
+        namespace(admin, &other).await?;
+        admin.create(&resident(NETWORK, "own", &other)).await?;
     }
     admin.create(&network(NETWORK, "prod", "victim")).await?;
     is_provisioned(admin, NETWORK, "prod").await.map(drop)
