@@ -1147,6 +1147,7 @@ spec:
     - expression: >-
         request.operation == 'DELETE' ||
         (object.?spec == oldObject.?spec &&
+        object.metadata.?generateName == oldObject.metadata.?generateName &&
         object.metadata.?labels == oldObject.metadata.?labels &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&
@@ -1413,6 +1414,10 @@ spec:
       reason: Forbidden
     - expression: variables.characters <= 100000
       message: in the namespace of the operator, the status and the metadata of a pod can have at most 100000 characters
+      reason: Forbidden
+    # The API server stores invalid bytes, but shows each as U+FFFD. So many different keys would count as one.
+    - expression: "!'%s'.format([dyn(object.metadata.?managedFields.orValue([]))]).contains('\\uFFFD')"
+      message: in the namespace of the operator, the managedFields of a pod must be valid UTF-8
       reason: Forbidden
 
 ---

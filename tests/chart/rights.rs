@@ -428,7 +428,13 @@ async fn ensure_padding_is_denied(user: &User, pod: &str) -> Result<()> {
         let answer = user.merge(POD, pod, &padding).await;
         ensure_denied(answer, "at most 100000 characters")
     })
-    .await
+    .await?;
+    let mut entries = padding["metadata"]["managedFields"].clone();
+    entries[0]["fieldsV1"] = json!({ "f:?": {} });
+    let patch = json!([{ "op": "add", "path": "/metadata/managedFields", "value": entries }]);
+    let path = format!("{}/{pod}", POD.collection(None));
+    let answer = user.patch_with_invalid_bytes(&path, &patch).await?;
+    ensure_denied(answer.object(), "must be valid UTF-8")
 }
 
 #[tokio::test]
@@ -508,6 +514,7 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     let annotations = "can only change their own annotations";
     for patch in [
         json!({ "spec": { "containers": containers } }),
+        json!({ "metadata": { "generateName": "a" } }),
         json!({ "metadata": { "labels": { "app": "b" } } }),
         json!({ "metadata": { "ownerReferences": owner } }),
         json!({ "metadata": { "finalizers": ["example.com/a"] } }),

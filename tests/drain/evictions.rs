@@ -205,15 +205,9 @@ async fn undecodable_managed_fields_neither_block_a_drain_nor_hide_a_pod() -> Re
             "manager": "x", "operation": "Update", "apiVersion": "v1", "time": time, "fieldsType": "FieldsV1",
             "fieldsV1": { "f:metadata": { "f:annotations": fields } },
         }] }]);
-        let bytes = serde_json::to_vec(&patch)?.into_iter();
-        let bytes: Vec<u8> = bytes
-            .map(|byte| if byte == b'?' { 0xff } else { byte })
-            .collect();
-        let request = http::Request::patch(format!("/api/v1/namespaces/default/pods/{name}"))
-            .header("Content-Type", "application/json-patch+json")
-            .body(bytes.into())?;
-        let status = admin.client().send(request).await?.status();
-        ensure!(status.is_success(), "{name}: {status}");
+        let path = format!("/api/v1/namespaces/default/pods/{name}");
+        let answer = admin.patch_with_invalid_bytes(&path, &patch).await?;
+        ensure!(answer.allowed(), "{name}: {}", answer.message());
     }
     ask(admin, "one", DRAIN).await?;
     becomes(admin, "one", COMPLETE, true).await?;

@@ -120,6 +120,29 @@ impl User {
             .map(serde_json::to_vec)
             .transpose()?
             .unwrap_or_default();
+        self.send(method, path, content_type, bytes).await
+    }
+
+    /// Sends a JSON patch in which each `?` is a byte that is invalid in UTF-8.
+    pub(crate) async fn patch_with_invalid_bytes(
+        &self,
+        path: &str,
+        patch: &Value,
+    ) -> Result<Answer> {
+        let bytes = serde_json::to_vec(patch)?.into_iter();
+        let bytes = bytes.map(|byte| if byte == b'?' { 0xff } else { byte });
+        let content_type = "application/json-patch+json";
+        self.send(Method::PATCH, path, content_type, bytes.collect())
+            .await
+    }
+
+    async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        content_type: &str,
+        bytes: Vec<u8>,
+    ) -> Result<Answer> {
         let request = Request::builder()
             .method(&method)
             .uri(path)

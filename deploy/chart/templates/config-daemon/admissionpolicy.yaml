@@ -60,6 +60,7 @@ spec:
     - expression: >-
         request.operation == 'DELETE' ||
         (object.?spec == oldObject.?spec &&
+        object.metadata.?generateName == oldObject.metadata.?generateName &&
         object.metadata.?labels == oldObject.metadata.?labels &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&

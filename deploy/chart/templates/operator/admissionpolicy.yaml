@@ -173,6 +173,10 @@ spec:
     - expression: variables.characters <= 100000
       message: in the namespace of the operator, the status and the metadata of a pod can have at most 100000 characters
       reason: Forbidden
+    # The API server stores invalid bytes, but shows each as U+FFFD. So many different keys would count as one.
+    - expression: "!'%s'.format([dyn(object.metadata.?managedFields.orValue([]))]).contains('\\uFFFD')"
+      message: in the namespace of the operator, the managedFields of a pod must be valid UTF-8
+      reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
