@@ -41,6 +41,35 @@ pub(crate) struct WorkloadStatus {
     /// A pod that is not ready, if possible one that says why.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) failing_pod: Option<FailingPod>,
+    /// A replica of the operator that is older than the node selector.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) misplaced_pod: Option<MisplacedPod>,
+}
+
+/// A replica that may run on an untrusted node. This node gets tokens of the operator until the pod is removed, even after it has
+/// stopped.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct MisplacedPod {
+    pub(crate) name: String,
+    pub(crate) node: String,
+}
+
+impl MisplacedPod {
+    /// Finds a pod of the Deployment that is bound to a node, and lacks a label of the current node selector.
+    fn find(pods: &Readable<Vec<Pod>>, deployment: &Deployment) -> Option<Self> {
+        let deployment = deployment.spec.as_ref()?;
+        let labels = deployment.selector.match_labels.as_ref()?;
+        let wanted = deployment.template.spec.as_ref()?.node_selector.as_ref()?;
+        let mut replicas = pods.read()?.iter().filter(|pod| has_labels(pod, labels));
+        replicas.find_map(|pod| {
+            let spec = pod.spec.as_ref()?;
+            let node = spec.node_name.clone()?;
+            let selector = spec.node_selector.as_ref();
+            let has = |(key, value)| selector.and_then(|it| it.get(key)) == Some(value);
+            let name = pod.name_any();
+            (!wanted.iter().all(has)).then_some(Self { name, node })
+        })
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -109,6 +138,7 @@ fn deployment(live: &Deployment, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
         outdated: (status.replicas.unwrap_or_default() - updated).max(0),
         selects_no_node: None,
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
+        misplaced_pod: MisplacedPod::find(pods, live),
     }
 }
 
@@ -127,5 +157,6 @@ fn daemon_set(live: &DaemonSet, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
         .max(0),
         selects_no_node: has_no_node(live).then(|| labels.join(",")),
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
+        misplaced_pod: None,
     }
 }

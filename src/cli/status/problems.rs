@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{
     certificates::CertificateStatus,
+    components::MisplacedPod,
     report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
@@ -312,6 +313,15 @@ impl Problems<'_> {
                 self.add(
                     format!("{name} runs on no node, because no node has the labels {labels}"),
                     "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
+                );
+            }
+            if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
+                self.add(
+                    format!("pod {name} is older than the node selector of the operator, and gives node {node} the token of the operator"),
+                    format!(
+                        "wait for the rollout. If the pod stays, find out if the node is compromised, and delete the pod: {} delete pod {name} --force",
+                        self.kubectl
+                    ),
                 );
             }
             // The old pods stay ready if a new pod cannot start.

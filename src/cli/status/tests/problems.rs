@@ -292,6 +292,30 @@ fn missing_admission_policies() {
 }
 
 #[test]
+fn a_replica_that_stays_after_a_change_of_the_node_selector() {
+    let with_replica = |world: &mut StatusObjects, selector| {
+        let mut deployments = world.deployments.read().unwrap().clone();
+        let spec = deployments[0].spec.as_mut().unwrap();
+        let mut pod = operator_pod();
+        spec.template.spec.get_or_insert_default().node_selector =
+            Some(object(json!({"trusted": "1"})));
+        world.deployments = Readable::Read(deployments);
+        pod["spec"]["nodeName"] = json!("a");
+        pod["spec"]["nodeSelector"] = selector;
+        world.pods = Readable::Read(vec![object(pod)]);
+    };
+    for older in [json!(null), json!({"trusted": "0"})] {
+        one_problem(
+            &["gives node a the token", "delete pod operator-1 --force"],
+            |world| with_replica(world, older),
+        );
+    }
+    // An admission plugin can add labels to the node selector.
+    let current = json!({"trusted": "1", "zone": "a"});
+    assert_eq!(problems(|world| with_replica(world, current)), [""; 0]);
+}
+
+#[test]
 fn mirror_pods() {
     let with_mirror_pod = |world: &mut StatusObjects| {
         let mut mirror = operator_pod();
