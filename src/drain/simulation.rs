@@ -124,7 +124,7 @@ impl World {
     fn claim(&mut self, node: usize, fails: bool) {
         self.asking.insert(node);
         self.queue.remove(&node);
-        if self.budget.claim(&name(node)).is_err() {
+        if self.budget.claim(&name(node), None).is_err() {
             return;
         }
         // The write fails if the operator has not seen the last change of the node. The node counts as draining until the operator

@@ -26,12 +26,7 @@ async fn pool(admin: &User, timeout: &str, action: Option<&str>) -> Result<()> {
 
 /// Creates a pod that a disruption budget protects.
 pub(super) async fn guarded_pod(admin: &User, node: &str) -> Result<()> {
-    admin.create(&pod("guarded", node)).await?;
-    let running = json!({
-        "phase": "Running",
-        "conditions": [{ "type": "Ready", "status": "True" }],
-    });
-    admin.merge_status(POD, "default/guarded", &running).await?;
+    selected_pod(admin, "guarded", node).await?;
     let budget = json!({
         "apiVersion": DISRUPTION_BUDGET.api_version,
         "kind": DISRUPTION_BUDGET.name,
@@ -39,6 +34,19 @@ pub(super) async fn guarded_pod(admin: &User, node: &str) -> Result<()> {
         "spec": { "minAvailable": 1, "selector": { "matchLabels": { "app": "guarded" } } },
     });
     admin.create(&budget).await.map(drop)
+}
+
+/// Creates a running pod that the disruption budget of [`guarded_pod`] selects.
+async fn selected_pod(admin: &User, name: &str, node: &str) -> Result<()> {
+    let mut pod = pod(name, node);
+    pod["metadata"]["labels"]["app"] = "guarded".into();
+    admin.create(&pod).await?;
+    let running = json!({
+        "phase": "Running",
+        "conditions": [{ "type": "Ready", "status": "True" }],
+    });
+    let name = format!("default/{name}");
+    admin.merge_status(POD, &name, &running).await.map(drop)
 }
 
 #[tokio::test]
@@ -114,6 +122,26 @@ async fn a_drain_that_is_given_up_lets_another_node_drain() -> Result<()> {
     ask(admin, "one", IDLE).await?;
     becomes(admin, "one", IDLE, false).await?;
     scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn blocked_nodes_that_take_turns_let_a_later_node_drain() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    for node in ["a", "b", "c", "free"] {
+        join(admin, node, &json!({})).await?;
+    }
+    guarded_pod(admin, "a").await?;
+    for node in ["b", "c"] {
+        selected_pod(admin, node, node).await?;
+    }
+    pool(admin, "3s", Some("give-up")).await?;
+    for node in ["a", "b", "c"] {
+        ask(admin, node, DRAIN).await?;
+    }
+    has_event(admin, "a", "Warning", "DrainGivenUp", "guarded").await?;
+    ask(admin, "free", DRAIN).await?;
+    becomes(admin, "free", COMPLETE, true).await
 }
 
 #[tokio::test]

@@ -252,7 +252,8 @@ impl DrainController {
             return Ok(ReconcileOutcome::RequeueAfter(OUTDATED_CHECK));
         }
         self.caches.held.lock().remove(name);
-        if let Err(denial) = self.caches.budget(|budget| budget.claim(name)) {
+        let given_up = state.drain_given_up();
+        if let Err(denial) = self.caches.budget(|budget| budget.claim(name, given_up)) {
             let reason = if denial.is_lasting() {
                 self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
                 Reason::DrainBlocked

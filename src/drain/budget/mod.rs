@@ -9,6 +9,8 @@ use std::{
     sync::Arc,
 };
 
+use jiff::Timestamp;
+
 use crate::{
     cluster::{
         LabelList,
@@ -91,8 +93,8 @@ pub struct DrainBudget {
     /// Sorted by name.
     pools: Vec<Pool>,
     nodes: BTreeMap<SharedName, DrainNode>,
-    /// The nodes that asked for a drain and were denied.
-    waiting: BTreeSet<SharedName>,
+    /// The nodes that asked for a drain and were denied, each with the time at which its last drain was given up.
+    waiting: BTreeMap<SharedName, Option<Timestamp>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -123,7 +125,7 @@ impl DrainBudget {
             node.groups = groups_of(&pools, node.labels.as_ref());
         }
         self.pools = pools;
-        self.waiting.iter().cloned().collect()
+        self.waiting.keys().cloned().collect()
     }
 
     /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
@@ -150,7 +152,10 @@ impl DrainBudget {
 
     /// Claims a share of the budget for a node. On success, the node counts as draining until its node state shows the end of the
     /// drain, or until [`Self::release_slot`]. Otherwise, the node waits.
-    pub fn claim(&mut self, name: &str) -> Result<(), DrainDenial> {
+    ///
+    /// A node whose drain was `given_up` waits behind the nodes that have not had an attempt since then. Otherwise, two blocked
+    /// nodes could take turns forever.
+    pub fn claim(&mut self, name: &str, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
         let known = self.nodes.get_key_value(name);
         let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
             return Err(DrainDenial::NoNode);
@@ -158,12 +163,12 @@ impl DrainBudget {
         if node.is_draining || node.is_granted {
             return Ok(());
         }
-        let (name, decision) = (Arc::clone(name), self.decide(&node.groups));
+        let (name, decision) = (Arc::clone(name), self.decide(&node.groups, given_up));
         if decision.is_ok() {
             self.waiting.remove(&name);
             self.change(&name, |node| node.is_granted = true);
         } else {
-            self.waiting.insert(name);
+            self.waiting.insert(name, given_up);
         }
         decision
     }
@@ -171,7 +176,7 @@ impl DrainBudget {
     /// Records that the node does not need to drain now. Returns the nodes to reconcile.
     pub fn release_slot(&mut self, name: &str) -> Vec<SharedName> {
         let is_granted = self.nodes.get(name).is_some_and(|node| node.is_granted);
-        if !self.waiting.remove(name) && !is_granted {
+        if self.waiting.remove(name).is_none() && !is_granted {
             return Vec::new();
         }
         self.change(name, |node| node.is_granted = false);
@@ -197,7 +202,7 @@ impl DrainBudget {
             let node = self.nodes.get(*name);
             node.is_some_and(|node| node.groups.len() == 1 && groups.contains(&*node.groups))
         };
-        self.waiting.iter().filter(waits).cloned().collect()
+        self.waiting.keys().filter(waits).cloned().collect()
     }
 
     fn change(&mut self, name: &str, change: impl FnOnce(&mut DrainNode)) {
@@ -232,18 +237,22 @@ impl DrainBudget {
     }
 
     /// Decides whether one more node of these groups may drain.
-    fn decide(&self, groups: &[usize]) -> Result<(), DrainDenial> {
+    fn decide(&self, groups: &[usize], given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
         let [index] = groups else {
             let pools = groups.iter().filter_map(|index| self.pools.get(*index));
             let names = pools.map(|pool| Arc::clone(pool.name())).collect();
             return Err(DrainDenial::SeveralPools(names));
         };
+        let is_ahead = |(name, other): &(&SharedName, &Option<Timestamp>)| {
+            **other < given_up && self.nodes.get(*name).is_some_and(|it| it.groups == groups)
+        };
+        let ahead = self.waiting.iter().filter(is_ahead).count();
         let groups = self.groups();
         let Some(group) = groups.get(*index) else {
             return Err(DrainDenial::NoNode);
         };
         let limit = self.limit(*index, group)?;
-        if group.draining.len() < limit {
+        if group.draining.len() + ahead < limit {
             return Ok(());
         }
         let draining = group.draining.iter().take(LISTED_NAMES);
@@ -254,7 +263,7 @@ impl DrainBudget {
         })
     }
 
-    /// Returns the waiting nodes that may drain now, in the order of their names.
+    /// Returns the waiting nodes that may drain now. Nodes whose drain was given up come last, and the others are in the order of their names.
     fn next_nodes(&self) -> Vec<SharedName> {
         if self.waiting.is_empty() {
             return Vec::new();
@@ -273,7 +282,10 @@ impl DrainBudget {
             *free = free.checked_sub(1)?;
             Some(())
         };
-        let next = self.waiting.iter().filter(|name| may_drain(name).is_some());
+        let mut waiting: Vec<_> = self.waiting.iter().collect();
+        waiting.sort_by_key(|(_, given_up)| **given_up);
+        let names = waiting.into_iter().map(|(name, _)| name);
+        let next = names.filter(|name| may_drain(name).is_some());
         next.cloned().collect()
     }
 }

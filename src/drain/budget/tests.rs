@@ -38,7 +38,7 @@ fn budget(all: &[(&str, Value)], count: usize) -> DrainBudget {
 /// Returns how many of the nodes of a role may drain if all of them ask.
 fn granted(budget: &mut DrainBudget, role: &str, count: usize) -> usize {
     (0..count)
-        .filter(|index| budget.claim(&format!("{role}-{index}")).is_ok())
+        .filter(|index| budget.claim(&format!("{role}-{index}"), None).is_ok())
         .count()
 }
 
@@ -140,7 +140,7 @@ fn a_denial_names_the_pool_and_the_limit() {
     ] {
         let mut budget = budget(&all, 2);
         budget.set_draining("bm-1", true);
-        let denial = budget.claim("bm-0").unwrap_err();
+        let denial = budget.claim("bm-0", None).unwrap_err();
         assert!(denial.to_string().contains(says), "{denial}");
         assert_eq!(denial.is_lasting(), lasting, "{denial}");
     }
@@ -165,13 +165,13 @@ fn the_end_of_a_drain_triggers_a_reconcile_of_the_next_node() {
     assert_eq!(budget.set_draining("bm-0", true), Vec::<SharedName>::new());
     let enqueued = budget.set_draining("bm-0", false);
     assert_eq!(enqueued, [SharedName::from("bm-2")]);
-    assert_eq!(budget.claim("bm-2"), Ok(()));
+    assert_eq!(budget.claim("bm-2", None), Ok(()));
     assert_eq!(
         budget.release_slot("bm-1"),
         [SharedName::from("bm-3")],
         "the write failed"
     );
-    budget.claim("bm-3").unwrap();
+    budget.claim("bm-3", None).unwrap();
     assert_eq!(
         budget.set_node("bm-2", None),
         [SharedName::from("bm-4")],
@@ -191,7 +191,7 @@ fn a_node_that_cannot_drain_is_not_reconciled_after_the_end_of_a_drain() {
     let both = serde_json::from_value(json!({"role": "bm", "both": ""})).unwrap();
     budget.set_node("a-first", Some(&both));
     assert!(matches!(
-        budget.claim("a-first"),
+        budget.claim("a-first", None),
         Err(DrainDenial::SeveralPools(_))
     ));
     assert_eq!(granted(&mut budget, "bm", 2), 1);
@@ -223,11 +223,32 @@ fn a_draining_node_counts_for_its_current_pool() {
     let mut budget = budget(&[("p", of("bm", json!(1)))], 2);
     budget.set_draining("vm-0", true);
     budget.set_draining("unknown", true);
-    assert!(budget.claim("bm-0").is_ok());
+    assert!(budget.claim("bm-0", None).is_ok());
     budget.release_slot("bm-0");
     budget.set_node("vm-0", Some(&role("bm")));
-    assert!(budget.claim("bm-0").is_err());
-    assert_eq!(budget.claim("unknown"), Err(DrainDenial::NoNode));
+    assert!(budget.claim("bm-0", None).is_err());
+    assert_eq!(budget.claim("unknown", None), Err(DrainDenial::NoNode));
     budget.set_node("unknown", Some(&role("vm")));
-    assert!(budget.claim("vm-1").is_err());
+    assert!(budget.claim("vm-1", None).is_err());
+}
+
+#[test]
+fn a_node_that_was_given_up_waits_behind_the_other_nodes_of_its_pool() {
+    let mut budget = budget(&[("p", of("bm", json!(1)))], 4);
+    let at = |second| Timestamp::from_second(second).ok();
+    budget.set_draining("bm-3", true);
+    budget.set_draining("vm-0", true);
+    let waiting = [("bm-2", None), ("bm-1", at(1)), ("bm-0", at(2))];
+    for (name, given_up) in waiting.into_iter().chain([("vm-1", None)]) {
+        budget.claim(name, given_up).unwrap_err();
+    }
+    let mut next = budget.set_draining("bm-3", false);
+    for (position, (name, given_up)) in waiting.into_iter().enumerate() {
+        assert_eq!(next, [SharedName::from(name)]);
+        for (later, given_up) in &waiting[position + 1..] {
+            budget.claim(later, *given_up).unwrap_err();
+        }
+        assert_eq!(budget.claim(name, given_up), Ok(()));
+        next = budget.release_slot(name);
+    }
 }
