@@ -1159,6 +1159,43 @@ spec:
       reason: Forbidden
 
 ---
+# Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
+# The config daemon copies the ids of the supported NICs into udev rules of its node, without a check. Other text could run as root there.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: supported-nics.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: sriov-network-operator
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [configmaps]
+        resourceNames: [supported-nic-ids]
+        scope: "*"
+  variables:
+    # An entry that is older than this policy does not block other changes.
+    - name: invalidKeys
+      expression: >-
+        object.?data.orValue({}).filter(key,
+        !object.data[key].matches('^[0-9a-fA-F]{4} [0-9a-fA-F]{4} [0-9a-fA-F]{4}$') &&
+        (oldObject == null || oldObject.?data[?key] != optional.of(object.data[key])))
+  validations:
+    - expression: size(variables.invalidKeys) == 0
+      messageExpression: >-
+        'data[' + variables.invalidKeys[0] + ']: must be the PCI ids of the vendor, the PF and the VF, such as "8086 158b 154c"'
+      reason: Invalid
+
+---
 # Source: sriov-operator/templates/networks/admissionpolicy.yaml
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
 # with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
@@ -1562,6 +1599,20 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   policyName: config-daemon.sriovnetwork.openshift.io
+  validationActions: [Deny]
+
+---
+# Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: supported-nics.sriovnetwork.openshift.io
+  labels:
+    app.kubernetes.io/name: sriov-operator
+    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  policyName: supported-nics.sriovnetwork.openshift.io
   validationActions: [Deny]
 
 ---

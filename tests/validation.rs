@@ -175,7 +175,7 @@ async fn invalid_stored_objects_are_ignored() -> Result<()> {
     let mut without_status = world::custom(NODE_STATE, "worker-9", &json!({}));
     without_status["spec"] = json!({});
     admin.create(&without_status).await?;
-    let line = json!({ "data": { "two_fields": "8086 1572" } });
+    let line = json!({ "data": { "upper_case": "8086 1572 154C" } });
     admin.merge(CONFIG_MAP, "supported-nic-ids", &line).await?;
 
     scene.operator.start()?;
@@ -199,7 +199,7 @@ async fn invalid_stored_objects_are_ignored() -> Result<()> {
     let log = scene.operator.log(usize::MAX);
     for (store, name) in [
         ("sriovnetworknodepolicies", "broken"),
-        ("configmaps/supported-nic-ids", "two_fields"),
+        ("configmaps/supported-nic-ids", "upper_case"),
     ] {
         let metric = format!("sriov_operator_store_ignored_total{{store=\"{store}\"}} 1\n");
         ensure!(metrics.contains(&metric), "no {metric} in {metrics}");

@@ -54,6 +54,7 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ValidatingAdmissionPolicy pod-status.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy service-addresses.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy service-ports.sriovnetwork.openshift.io",
+                "ValidatingAdmissionPolicy supported-nics.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicy webhooks.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding bindings.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding config-daemon.sriovnetwork.openshift.io",
@@ -63,6 +64,7 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ValidatingAdmissionPolicyBinding pod-status.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding service-addresses.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding service-ports.sriovnetwork.openshift.io",
+                "ValidatingAdmissionPolicyBinding supported-nics.sriovnetwork.openshift.io",
                 "ValidatingAdmissionPolicyBinding webhooks.sriovnetwork.openshift.io",
             ]
     );

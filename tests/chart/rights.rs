@@ -14,7 +14,7 @@ use super::helm::{Objects, RELEASE, render};
 use super::{ensure_denied, grant};
 use crate::support::account::Account;
 use crate::support::cluster::{Cluster, client};
-use crate::support::kinds::{MUTATING, NODE, NODE_STATE, POD, text};
+use crate::support::kinds::{CONFIG_MAP, MUTATING, NODE, NODE_STATE, POD, text};
 use crate::support::manifests::{self, read_yaml, root};
 use crate::support::operator::pod_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
@@ -695,4 +695,39 @@ async fn a_node_cannot_make_a_pod_of_the_operator_large_or_keep_it() -> Result<(
     // The large spec and the large annotation of the creator do not count.
     let usual = json!({ "status": { "phase": "Failed", "message": "x".repeat(20_000) } });
     write(NAMESPACE, &usual).await.map(drop)
+}
+
+/// The config daemon copies the entries into udev rules of its node.
+#[tokio::test]
+async fn the_supported_nics_contain_only_pci_ids() -> Result<()> {
+    const NAME: &str = "supported-nic-ids";
+    let cluster = Cluster::boot().await?;
+    let admin = cluster.admin();
+    manifests::install(admin).await?;
+    let config_map = |name: &str, entry: &str| {
+        json!({
+            "apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": { "name": name, "namespace": NAMESPACE }, "data": { "new": entry },
+        })
+    };
+    let denial = "data[new]: must be the PCI ids";
+    eventually(PATIENCE, "the denial", async || {
+        let answer = admin.ask_create(&config_map(NAME, "x")).await?;
+        ensure_denied(answer.object(), denial)
+    })
+    .await?;
+    admin.create(&config_map("other", "x")).await?;
+    admin.create(&config_map(NAME, "8086 158b 154c")).await?;
+    for entry in [
+        "8086 ffff x\"\nPROGRAM==\"/bin/true\"\n#",
+        "8086 158b 154c\n",
+        "x\n8086 158b 154c",
+        "8086 158b",
+        "",
+    ] {
+        let patch = json!({ "data": { "new": entry } });
+        ensure_denied(admin.merge(CONFIG_MAP, NAME, &patch).await, denial)?;
+    }
+    let empty = json!({ "data": null });
+    admin.merge(CONFIG_MAP, NAME, &empty).await.map(drop)
 }

@@ -9,7 +9,7 @@ use crate::{
 
 const GROUP_PATH: &str = "/apis/admissionregistration.k8s.io/v1";
 /// The policies of the chart. Each has a binding with the same name.
-const NAMES: [&str; 9] = [
+const NAMES: [&str; 10] = [
     "bindings.sriovnetwork.openshift.io",
     "config-daemon.sriovnetwork.openshift.io",
     "mirror-pods.sriovnetwork.openshift.io",
@@ -18,6 +18,7 @@ const NAMES: [&str; 9] = [
     "pod-status.sriovnetwork.openshift.io",
     "service-addresses.sriovnetwork.openshift.io",
     "service-ports.sriovnetwork.openshift.io",
+    "supported-nics.sriovnetwork.openshift.io",
     "webhooks.sriovnetwork.openshift.io",
 ];
 

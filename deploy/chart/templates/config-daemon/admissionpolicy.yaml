@@ -79,3 +79,46 @@ metadata:
 spec:
   policyName: config-daemon.sriovnetwork.openshift.io
   validationActions: [Deny]
+---
+# The config daemon copies the ids of the supported NICs into udev rules of its node, without a check. Other text could run as root there.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: supported-nics.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ .Release.Namespace }}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [configmaps]
+        resourceNames: [supported-nic-ids]
+        scope: "*"
+  variables:
+    # An entry that is older than this policy does not block other changes.
+    - name: invalidKeys
+      expression: >-
+        object.?data.orValue({}).filter(key,
+        !object.data[key].matches('^[0-9a-fA-F]{4} [0-9a-fA-F]{4} [0-9a-fA-F]{4}$') &&
+        (oldObject == null || oldObject.?data[?key] != optional.of(object.data[key])))
+  validations:
+    - expression: size(variables.invalidKeys) == 0
+      messageExpression: >-
+        'data[' + variables.invalidKeys[0] + ']: must be the PCI ids of the vendor, the PF and the VF, such as "8086 158b 154c"'
+      reason: Invalid
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: supported-nics.sriovnetwork.openshift.io
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+spec:
+  policyName: supported-nics.sriovnetwork.openshift.io
+  validationActions: [Deny]
