@@ -10,7 +10,7 @@ use k8s_openapi::{
 use kube::ResourceExt;
 use serde::Serialize;
 
-use super::gather::StatusObjects;
+use super::{gather::StatusObjects, replicas::MisplacedPod};
 use crate::{
     cli::{check::operator_settings::is_operator, readable::Readable},
     k8s::pod::{has_labels, is_ready, why_not_running},
@@ -41,35 +41,9 @@ pub(crate) struct WorkloadStatus {
     /// A pod that is not ready, if possible one that says why.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) failing_pod: Option<FailingPod>,
-    /// A replica of the operator that is older than the node selector.
+    /// A replica of the operator on a node outside of its node selector.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) misplaced_pod: Option<MisplacedPod>,
-}
-
-/// A replica that may run on an untrusted node. This node gets tokens of the operator until the pod is removed, even after it has
-/// stopped.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct MisplacedPod {
-    pub(crate) name: String,
-    pub(crate) node: String,
-}
-
-impl MisplacedPod {
-    /// Finds a pod of the Deployment that is bound to a node, and lacks a label of the current node selector.
-    fn find(pods: &Readable<Vec<Pod>>, deployment: &Deployment) -> Option<Self> {
-        let deployment = deployment.spec.as_ref()?;
-        let labels = deployment.selector.match_labels.as_ref()?;
-        let wanted = deployment.template.spec.as_ref()?.node_selector.as_ref()?;
-        let mut replicas = pods.read()?.iter().filter(|pod| has_labels(pod, labels));
-        replicas.find_map(|pod| {
-            let spec = pod.spec.as_ref()?;
-            let node = spec.node_name.clone()?;
-            let selector = spec.node_selector.as_ref();
-            let has = |(key, value)| selector.and_then(|it| it.get(key)) == Some(value);
-            let name = pod.name_any();
-            (!wanted.iter().all(has)).then_some(Self { name, node })
-        })
-    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -109,7 +83,7 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<ComponentStatus> {
         enabled: Some(true),
         workload: deployments.map(|all| {
             let live = all.iter().find(|it| is_operator(it));
-            live.map(|live| deployment(live, &gathered.pods))
+            live.map(|live| deployment(live, gathered))
         }),
     };
     let components = Component::ALL.into_iter().map(|component| {
@@ -127,7 +101,8 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<ComponentStatus> {
     std::iter::once(operator).chain(components).collect()
 }
 
-fn deployment(live: &Deployment, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
+fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
+    let pods = &gathered.pods;
     let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
     let status = live.status.clone().unwrap_or_default();
     let updated = status.updated_replicas.unwrap_or_default();
@@ -138,7 +113,7 @@ fn deployment(live: &Deployment, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
         outdated: (status.replicas.unwrap_or_default() - updated).max(0),
         selects_no_node: None,
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
-        misplaced_pod: MisplacedPod::find(pods, live),
+        misplaced_pod: MisplacedPod::find(pods, live, &gathered.replica_nodes),
     }
 }
 

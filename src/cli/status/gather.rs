@@ -16,6 +16,7 @@ use serde_json::Value;
 use super::{
     admission_policies,
     networks::{ListedNad, ListedNetwork},
+    replicas::{self, NodeLabels},
 };
 use crate::{
     api::{
@@ -71,6 +72,8 @@ pub(crate) struct StatusObjects {
     pub(crate) machine_configs: Readable<Vec<PartialObjectMeta>>,
     /// The logs of the config daemons that have failed or make no progress, by node.
     pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
+    /// The nodes that have a replica of the operator.
+    pub(crate) replica_nodes: NodeLabels,
     /// The nodes whose changes wait.
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
 }
@@ -137,6 +140,7 @@ pub(crate) async fn gather(
     StatusObjects {
         now,
         daemon_logs: read_logs(cluster, now, &node_states, &pods).await,
+        replica_nodes: replicas::read_nodes(client, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
         secret_names: secret_names.clone(),
         config,
@@ -230,5 +234,27 @@ mod tests {
         let kept = format!("{:?}", read(&api).await);
         assert_eq!(kept.matches("large\"").count(), 2, "{kept}");
         assert!(kept.len() < 10_000, "{} bytes", kept.len());
+    }
+
+    #[tokio::test]
+    async fn only_the_nodes_of_replicas_are_read() {
+        let (api, labels) = (
+            FakeApi::default(),
+            json!({"app.kubernetes.io/name": "sriov-operator"}),
+        );
+        let metadata = json!({"name": "op", "namespace": "sriov", "labels": labels});
+        let spec = json!({"selector": {"matchLabels": labels}, "template": {"metadata": metadata}});
+        api.put(
+            "/apis/apps/v1/namespaces/sriov/deployments",
+            json!({"metadata": metadata, "spec": spec}),
+        );
+        let pod = json!({"metadata": metadata, "spec": {"nodeName": "a", "containers": []}});
+        api.put("/api/v1/namespaces/sriov/pods", pod);
+        for name in ["a", "b"] {
+            let metadata = json!({"name": name, "labels": {"zone": name}, "deletionTimestamp": "9999-12-31T23:59:59Z"});
+            api.put("/api/v1/nodes", json!({"metadata": metadata}));
+        }
+        let nodes = read(&api).await.replica_nodes;
+        assert_eq!(json!(nodes), json!({"a": {"zone": "a"}}));
     }
 }

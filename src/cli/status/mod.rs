@@ -15,6 +15,7 @@ mod machine_pools;
 mod networks;
 mod nodes;
 mod problems;
+mod replicas;
 mod report;
 mod screen;
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{
     certificates::CertificateStatus,
-    components::MisplacedPod,
+    replicas::MisplacedPod,
     report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
@@ -317,9 +317,9 @@ impl Problems<'_> {
             }
             if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
                 self.add(
-                    format!("pod {name} is older than the node selector of the operator, and gives node {node} the token of the operator"),
+                    format!("pod {name} gives node {node} the token of the operator, but the node selector of the operator does not select this node"),
                     format!(
-                        "wait for the rollout. If the pod stays, find out if the node is compromised, and delete the pod: {} delete pod {name} --force",
+                        "unless a rollout replaces the pod now, delete it: {} delete pod {name} --force",
                         self.kubectl
                     ),
                 );

@@ -88,6 +88,7 @@ fn world() -> StatusObjects {
     };
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     StatusObjects {
+        replica_nodes: BTreeMap::new(),
         held_nodes: Readable::Read(Vec::new()),
         missing_admission_policies: Readable::Read(Vec::new()),
         now: now(),

@@ -292,7 +292,7 @@ fn missing_admission_policies() {
 }
 
 #[test]
-fn a_replica_that_stays_after_a_change_of_the_node_selector() {
+fn a_replica_on_a_node_that_is_not_selected() {
     let with_replica = |world: &mut StatusObjects, selector| {
         let mut deployments = world.deployments.read().unwrap().clone();
         let spec = deployments[0].spec.as_mut().unwrap();
@@ -312,7 +312,19 @@ fn a_replica_that_stays_after_a_change_of_the_node_selector() {
     }
     // An admission plugin can add labels to the node selector.
     let current = json!({"trusted": "1", "zone": "a"});
-    assert_eq!(problems(|world| with_replica(world, current)), [""; 0]);
+    assert_eq!(
+        problems(|world| with_replica(world, current.clone())),
+        [""; 0]
+    );
+    one_problem(&["gives node a the token"], |world| {
+        with_replica(world, current);
+        world.replica_nodes = object(json!({"a": {"zone": "a"}}));
+    });
+    let on_a_selected_node = problems(|world| {
+        with_replica(world, json!(null));
+        world.replica_nodes = object(json!({"a": {"trusted": "1"}}));
+    });
+    assert_eq!(on_a_selected_node, [""; 0]);
 }
 
 #[test]
