@@ -118,6 +118,15 @@ async fn a_network_gives_no_more_rights_than_its_nad() -> Result<()> {
         is_provisioned(admin, kind, &format!("team/{allowed}")).await?;
     }
 
+    // The right in the target namespace does not allow a network in a third namespace.
+    grant_networks(&scene.cluster, "other").await?;
+    let mut third = resident(NETWORK, "net", "other");
+    third["spec"]["networkNamespace"] = "team".into();
+    eventually(PATIENCE, "the right to be known", async || {
+        is_denied(&tenant.ask_create(&third).await?, "create", "other")
+    })
+    .await?;
+
     // For a network in the operator's namespace, the target namespace counts.
     grant_networks(&scene.cluster, NAMESPACE).await?;
     eventually(PATIENCE, "the right to be known", async || {

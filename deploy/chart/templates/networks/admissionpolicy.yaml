@@ -70,6 +70,16 @@ spec:
         'to create or change this network, you need the right to create network-attachment-definitions.k8s.cni.cncf.io in namespace '
         + variables.targetNamespace
       reason: Forbidden
+    # Outside the operator's namespace, a network with networkNamespace is invalid. It becomes a network for its own namespace if an
+    # administrator removes the field.
+    - expression: >-
+        !variables.nadChanged || request.namespace in ['{{ .Release.Namespace }}', variables.targetNamespace] ||
+        authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
+        .namespace(request.namespace).check('create').allowed()
+      messageExpression: >-
+        'to create or change this network, you need the right to create network-attachment-definitions.k8s.cni.cncf.io in namespace '
+        + request.namespace
+      reason: Forbidden
     # Only networks of the operator's namespace reach into other namespaces.
     - expression: >-
         request.namespace != '{{ .Release.Namespace }}' || variables.lastNamespace == '' || !variables.lastNamespaceChanged ||
