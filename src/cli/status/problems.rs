@@ -173,7 +173,7 @@ impl Problems<'_> {
         if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
             self.add(
                 format!("the condition Degraded is True: {}", degraded.message),
-                "fix the problem in the message. The operator continues to work",
+                "fix the problem in the message. The other parts of the operator continue to work",
             );
         }
     }
