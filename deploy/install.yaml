@@ -1278,7 +1278,7 @@ spec:
     # Outside the operator's namespace, a network with networkNamespace is invalid. It becomes a network for its own namespace if an
     # administrator removes the field.
     - expression: >-
-        !variables.nadChanged || request.namespace in ['sriov-network-operator', variables.targetNamespace] ||
+        !variables.nadChanged || request.namespace == 'sriov-network-operator' || request.namespace == variables.targetNamespace ||
         authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
         .namespace(request.namespace).check('create').allowed()
       messageExpression: >-

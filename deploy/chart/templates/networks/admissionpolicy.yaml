@@ -73,7 +73,7 @@ spec:
     # Outside the operator's namespace, a network with networkNamespace is invalid. It becomes a network for its own namespace if an
     # administrator removes the field.
     - expression: >-
-        !variables.nadChanged || request.namespace in ['{{ .Release.Namespace }}', variables.targetNamespace] ||
+        !variables.nadChanged || request.namespace == '{{ .Release.Namespace }}' || request.namespace == variables.targetNamespace ||
         authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
         .namespace(request.namespace).check('create').allowed()
       messageExpression: >-
