@@ -338,3 +338,21 @@ async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
     }
     Ok(())
 }
+
+/// The API server drops such a time, and keeps the object.
+#[tokio::test]
+async fn an_invalid_deletion_time_does_not_skip_the_validation_of_an_update() -> Result<()> {
+    let scene = Scene::registered().await?;
+    let admin = scene.admin();
+    let mut network = world::custom(NETWORK, "net", &json!({ "resourceName": "a" }));
+    admin.create(&network).await?;
+    network["spec"]["ipam"] = "{".into();
+    let path = format!("{}/net?fieldManager=a&force=true", NETWORK.collection(None));
+    for time in ["0001-01-01T00:00:00Z", "never"] {
+        network["metadata"]["deletionTimestamp"] = time.into();
+        let content_type = "application/apply-patch+yaml";
+        let answer = admin.call(Method::PATCH, &path, content_type, Some(&network));
+        is_denied(&answer.await?, "spec.ipam")?;
+    }
+    Ok(())
+}

@@ -110,6 +110,7 @@ pub struct CustomResource<'a> {
     kind: ResourceKind,
     request: &'a AdmissionRequest<'a>,
     metadata: ResourceMetadata,
+    is_being_deleted: bool,
     spec: Value,
     old_spec: Option<Value>,
 }
@@ -122,6 +123,12 @@ struct ResourceMetadata {
     annotations: Value,
 }
 
+impl ResourceMetadata {
+    fn of(object: &ReviewObject<'_>) -> Result<Self, serde_json::Error> {
+        object.metadata.map_or_else(|| Ok(Self::default()), decode)
+    }
+}
+
 impl<'a> CustomResource<'a> {
     /// Decodes the custom resource of a request. Returns `None` for other objects and for deletions.
     pub fn new(request: &'a AdmissionRequest<'a>) -> Option<Result<Self, Denial>> {
@@ -132,11 +139,17 @@ impl<'a> CustomResource<'a> {
         let kind = ResourceKind::parse(&request.kind)?;
         let read = || {
             let object = request.object.unwrap_or_default();
-            let metadata = object.metadata.map(decode).transpose()?;
+            let metadata = ResourceMetadata::of(&object)?;
+            // An update can contain an invalid time that the API server drops later, so the stored object must have one too.
+            let is_being_deleted = metadata.deletion_timestamp.is_some() && {
+                let stored = ResourceMetadata::of(&request.old_object.unwrap_or_default())?;
+                stored.deletion_timestamp.is_some()
+            };
             Ok(Self {
                 kind,
                 request,
-                metadata: metadata.unwrap_or_default(),
+                metadata,
+                is_being_deleted,
                 spec: spec(&object)?,
                 old_spec: request.old_object.as_ref().map(spec).transpose()?,
             })
@@ -166,7 +179,7 @@ impl<'a> CustomResource<'a> {
             kind: self.kind,
             name: self.metadata.name.as_deref().unwrap_or(&self.request.name),
             namespace: &self.request.namespace,
-            is_being_deleted: self.metadata.deletion_timestamp.is_some(),
+            is_being_deleted: self.is_being_deleted,
             spec: &self.spec,
             old_spec: self.old_spec.as_ref(),
             annotations: &self.metadata.annotations,

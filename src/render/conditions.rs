@@ -20,9 +20,10 @@ pub(super) fn custom_resources() -> Vec<MatchCondition> {
     vec![
         MatchCondition {
             name: "not-under-deletion",
-            // A server-side apply can create an object with a deletion time, which the webhook denies.
+            // A server-side apply can create an object with a deletion time, which the webhook denies. In an update, it can
+            // send an invalid time that the API server drops later. So only the stored object counts.
             expression: "request.operation == 'CREATE' || \
-                         (request.operation != 'DELETE' && !has(object.metadata.deletionTimestamp))"
+                         (request.operation != 'DELETE' && !has(oldObject.metadata.deletionTimestamp))"
                 .to_owned(),
         },
         MatchCondition {

@@ -259,7 +259,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -310,7 +310,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||

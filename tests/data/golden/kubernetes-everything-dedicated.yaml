@@ -274,7 +274,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -325,7 +325,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||

@@ -51,7 +51,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -103,7 +103,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||

@@ -36,7 +36,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
@@ -82,7 +82,7 @@ webhooks:
   matchConditions:
   - expression: >-
       request.operation == 'CREATE' || (request.operation != 'DELETE' &&
-      !has(object.metadata.deletionTimestamp))
+      !has(oldObject.metadata.deletionTimestamp))
     name: not-under-deletion
   - expression: >-
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
