@@ -11,7 +11,13 @@ use crate::{
     },
     cli::config_daemon::progress::reported_error,
     drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE},
+    text::shorten,
 };
+
+/// The longest state that is shown. A compromised node can write a megabyte.
+const MAX_STATE: usize = 64;
+/// The longest error that is shown.
+const MAX_ERROR: usize = 4096;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -82,7 +88,9 @@ impl NodesStatus {
         for (state, node) in reported.iter().zip(reported.iter().map(node)) {
             *nodes.by_sync_status.entry(node.sync_status).or_default() += 1;
             if let Some(error) = reported_error(state) {
-                nodes.errors.insert(node.name, error.to_owned());
+                nodes
+                    .errors
+                    .insert(node.name, shorten(error, MAX_ERROR).into_owned());
             }
         }
         nodes
@@ -94,12 +102,11 @@ fn node(state: &SriovNetworkNodeState) -> NodeStatus {
     let found = status
         .and_then(|status| status.interfaces.as_deref())
         .unwrap_or_default();
-    let synced = status.and_then(|status| status.sync_status.clone());
+    let synced = status.and_then(|status| status.sync_status.as_deref());
+    let synced = synced.filter(|text| !text.is_empty());
     NodeStatus {
         name: state.metadata.name.clone().unwrap_or_default(),
-        sync_status: synced
-            .filter(|text| !text.is_empty())
-            .unwrap_or_else(|| "Unknown".to_owned()),
+        sync_status: shorten(synced.unwrap_or("Unknown"), MAX_STATE).into_owned(),
         interfaces: state
             .spec
             .interfaces
@@ -134,7 +141,7 @@ fn drain(state: &SriovNetworkNodeState) -> Option<DrainStatus> {
     let or_idle = |key| annotation(key).unwrap_or_else(|| IDLE.to_owned());
     let (asked, current) = (or_idle(DESIRED_STATE), or_idle(CURRENT_STATE));
     (asked != IDLE || current != IDLE).then(|| DrainStatus {
-        asked,
+        asked: shorten(&asked, MAX_STATE).into_owned(),
         current,
         since: annotation(DRAIN_STARTED).filter(|time| !time.is_empty()),
         external: annotation(EXTERNAL_DRAINER).as_deref() == Some("true"),

@@ -58,6 +58,17 @@ fn nodes_have_wanted_and_reported_vfs_and_drains() {
 }
 
 #[test]
+fn long_states_of_a_node_are_shortened() {
+    let (mut world, long) = (world(), "x".repeat(100_000));
+    world.node_states = Readable::Read(vec![object(json!({
+        "metadata": {"name": "a", "annotations": {"sriovnetwork.openshift.io/desired-state": long}},
+        "status": {"syncStatus": long, "lastSyncError": long},
+    }))]);
+    let shown = StatusReport::new(&world).screen(false).unwrap();
+    assert!(shown.len() < 10_000, "{} bytes", shown.len());
+}
+
+#[test]
 fn networks_have_their_nads_and_problems() {
     let mut world = world();
     let ready = json!([{"type": "Ready", "status": "True", "message": "fine"}]);
