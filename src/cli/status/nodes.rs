@@ -11,7 +11,7 @@ use crate::{
     },
     cli::config_daemon::progress::reported_error,
     drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE},
-    text::shorten,
+    text::{non_empty, shorten},
 };
 
 /// The longest state that is shown. A compromised node can write a megabyte.
@@ -84,15 +84,18 @@ impl NodesStatus {
             states: reported.iter().map(node).collect(),
             ..Self::default()
         };
-        nodes.states.sort_by(|a, b| a.name.cmp(&b.name));
-        for (state, node) in reported.iter().zip(reported.iter().map(node)) {
-            *nodes.by_sync_status.entry(node.sync_status).or_default() += 1;
+        for (state, node) in reported.iter().zip(&nodes.states) {
+            *nodes
+                .by_sync_status
+                .entry(node.sync_status.clone())
+                .or_default() += 1;
             if let Some(error) = reported_error(state) {
                 nodes
                     .errors
-                    .insert(node.name, shorten(error, MAX_ERROR).into_owned());
+                    .insert(node.name.clone(), shorten(error, MAX_ERROR).into_owned());
             }
         }
+        nodes.states.sort_by(|a, b| a.name.cmp(&b.name));
         nodes
     }
 }
@@ -102,8 +105,7 @@ fn node(state: &SriovNetworkNodeState) -> NodeStatus {
     let found = status
         .and_then(|status| status.interfaces.as_deref())
         .unwrap_or_default();
-    let synced = status.and_then(|status| status.sync_status.as_deref());
-    let synced = synced.filter(|text| !text.is_empty());
+    let synced = status.and_then(|status| non_empty(status.sync_status.as_ref()));
     NodeStatus {
         name: state.metadata.name.clone().unwrap_or_default(),
         sync_status: shorten(synced.unwrap_or("Unknown"), MAX_STATE).into_owned(),
