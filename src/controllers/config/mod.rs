@@ -108,7 +108,7 @@ impl ConfigController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Triggers [`ConfigKey::Status`] if the conditions do not name what the operator cannot do now.
+    /// Triggers [`ConfigKey::Status`] if the warnings about unreadable objects have changed.
     async fn follow_blocked_duties(&self) {
         loop {
             sleep(CACHE_CHECK_INTERVAL).await;

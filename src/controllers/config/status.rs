@@ -30,7 +30,7 @@ pub(crate) struct ConfigStatusWriter {
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) events: Arc<ConfigEvents>,
     pub(crate) pods: ComponentPods,
-    /// What the operator cannot do, as the conditions name it.
+    /// The last result of `Caches::blocked_duties`. The condition `Degraded` contains these warnings.
     pub(crate) blocked_duties: Mutex<Vec<String>>,
 }
 
