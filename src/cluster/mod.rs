@@ -99,7 +99,8 @@ impl Cluster {
     }
 
     /// Adds or replaces a node state.
-    pub fn insert_state(&mut self, name: &str, state: ReportedState) {
+    pub fn insert_state(&mut self, name: &str, mut state: ReportedState) {
+        nics::retain_usable(&mut state.interfaces);
         let is_in_progress = state.is_in_progress();
         self.set_nics(name, &nics::sorted(state.interfaces), is_in_progress);
     }

@@ -10,7 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::reported_status::ReportedStatus;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
-    cluster::{nic_selector::Nic, nics::SharedNics},
+    cluster::{
+        nic_selector::Nic,
+        nics::{SharedNics, retain_usable},
+    },
     drain::{
         CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
         StateView,
@@ -24,13 +27,6 @@ use crate::{
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
 pub const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
 
-/// The most NICs of a node that count, and the most alternative names of a NIC. The config daemon of a compromised node could
-/// otherwise report so many that comparing them with the policies takes minutes.
-const MAX_NICS: usize = 256;
-const MAX_ALT_NAMES: usize = 16;
-/// The longest name or address of a NIC. Linux allows 127 bytes. Messages to users contain these texts.
-const MAX_NIC_TEXT: usize = 127;
-
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStateSummary {
@@ -40,7 +36,7 @@ pub struct NodeStateSummary {
     pub is_in_progress: bool,
     /// The time when the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
     pub unfinished_since: Option<Timestamp>,
-    /// The number of NICs that are ignored, because the node reports too many or too long names.
+    /// The number of NICs that are ignored, see [`retain_usable`].
     pub ignored_nics: usize,
     /// The parts that the operator writes.
     pub written: WrittenState,
@@ -182,22 +178,6 @@ impl DrainAnnotations {
     }
 }
 
-fn has_short_texts(nic: &Nic) -> bool {
-    let texts = [
-        &nic.pci_address,
-        &nic.vendor,
-        &nic.device_id,
-        &nic.link_type,
-    ];
-    let network = nic.net_filter.as_ref().map(|filter| &filter.id);
-    let mut texts = texts
-        .into_iter()
-        .chain(network)
-        .map(AsRef::as_ref)
-        .chain(nic.names());
-    texts.all(|text: &str| text.len() <= MAX_NIC_TEXT)
-}
-
 impl NodeStateSummary {
     /// Returns an empty placeholder for a deleted node state whose content is unknown.
     pub(crate) fn unknown() -> Self {
@@ -222,15 +202,7 @@ impl NodeStateSummary {
             }
             _ => false,
         };
-        let reported_nics = status.interfaces.len();
-        status.interfaces.retain(has_short_texts);
-        status.interfaces.truncate(MAX_NICS);
-        let ignored_nics = reported_nics - status.interfaces.len();
-        for nic in &mut status.interfaces {
-            if nic.alt_names.len() > MAX_ALT_NAMES {
-                nic.alt_names = nic.alt_names[..MAX_ALT_NAMES].into();
-            }
-        }
+        let ignored_nics = retain_usable(&mut status.interfaces);
         Ok(Self {
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
             unfinished_since: metadata.last_change().filter(|_| is_unfinished),
@@ -365,6 +337,23 @@ mod tests {
             let text = json!({"status": {"interfaces": [{field: long}]}}).to_string();
             let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
             assert_eq!((state.nics.len(), state.ignored_nics), (0, 1), "{field}");
+        }
+    }
+
+    #[test]
+    fn a_nic_whose_name_could_change_a_udev_rule_is_ignored() {
+        let ignored = |field: &str, text: &str| {
+            let state = json!({"status": {"interfaces": [{field: text}]}});
+            NodeStateSummary::of(&state).unwrap().ignored_nics
+        };
+        for field in ["name", "pciAddress"] {
+            let attack = r#"x", RUN+="/bin/sh"#;
+            for text in [attack, "a\nb", "a b", "$env", "%k", "a/b", "..", "-a", "*"] {
+                assert_eq!(ignored(field, text), 1, "{field}: {text}");
+            }
+            for text in ["", "enP1p1s0f0np0", "eth0.100", "_a-b@c+d", "0000:18:00.0"] {
+                assert_eq!(ignored(field, text), 0, "{field}: {text}");
+            }
         }
     }
 

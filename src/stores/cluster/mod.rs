@@ -20,7 +20,8 @@ use super::{
 use crate::{
     api::SriovOperatorConfig,
     cluster::{
-        Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, supported_nics::NicIds,
+        Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, nics::USABLE_NICS,
+        supported_nics::NicIds,
     },
     k8s::{
         cache::{Cache, Subscription},
@@ -188,9 +189,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
                 cluster.update(|cluster| cluster.set_nics(name, &state.nics, state.is_in_progress));
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
-                    let reason = format!(
-                        "{ignored} NICs are ignored, because the node reports too many NICs or too long names"
-                    );
+                    let reason = format!("{ignored} NICs are ignored, because {USABLE_NICS}");
                     cache.report_ignored(change.key, &reason);
                 }
             }

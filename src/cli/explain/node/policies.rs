@@ -6,7 +6,12 @@ use super::facts::NodeFacts;
 use crate::{
     api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
     cli::explain::explanation::{Evidence, Explanation},
-    cluster::{ParsedPolicy, ReportedState, nic_selector::Nic, supported_nics::CONFIG_MAP},
+    cluster::{
+        ParsedPolicy, ReportedState,
+        nic_selector::Nic,
+        nics::{USABLE_NICS, retain_usable},
+        supported_nics::CONFIG_MAP,
+    },
     node_state::waiting_nics,
 };
 
@@ -48,7 +53,11 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             facts.kubectl("get sriovnetworknodepolicies -o yaml"),
         ));
     }
-    let nics = reported_nics(state);
+    let mut nics = reported_nics(state);
+    let ignored = retain_usable(&mut nics);
+    if ignored > 0 {
+        explanations.push(explain_ignored(facts, ignored));
+    }
     for nic in &nics {
         let matching: Vec<&ParsedPolicy> = selecting
             .iter()
@@ -83,6 +92,18 @@ fn reported_nics(state: &SriovNetworkNodeState) -> Vec<Nic> {
     let status = serde_json::to_value(&state.status).unwrap_or_default();
     let reported: ReportedState = serde_json::from_value(status).unwrap_or_default();
     reported.interfaces
+}
+
+fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {
+    Explanation::problem(
+        &format!("The operator ignores NICs of the node, because {USABLE_NICS}."),
+        vec![Evidence::new(
+            &format!("SriovNetworkNodeState {}", facts.name),
+            "status.interfaces",
+            format_args!("{ignored} ignored"),
+        )],
+        facts.kubectl(&format!("get sriovnetworknodestate {} -o yaml", facts.name)),
+    )
 }
 
 /// Explains which of the matching policies have virtual functions of the NIC. The strongest policy comes first.
@@ -214,6 +235,15 @@ mod tests {
         explain::node::tests::{change_state, facts, object, policy, problem},
         readable::Readable,
     };
+
+    #[test]
+    fn an_ignored_nic_is_a_problem() {
+        let mut facts = facts();
+        change_state(&mut facts, |state| {
+            state["status"]["interfaces"][0]["name"] = json!("a\"b");
+        });
+        problem(&explain(&facts), &["ignores NICs", "1 ignored"]);
+    }
 
     #[test]
     fn the_policy_that_wins_and_those_that_lose_are_named() {
