@@ -9,6 +9,7 @@ use futures::FutureExt;
 use prometheus_client::metrics::{counter::Counter, gauge::Gauge};
 use rustls::server::Acceptor;
 use tokio::{
+    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, copy, sink},
     net::{TcpListener, TcpStream},
     time::{Instant, sleep, timeout, timeout_at},
 };
@@ -157,6 +158,12 @@ impl ListenerMetrics {
 const LINGER: Duration = Duration::from_secs(1);
 /// The time for the last responses after `give_up`.
 const GIVE_UP_WITHIN: Duration = Duration::from_secs(1);
+/// The time for a client to receive the last response, and to close its side of the connection.
+const CLOSE_WITHIN: Duration = Duration::from_secs(2);
+/// The same time after an eviction.
+const EVICTED_CLOSE_WITHIN: Duration = Duration::from_millis(100);
+/// The most bytes that the server reads and discards while it waits.
+const MAX_DISCARDED: u64 = 64 * 1024;
 /// The pause after a failed accept. Without a free file descriptor or memory, an immediate retry would fail again.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// The longest error of a handshake in the log, in bytes.
@@ -288,9 +295,28 @@ impl Server {
         });
     }
 
-    async fn run(&self, stream: TcpStream, permit: &ConnectionPermit) -> CloseReason {
+    async fn run(&self, mut stream: TcpStream, permit: &ConnectionPermit) -> CloseReason {
         // The server writes a response as a whole, so that Nagle's algorithm would only delay it. An error does not matter.
         let _ = stream.set_nodelay(true);
+        let reason = self.serve_stream(&mut stream, permit).await;
+        let _ = stream.shutdown().await;
+        if reason == CloseReason::Done {
+            self.wait_for_close(stream, permit).await;
+        }
+        reason
+    }
+
+    /// Waits until the client closes the connection, because dropping the stream discards the rest of the last response. The
+    /// connection keeps its permit in this time, so that this data counts toward the limits.
+    async fn wait_for_close(&self, stream: TcpStream, permit: &ConnectionPermit) {
+        let (mut rest, mut nowhere) = (stream.take(MAX_DISCARDED), sink());
+        tokio::select! {
+            _ = timeout(CLOSE_WITHIN, copy(&mut rest, &mut nowhere)) => {}
+            _ = self.wait_for_end(permit, EVICTED_CLOSE_WITHIN) => {}
+        }
+    }
+
+    async fn serve_stream(&self, stream: &mut TcpStream, permit: &ConnectionPermit) -> CloseReason {
         let Some(tls) = &self.tls else {
             return self.serve_http(stream, permit).await;
         };
@@ -307,12 +333,12 @@ impl Server {
 
     /// Performs the TLS handshake. After an eviction, a client that has started the handshake gets more time than a silent
     /// client.
-    async fn handshake(
+    async fn handshake<'a>(
         &self,
-        stream: TcpStream,
+        stream: &'a mut TcpStream,
         tls: &SharedTlsConfig,
         permit: &ConnectionPermit,
-    ) -> Result<TlsStream<TcpStream>, CloseReason> {
+    ) -> Result<TlsStream<&'a mut TcpStream>, CloseReason> {
         let deadline = Instant::now() + self.options.handshake_timeout;
         let hello = LazyConfigAcceptor::new(Acceptor::default(), stream);
         let begun = self
@@ -372,7 +398,7 @@ impl Server {
 
     async fn serve_http<S>(&self, stream: S, permit: &ConnectionPermit) -> CloseReason
     where
-        S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send + 'static,
+        S: AsyncRead + AsyncWrite + Unpin + Send,
     {
         let timeouts = PhaseTimeouts {
             idle: self.options.idle_timeout,

@@ -115,7 +115,7 @@ pub(super) async fn serve<S>(
     timeouts: PhaseTimeouts,
 ) -> CloseReason
 where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    S: AsyncRead + AsyncWrite + Unpin + Send,
 {
     let tracker = PhaseTracker::new();
     let io = TokioIo::new(TrackedStream {

@@ -19,6 +19,8 @@ const SOCKET_BUFFER: usize = 64 * 1024;
 
 /// Listens on `port` of `host`. Without a host, it listens on `[::]`, which includes IPv4, or on `0.0.0.0` if there is no
 /// IPv6. Port 0 selects a free port.
+///
+/// Dropping an accepted socket resets its connection, and discards the data that the client has not received.
 pub fn bind(host: Option<IpAddr>, port: u16) -> io::Result<TcpListener> {
     match host {
         Some(host) => listen(SocketAddr::new(host, port)),
@@ -54,6 +56,8 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     // Accepted sockets inherit these options.
     socket.set_send_buffer_size(SOCKET_BUFFER)?;
     socket.set_recv_buffer_size(SOCKET_BUFFER)?;
+    // A closed socket would otherwise keep its unsent data for minutes, outside of all limits for connections.
+    socket.set_linger(Some(Duration::ZERO))?;
     let keepalive = TcpKeepalive::new()
         .with_time(KEEPALIVE)
         .with_interval(KEEPALIVE / 3);

@@ -1,9 +1,18 @@
 //! Slow, silent, invalid and too many clients do not block others.
 
-use std::time::{Duration, Instant};
+use std::{
+    io::ErrorKind,
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 use rustls::ClientConfig;
-use tokio::{io::AsyncReadExt, net::TcpStream, task::JoinSet, time::timeout};
+use tokio::{
+    io::AsyncReadExt,
+    net::{TcpSocket, TcpStream},
+    task::JoinSet,
+    time::{sleep, timeout},
+};
 
 use super::support::*;
 use crate::{server::ServerOptions, settings::ClientCa};
@@ -74,7 +83,7 @@ async fn a_header_has_a_shorter_time_limit_than_an_idle_connection() {
     assert!(begun.elapsed() < Duration::from_millis(1500));
     server.has_ended("slow_head", 1).await;
     // This is longer than the time limit for a header.
-    tokio::time::sleep(Duration::from_millis(600)).await;
+    sleep(Duration::from_millis(600)).await;
     assert_eq!(used.post("/echo", "2").await.unwrap(), ok("2"));
     assert_eq!(idle.post("/echo", "2").await.unwrap(), ok("2"));
 }
@@ -88,7 +97,7 @@ async fn a_header_that_arrives_byte_by_byte_has_the_same_time_limit() {
         if client.write(&byte.to_string()).await.is_err() {
             break;
         }
-        tokio::time::sleep(Duration::from_millis(30)).await;
+        sleep(Duration::from_millis(30)).await;
     }
     assert!(client.is_closed().await);
     server.has_ended("slow_head", 1).await;
@@ -127,6 +136,35 @@ async fn idle_connections_are_closed() {
     assert!(client.is_closed().await);
     server.has_ended("idle", 1).await;
     assert_eq!(server.metrics.open_count(), 0);
+}
+
+/// Requests a response that fits into the buffer of the server, but not into that of the client, and the end of the connection.
+async fn request_last_response(server: SocketAddr, body: &str) -> Client<TcpStream> {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.set_recv_buffer_size(4096).unwrap();
+    let mut client = Client(socket.connect(server).await.unwrap());
+    let request = request("/echo", body).replacen("\r\n", "\r\nConnection: close\r\n", 1);
+    client.write(&request).await.unwrap();
+    client
+}
+
+#[tokio::test]
+async fn the_kernel_keeps_no_response_after_the_end_of_its_connection() {
+    let (address, metrics) = start_without_tls(ServerOptions::default());
+    let mut client = request_last_response(address, &"x".repeat(30_000)).await;
+    has_ended(&metrics, "done", 1).await;
+    let error = client.read().await.map(|it| it.code).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
+async fn a_slow_client_gets_the_last_response() {
+    let (address, _) = start_without_tls(ServerOptions::default());
+    let body = "x".repeat(30_000);
+    let mut client = request_last_response(address, &body).await;
+    client.0.readable().await.unwrap();
+    sleep(Duration::from_millis(50)).await;
+    assert_eq!(client.read().await.unwrap(), ok_and_closes(&body));
 }
 
 #[tokio::test]
@@ -204,7 +242,7 @@ async fn a_request_in_progress_is_answered_after_the_eviction_of_its_connection(
     let server = start(at_most(4));
     let mut client = server.connect().await;
     client.write(&request("/slow", "")).await.unwrap();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    sleep(Duration::from_millis(50)).await;
     let mut crowd = Vec::new();
     for _ in 0..10 {
         crowd.push(server.connect_plainly().await);
@@ -214,7 +252,7 @@ async fn a_request_in_progress_is_answered_after_the_eviction_of_its_connection(
     // The time limit for the response is one second.
     let mut client = server.connect().await;
     client.write(&request("/never", "")).await.unwrap();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    sleep(Duration::from_millis(50)).await;
     for _ in 0..10 {
         crowd.push(server.connect_plainly().await);
     }
@@ -240,7 +278,7 @@ async fn a_client_with_a_valid_certificate_counts_as_served() {
         .unwrap();
     let mut client = server.connect_as(config).await.unwrap();
     let mut crowd = Vec::new();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    sleep(Duration::from_millis(50)).await;
     for _ in 0..20 {
         crowd.push(server.connect_plainly().await);
     }
@@ -272,15 +310,16 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
         assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
         crowd.push(connect_from(2, server).await.unwrap());
     }
-    // The crowd has 1520 silent connections, and one address can keep 150.
+    // The crowd has 1520 silent connections and 1500 with a response. One address can keep 150 of each.
     has_ended(&metrics, "evicted", 1350).await;
+    has_ended(&metrics, "done", 1350).await;
     assert!(
-        metrics.open_count() <= 200,
+        metrics.open_count() <= 400,
         "{} are open",
         metrics.open_count()
     );
     // The server closes the other connections after the idle timeout.
-    tokio::time::sleep(Duration::from_secs(6)).await;
+    sleep(Duration::from_secs(6)).await;
     assert_eq!(metrics.open_count(), 0);
 }
 
