@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use kube::{
     Api, Resource,
     api::{ObjectMeta, Patch},
-    core::NamespaceResourceScope,
+    core::{NamespaceResourceScope, Status},
 };
 use serde::de::DeserializeOwned;
 
@@ -139,10 +139,11 @@ impl Cleaner {
     }
 }
 
-/// Returns true if the owner of an object can cause the error. The owner can keep changing a large object. On Kubernetes 1.30, the owner
-/// can also store invalid metadata, which makes each later write invalid.
+/// Returns true if the owner of an object can cause the error. The owner can keep changing the object, make it too large for etcd, or store
+/// invalid metadata. So only an error about the caller or the connection fails the command.
 fn can_user_cause(error: &CallError) -> bool {
-    error.is_conflict() || error.is_timeout() || error.is_invalid()
+    let is_about_object = |status: &Status| !matches!(status.code, 401 | 403 | 429 | 503);
+    error.is_timeout() || error.status().is_some_and(is_about_object)
 }
 
 #[cfg(test)]
@@ -169,7 +170,10 @@ mod tests {
             (StatusCode::CONFLICT, ATTEMPTS, 1),
             (StatusCode::GATEWAY_TIMEOUT, 1, 1),
             (StatusCode::UNPROCESSABLE_ENTITY, 1, 1),
-            (StatusCode::INTERNAL_SERVER_ERROR, 1, 2),
+            (StatusCode::PAYLOAD_TOO_LARGE, 1, 1),
+            (StatusCode::INTERNAL_SERVER_ERROR, 1, 1),
+            (StatusCode::FORBIDDEN, 1, 2),
+            (StatusCode::SERVICE_UNAVAILABLE, 1, 2),
         ] {
             let before = api.requests("PATCH").len();
             api.fail("PATCH", Some(status));
