@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test e2e bench fuzz soak long lint deny generate images image bundle release
+.PHONY: help site tools install control-plane helm demo test test-oldest e2e bench fuzz soak long lint deny generate images image bundle release
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -25,6 +25,14 @@ test: tools ## run the tests, from unit tests to tests against the API server
 	@$(control_plane); tests/helm/build.sh >/dev/null; \
 	$(CARGO) test --no-run; \
 	exec tests/on-loopback.sh $(CARGO) test --no-fail-fast
+
+# Older API servers accept fewer CEL expressions, so the default is the tests of the admission policies.
+TESTS ?= chart::installation chart::rights chart::service_addresses networks::rights
+test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
+	@KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
+	$(control_plane); tests/helm/build.sh >/dev/null; \
+	$(CARGO) test --test cluster --no-run; \
+	exec tests/on-loopback.sh $(CARGO) test --test cluster -- $(TESTS)
 
 e2e: ## test an installation on the cluster that KUBECONFIG names; without KUBECONFIG, print how to create one
 	@exec tests/e2e/run.sh

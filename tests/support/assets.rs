@@ -23,6 +23,16 @@ pub(crate) fn binary(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
+/// Returns the minor version of the API server, such as 30 for Kubernetes 1.30.
+pub(crate) fn kubernetes_minor() -> Result<u32> {
+    let output = Command::new(binary("kube-apiserver")?)
+        .arg("--version")
+        .output()?;
+    let version = String::from_utf8_lossy(&output.stdout);
+    let minor = version.split('.').nth(1).and_then(|it| it.parse().ok());
+    minor.with_context(|| format!("failed to read the version {version:?} of kube-apiserver"))
+}
+
 fn directory() -> Result<PathBuf> {
     if let Some(set) = std::env::var_os("CONTROL_PLANE_ASSETS") {
         return Ok(set.into());

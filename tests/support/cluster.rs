@@ -63,20 +63,24 @@ impl Cluster {
 
     /// Does the same with an API server that encodes a list as a whole, as before Kubernetes 1.33.
     pub(crate) async fn boot_without_streamed_lists() -> Result<Self> {
-        let flags = &[
-            "--emulated-version=1.33",
-            "--feature-gates=StreamingCollectionEncodingToJSON=false",
-        ];
+        let flags: &[&str] = match assets::kubernetes_minor()? {
+            ..33 => &[],
+            _ => &[
+                "--emulated-version=1.33",
+                "--feature-gates=StreamingCollectionEncodingToJSON=false",
+            ],
+        };
         Self::boot_with(false, flags).await
     }
 
     /// Does the same with IPv4 and IPv6 cluster IPs that are valid as external addresses. The API server cannot call these Services.
     /// It accepts all spellings of an address, as before Kubernetes 1.36.
     pub(crate) async fn boot_with_routable_services() -> Result<Self> {
-        let flags = &[
-            "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
-            "--feature-gates=StrictIPCIDRValidation=false",
-        ];
+        const RANGES: &str = "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112";
+        let flags: &[&str] = match assets::kubernetes_minor()? {
+            ..36 => &[RANGES],
+            _ => &[RANGES, "--feature-gates=StrictIPCIDRValidation=false"],
+        };
         Self::boot_with(false, flags).await
     }
 
