@@ -1,5 +1,5 @@
-//! Finds replicas of the operator on nodes that its node selector does not select. Such a node gets tokens of the operator until the
-//! pod is removed, even after the pod has stopped.
+//! Finds out if every node can get a replica of the operator, and finds replicas on nodes that its node selector does not select. A node
+//! gets tokens of the operator until the pod is removed, even after the pod has stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,6 +43,18 @@ impl MisplacedPod {
             })
         })
     }
+}
+
+/// Returns true if the Deployment of the operator requires no label of a node other than its operating system. Returns `None` if the
+/// Deployment is missing or cannot be read.
+pub(super) fn can_run_on_every_node(deployments: &Readable<Vec<Deployment>>) -> Option<bool> {
+    let deployment = deployments.read()?.iter().find(|it| is_operator(it))?;
+    let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
+    let affinity = pod.affinity.iter().flat_map(|it| &it.node_affinity);
+    let mut required =
+        affinity.flat_map(|it| &it.required_during_scheduling_ignored_during_execution);
+    let mut labels = pod.node_selector.iter().flat_map(BTreeMap::keys);
+    Some(required.next().is_none() && labels.all(|key| key == "kubernetes.io/os"))
 }
 
 /// Only the labels are decoded, because a node can write metadata that cannot be decoded.

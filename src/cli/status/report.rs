@@ -14,6 +14,7 @@ use super::{
     machine_pools::{self, MachinePoolStatus},
     networks::{self, NetworkStatus},
     nodes::NodesStatus,
+    replicas,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
@@ -34,6 +35,8 @@ pub(crate) struct StatusReport {
     pub(crate) leader: Readable<Option<LeaderStatus>>,
     /// `None` if the operator has no pod.
     pub(crate) webhook_access: Readable<Option<WebhookAccess>>,
+    /// Every node can get a replica, and with it the token of the operator. `None` if the Deployment is missing or cannot be read.
+    pub(crate) replicas_on_every_node: Option<bool>,
     /// The admission policies of the chart that are missing or have no binding.
     pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
     /// The mirror pods in the namespace. The output shows them as a problem.
@@ -81,6 +84,7 @@ impl StatusReport {
             config: config.map(|config| config.as_ref().map(ConfigStatus::new)),
             leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
             webhook_access: webhooks::access(gathered),
+            replicas_on_every_node: replicas::can_run_on_every_node(&gathered.deployments),
             missing_admission_policies: gathered.missing_admission_policies.clone(),
             mirror_pods: pods.map(|pods| MirrorPod::all(pods, &gathered.namespace)),
             components: components::all(gathered),

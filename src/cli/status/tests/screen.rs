@@ -80,6 +80,28 @@ fn an_open_webhook_port_is_shown_with_the_value_that_closes_it() {
 }
 
 #[test]
+fn replicas_that_can_run_on_every_node_are_shown_with_the_value_that_limits_them() {
+    let affinity = |rule: &str, terms| json!({"affinity": {"nodeAffinity": {rule: terms}}});
+    let required = "requiredDuringSchedulingIgnoredDuringExecution";
+    let preferred = "preferredDuringSchedulingIgnoredDuringExecution";
+    for (pod, is_shown) in [
+        (json!({}), true),
+        (json!({"nodeSelector": {"kubernetes.io/os": "linux"}}), true),
+        (affinity(preferred, json!([])), true),
+        (json!({"nodeSelector": {"trusted": ""}}), false),
+        (affinity(required, json!({"nodeSelectorTerms": []})), false),
+    ] {
+        let mut world = world();
+        let mut deployments = json!(world.deployments.read());
+        deployments[0]["spec"]["template"]["spec"] = pod.clone();
+        world.deployments = Readable::Read(object(deployments));
+        let screen = StatusReport::new(&world).screen(false).unwrap();
+        let has_advice = screen.contains("set operator.nodeSelector");
+        assert_eq!(has_advice, is_shown, "{pod}");
+    }
+}
+
+#[test]
 fn policies_are_in_the_order_in_which_they_apply() {
     let report = StatusReport::new(&world());
     let policies = report.policies.read().unwrap();
