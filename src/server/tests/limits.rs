@@ -310,11 +310,15 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
         assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
         crowd.push(connect_from(2, server).await.unwrap());
     }
-    // The crowd has 1520 silent connections and 1500 with a response. One address can keep 150 of each.
+    // The crowd has 1520 silent connections, and one address can keep 150.
     has_ended(&metrics, "evicted", 1350).await;
-    has_ended(&metrics, "done", 1350).await;
+    // A connection with a response waits two seconds for its client to close it, which the crowd never does.
+    let deadline = Instant::now() + PROBE_TIMEOUT;
+    while metrics.open_count() > 200 && Instant::now() < deadline {
+        sleep(Duration::from_millis(10)).await;
+    }
     assert!(
-        metrics.open_count() <= 400,
+        metrics.open_count() <= 200,
         "{} are open",
         metrics.open_count()
     );
