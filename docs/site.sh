@@ -29,7 +29,7 @@ examples=(
   src/stores/caches.rs
   src/validate/pool_config.rs
 )
-git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' LICENSE deny.toml tests/data/seed.yaml benches/instructions.json "${examples[@]}" |
+git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' 'examples/*.yaml' LICENSE deny.toml tests/data/seed.yaml benches/instructions.json "${examples[@]}" |
   xargs tar -c | tar -x -C target/site/src
 cp docs/book.toml target/site/
 # The summary is at the root of the site, one folder above its place in the repository.

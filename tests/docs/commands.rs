@@ -141,6 +141,7 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
     std::fs::write(home.join("policy.yaml"), policy)?;
     std::fs::create_dir(home.join("tests"))?;
     symlink(root().join("tests/data"), home.join("tests/data"))?;
+    symlink(root().join("examples"), home.join("examples"))?;
     let mut names = std::collections::BTreeSet::new();
     for (place, command) in documented()? {
         let name = command.get(1).cloned().unwrap_or_default();

@@ -218,9 +218,11 @@ fn links_have_existing_targets() -> Result<()> {
             ensure!(path.exists(), "{}: {target}", page.path.display());
             let is_page = path.extension().is_some_and(|it| it == "md" || it == "svg");
             let file = path.canonicalize()?;
-            let file = file.strip_prefix(root().canonicalize()?)?.display();
+            let file = file.strip_prefix(root().canonicalize()?)?;
+            let is_example = file.starts_with("examples");
+            let file = file.display();
             ensure!(
-                is_page || site.contains(&file.to_string()),
+                is_page || is_example || site.contains(&file.to_string()),
                 "docs/site.sh does not copy {file}"
             );
             if !anchor.is_empty() {

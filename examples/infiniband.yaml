@@ -1,0 +1,54 @@
+# Two pods with an InfiniBand VF.
+# Before you apply this file, read docs/workloads/infiniband.md, and set your nodes and NICs.
+apiVersion: sriovnetwork.openshift.io/v1
+kind: SriovNetworkNodePolicy
+metadata:
+  name: infiniband
+  namespace: sriov-network-operator
+spec:
+  nodeSelector:
+    node-role.kubernetes.io/worker: ""
+  nicSelector:
+    pfNames: [ibs1f0]
+  numVfs: 4
+  resourceName: infiniband
+  linkType: IB
+  isRdma: true
+---
+apiVersion: sriovnetwork.openshift.io/v1
+kind: SriovIBNetwork
+metadata:
+  name: infiniband
+  namespace: sriov-network-operator
+spec:
+  networkNamespace: default
+  resourceName: infiniband
+  linkState: enable
+  # Whereabouts gives each pod of the cluster its own address.
+  ipam: '{"type": "whereabouts", "range": "192.0.2.0/24"}'
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: infiniband
+  namespace: default
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app: infiniband
+  template:
+    metadata:
+      labels:
+        app: infiniband
+      annotations:
+        k8s.v1.cni.cncf.io/networks: infiniband
+    spec:
+      containers:
+        - name: app
+          image: busybox
+          command: [sleep, infinity]
+          securityContext:
+            capabilities:
+              # The application locks its buffers in memory.
+              add: [IPC_LOCK]
