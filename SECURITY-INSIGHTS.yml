@@ -51,7 +51,7 @@ repository:
   security:
     assessments:
       self:
-        comment: SECURITY.md describes the threat model, and names who can reach what with which rights.
+        comment: docs/security/threat-model.md describes the threat model, and names who can reach what with which permissions.
     tools:
       - name: cargo-deny
         type: SCA
