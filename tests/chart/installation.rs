@@ -23,7 +23,7 @@ use crate::support::{NAMESPACE, assets, cli, world};
 
 /// The command in the documentation that upgrades the CRDs.
 const UPGRADE_CRDS: &str =
-    "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -";
+    "kubectl sriov crds | kubectl apply --server-side --force-conflicts -f -";
 
 /// Creates an earlier version of the chart, in which a CRD has another description.
 fn earlier_chart() -> Result<TempDir> {

@@ -150,8 +150,8 @@ if kubectl get namespace "$namespace" >/dev/null 2>&1; then
   echo "the cluster has a namespace $namespace, which the suite would delete. Uninstall the operator in it first" >&2
   exit 2
 fi
-if ! type -P sriov-operator >/dev/null; then
-  cargo build --bin sriov-operator
+if ! type -P sriov-operator kubectl-sriov >/dev/null; then
+  cargo build --bin sriov-operator --bin kubectl-sriov
   PATH=$PATH:$root/target/debug
 fi
 if [[ -z ${STOP_NODE:-} ]] && docker inspect "$(kubectl get nodes -o 'jsonpath={.items[0].metadata.name}')" >/dev/null 2>&1; then
