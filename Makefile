@@ -64,7 +64,7 @@ deny: tools ## check the licenses, sources and advisories of the dependencies
 
 generate: tools ## write all generated files: the CRDs, the expected objects of the templates, the rights, the manifests and parts of the pages
 	$(CARGO) run --quiet -- crds --directory deploy/crds
-	GENERATE=1 $(CARGO) test --quiet --lib render::tests::golden
+	GENERATE=1 $(CARGO) test --quiet --lib rules::render::tests::golden
 	GENERATE=1 $(CARGO) test --quiet --test cluster -- chart::object_rights chart::documents::the_readme_lists
 	GENERATE=1 $(CARGO) test --quiet --test cluster -- docs::generated docs::examples
 	@part=$$(mktemp); trap 'rm -f "$$part"' EXIT; \

@@ -11,8 +11,8 @@ use sriov_operator::{
         self, AdmissionRequest, AdmissionWebhook, Decision, DecisionError, DecisionResult,
         ReviewLimits,
     },
-    inject::{self, ControlSwitches, KnownNads, Nads},
-    metrics::Metrics,
+    observe::metrics::Metrics,
+    rules::inject::{self, ControlSwitches, KnownNads, Nads},
 };
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;

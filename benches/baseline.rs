@@ -14,7 +14,7 @@ use rustls::{
     sign::{CertifiedKey, SingleCertAndKey},
 };
 use sriov_operator::{
-    metrics::Metrics,
+    observe::metrics::Metrics,
     server::{self, ListenerMetrics, ServerOptions, ServerShutdown, tls},
     settings::tls::TlsSettings,
 };

@@ -10,10 +10,14 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 use sriov_operator::{
     api::SriovOperatorConfigSpec,
-    inject::{self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition},
-    render::{self, Owners, RenderInput, Renderer, WebhookRegistration},
+    rules::{
+        inject::{
+            self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition,
+        },
+        render::{self, Owners, RenderInput, Renderer, WebhookRegistration},
+        validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
+    },
     settings::Settings,
-    validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
 };
 
 use crate::{

@@ -2,7 +2,7 @@
 //! policies, networks, and pods of 6 KB.
 
 use serde_json::{Value, json};
-use sriov_operator::cluster::Cluster;
+use sriov_operator::rules::model::Cluster;
 
 use crate::support::NAMESPACE;
 

@@ -16,18 +16,18 @@ mkdir -p target/site/src
 examples=(
   src/api/features.rs
   src/api/pool_config.rs
-  src/cli/config_daemon/known_errors.rs
+  src/rules/node/config_daemon/known_errors.rs
   src/cli/explain/node/hardware.rs
   src/cli/images.rs
   src/cli/status/mod.rs
   src/controllers/drain/conditions.rs
   src/controllers/leader.rs
   src/controllers/pools/mod.rs
-  src/render/components/metrics_exporter.rs
-  src/rollout_status/node.rs
+  src/rules/render/components/metrics_exporter.rs
+  src/rules/rollout/status/node.rs
   src/settings/components.rs
-  src/stores/caches.rs
-  src/validate/pool_config.rs
+  src/caches/caches.rs
+  src/rules/validate/pool_config.rs
 )
 git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' 'examples/*.yaml' LICENSE deny.toml tests/data/seed.yaml benches/instructions.json "${examples[@]}" |
   xargs tar -c | tar -x -C target/site/src

@@ -12,13 +12,15 @@ use serde_json::{Value, json};
 use sriov_operator::{
     admission::{self, AdmissionWebhook, DefaultingWebhook, ReviewLimits},
     api::SriovOperatorConfigSpec,
+    base::field_error::join_errors,
     cli::check::schema::Schema,
-    field_error::join_errors,
-    inject::{ControlSwitches, Injection, PodReview, match_condition, selection},
-    metrics::Metrics,
-    render::{self, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration},
+    observe::metrics::Metrics,
+    rules::{
+        inject::{ControlSwitches, Injection, PodReview, match_condition, selection},
+        render::{self, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration},
+        validate::{self, ResourceKind, ValidationSubject},
+    },
     settings::Settings,
-    validate::{self, ResourceKind, ValidationSubject},
 };
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;

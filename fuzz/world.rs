@@ -7,12 +7,14 @@ use sriov_operator::{
     admission::{
         self, AdmissionRequest, AdmissionWebhook, CustomResource, Decision, DecisionResult, Denial,
     },
-    cluster::Cluster,
-    inject::{
-        self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad, Nads,
-        PodReview,
+    rules::{
+        inject::{
+            self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad,
+            Nads, PodReview,
+        },
+        model::Cluster,
+        validate::{self, ValidationSettings},
     },
-    validate::{self, ValidationSettings},
 };
 
 use crate::corpus;

@@ -1,5 +1,5 @@
 //! The injector on a running cluster: a second injector, many pods while the API server is slow, changes of `nri-control-switches` under
-//! load, and the match condition. `src/inject` has the tests of the injection itself.
+//! load, and the match condition. `src/rules/inject` has the tests of the injection itself.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
 //! The validation of custom resources on a running cluster: concurrent requests, changes of the cluster and invalid stored
-//! objects. `src/validate` has the tests of the rules.
+//! objects. `src/rules/validate` has the tests of the rules.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -77,7 +77,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{admission::decision::StatusDetails, validate::StatusCause};
+    use crate::{admission::decision::StatusDetails, rules::validate::StatusCause};
 
     fn encoded(decision: &Decision) -> Value {
         serde_json::from_slice(&encode("u-1", decision).unwrap()).unwrap()

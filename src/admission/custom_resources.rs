@@ -13,12 +13,16 @@ use super::{
 };
 use crate::{
     api,
-    json_scan::{MAX_VALUES, decode_collection, has_more_values},
-    names::MAX_SUBDOMAIN,
-    render::{MUTATING_PATH, VALIDATING_PATH},
-    stores::{ClusterStores, StoreUnavailable},
-    text::{json_error, shorten},
-    validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
+    base::{
+        json_scan::{MAX_VALUES, decode_collection, has_more_values},
+        names::MAX_SUBDOMAIN,
+        text::{json_error, shorten},
+    },
+    caches::{ClusterStores, StoreUnavailable},
+    rules::{
+        render::{MUTATING_PATH, VALIDATING_PATH},
+        validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
+    },
 };
 
 /// Sets the defaults of new and changed custom resources.
@@ -236,7 +240,7 @@ mod tests {
     use super::*;
     use crate::{
         admission::review,
-        cluster::{Cluster, ClusterView},
+        rules::model::{Cluster, ClusterView},
     };
 
     fn body(change: impl FnOnce(&mut Value)) -> Vec<u8> {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::validate::StatusCause;
+use crate::rules::validate::StatusCause;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
@@ -10,7 +10,7 @@ pub enum Decision {
     Allow {
         /// The text of a JSON patch, which is not empty.
         patch: Option<Vec<u8>>,
-        /// The warnings for the user, within the limits of [`limit_warnings`](crate::text::limit_warnings).
+        /// The warnings for the user, within the limits of [`limit_warnings`](crate::base::text::limit_warnings).
         warnings: Vec<String>,
     },
     /// The API server must not store the object.

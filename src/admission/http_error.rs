@@ -11,7 +11,7 @@ use http::{
 };
 use serde_json::json;
 
-use crate::text::shorten;
+use crate::base::text::shorten;
 
 /// The longest method in a message, in bytes. A client can send a method of 16 KiB.
 const MAX_METHOD: usize = 16;

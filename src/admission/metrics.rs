@@ -4,7 +4,7 @@ use std::{borrow::Cow, time::Duration};
 
 use prometheus_client::metrics::{counter::Counter, gauge::Gauge, histogram::Histogram};
 
-use crate::metrics::{InProgress, LabeledMetric, Metrics};
+use crate::observe::metrics::{InProgress, LabeledMetric, Metrics};
 
 /// The metrics of one webhook. The time series that every request updates are fields, because a search for them takes too long.
 pub(super) struct WebhookMetrics {

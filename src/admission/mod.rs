@@ -4,8 +4,8 @@
 //! request -> router: path, method, type -> body: size, time, memory -> review: decode -> AdmissionWebhook -> Decision -> answer
 //! ```
 //!
-//! Each webhook implements [`AdmissionWebhook`], and decides with the pure functions of [`validate`](crate::validate) or
-//! [`inject`](crate::inject). If a request has no uid or no decision, the response is an HTTP error ([`http_error`]).
+//! Each webhook implements [`AdmissionWebhook`], and decides with the pure functions of [`validate`](crate::rules::validate) or
+//! [`inject`](crate::rules::inject). If a request has no uid or no decision, the response is an HTTP error ([`http_error`]).
 
 mod answer;
 mod body;

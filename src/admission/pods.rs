@@ -11,12 +11,16 @@ use super::{
     webhook::{AdmissionWebhook, DecisionResult},
 };
 use crate::{
-    field_error::{FieldError, join_errors},
-    inject::{self, Injection, KnownNads, Nads, PodReview},
-    json_scan::member,
-    render::INJECTOR_PATH,
+    base::{
+        field_error::{FieldError, join_errors},
+        json_scan::member,
+    },
+    caches::PodStores,
+    rules::{
+        inject::{self, Injection, KnownNads, Nads, PodReview},
+        render::INJECTOR_PATH,
+    },
     settings::FailurePolicy,
-    stores::PodStores,
 };
 
 /// The time for which a review waits for a list of the networks.

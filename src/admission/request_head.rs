@@ -9,7 +9,7 @@ use http::{
 };
 
 use super::http_error::HttpError;
-use crate::text::quote;
+use crate::base::text::quote;
 
 /// Checks that a request is a POST of JSON. An empty body needs no type.
 pub(super) fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError> {

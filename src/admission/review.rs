@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use serde::de::IgnoredAny;
 
-use crate::{
+use crate::base::{
     json_scan::{Scanner, set_once, string},
     text::{json_error, quote},
 };

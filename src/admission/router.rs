@@ -38,10 +38,12 @@ use super::{
     webhook::AdmissionWebhook,
 };
 use crate::{
-    metrics::Metrics,
-    names::MAX_SUBDOMAIN,
+    base::{
+        names::MAX_SUBDOMAIN,
+        text::{panic_message, quote, shorten},
+    },
+    observe::metrics::Metrics,
     settings::FailurePolicy,
-    text::{panic_message, quote, shorten},
 };
 
 /// The longest reason of a denial in the log, in bytes. The response contains the whole reason.

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use crate::text::{escape_control, shorten};
+use crate::base::text::{escape_control, shorten};
 
 /// The condition that is true if the state of the cluster matches the spec.
 pub const READY: &str = "Ready";

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::text::quote;
+use crate::base::text::quote;
 
 /// Defines [`Feature`] from a table: the key in `spec.featureGates`, which is case-sensitive, and if the feature is on by default.
 macro_rules! features {

@@ -18,7 +18,7 @@ use super::{
     names::ServiceName,
     serving_certificate::UnusableCertificate,
 };
-use crate::time::{after, before};
+use crate::base::time::{after, before};
 
 /// Common name of every CA that the operator creates.
 pub const CA_NAME: &str = "sriov-operator-ca";

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::time::{before, span};
+use crate::base::time::{before, span};
 
 /// The time from `notBefore` to the moment of issuing. A verifier whose clock is slightly slow therefore accepts the
 /// certificate. This time does not count towards the lifetime.
@@ -50,7 +50,7 @@ impl Validity {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::after;
+    use crate::base::time::after;
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(second).unwrap()

@@ -1,6 +1,6 @@
 //! The names of the webhook Services, and of the Secrets with their serving certificates.
 
-use crate::render::{INJECTOR_SERVICE, OPERATOR_SERVICE};
+use crate::rules::render::{INJECTOR_SERVICE, OPERATOR_SERVICE};
 use std::fmt;
 
 /// A Service that the API server calls webhooks through.

@@ -9,9 +9,9 @@ use kube::api::DynamicObject;
 
 use super::bundle::Bundle;
 use crate::{
+    caches::{Cache, Caches},
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
-    render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
-    stores::{Cache, Caches},
+    rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
 };
 
 /// A webhook configuration of the operator.

@@ -8,7 +8,7 @@ use super::{
     key::CertificateWithKey,
     names::{ServiceName, TlsEndpoint},
 };
-use crate::time::after;
+use crate::base::time::after;
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 

@@ -15,13 +15,13 @@ use tracing::warn;
 use super::lists;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovOperatorConfig},
+    base::text::quote,
     certs::published::WebhookConfiguration,
     k8s::{
         call::{CallError, call_within},
         client::create_client,
         collection::Collection,
     },
-    text::quote,
 };
 
 /// The time limit to open a connection, or to answer the first request.

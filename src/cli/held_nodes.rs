@@ -16,17 +16,21 @@ use crate::{
         DEFAULT_CONFIG_NAME, DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy,
         SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
-    cluster::ParsedPolicy,
+    caches::{NodeStateSummary, StoredPool},
     controllers::policies::plugin_map::{PluginEdit, PluginMap},
-    node_state::hash_spec,
-    rollout_hold::{
-        CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState,
-        decide, is_drain_needed, rollout_settings,
+    rules::{
+        model::ParsedPolicy,
+        node_state::hash_spec,
+        rollout::{
+            hold::{
+                CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode,
+                RolloutState, decide, is_drain_needed, rollout_settings,
+            },
+            status::ProgressTimeout,
+        },
+        validate::ResourceKind,
     },
-    rollout_status::ProgressTimeout,
     settings::GivenSettings,
-    stores::{NodeStateSummary, StoredPool},
-    validate::ResourceKind,
 };
 
 /// Nodes that wait for the same reason.

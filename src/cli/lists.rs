@@ -7,12 +7,12 @@ use serde::de::{DeserializeOwned, Error as _};
 
 use super::output::print_to_stderr;
 use crate::{
+    base::text::json_error,
     k8s::{
         call::{CallError, limit_time},
         collection::Collection,
         object::RawObject,
     },
-    text::json_error,
 };
 
 /// The time limit for a whole list of a report, because users can create any number of objects.

@@ -9,7 +9,7 @@
 
 pub mod check;
 mod cleanup;
-mod client;
+pub(crate) mod client;
 mod completion;
 pub mod config_daemon;
 mod crds;
@@ -19,16 +19,12 @@ mod file;
 mod held_nodes;
 pub mod images;
 mod lists;
-mod liveness;
 mod man;
 mod output;
 mod plan;
-mod process;
 mod readable;
-mod readiness;
 mod render;
 mod run;
-mod serving;
 mod status;
 mod webhook;
 

@@ -16,7 +16,7 @@ use minijinja::{
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::text::{error_chain, escape_control};
+use crate::base::text::{error_chain, escape_control};
 
 /// The codes of the colors.
 pub(crate) const GOOD: u8 = 32;

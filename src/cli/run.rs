@@ -6,24 +6,24 @@ use anyhow::Result;
 use tokio::sync::watch;
 use tracing::warn;
 
-use super::{
-    client,
-    process::{self, Process},
-    serving::{self, AdmissionServer},
-};
+use super::client;
 use crate::{
+    caches::{ApiServerConfig, Caches},
     certs::serving::ServingStore,
     controllers::{self, NodeDelays},
     k8s::{
         events::Events,
         lease::{self, Elector, Leadership},
     },
-    metrics::Metrics,
-    render::Renderer,
+    observe::metrics::Metrics,
+    process::{
+        self, Process,
+        serving::{self, AdmissionServer},
+        supervisor::ShutdownStage,
+    },
+    rules::render::Renderer,
     server::tls::SharedTlsConfig,
     settings::{ClusterType, Settings},
-    stores::{ApiServerConfig, Caches},
-    supervisor::ShutdownStage,
 };
 
 /// Run the operator and the admission server.

@@ -4,11 +4,10 @@
 
 use anyhow::Result;
 
-use super::{
-    process::{self, Process},
-    serving::AdmissionServer,
+use crate::{
+    process::{self, Process, serving::AdmissionServer},
+    settings::WebhookSettings,
 };
-use crate::settings::WebhookSettings;
 
 /// Run the admission server of one webhook.
 ///

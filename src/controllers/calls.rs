@@ -16,7 +16,7 @@ use crate::{
         apply::{FinalizerChange, Finalizers, Kind, patch_params},
         call::{CallError, CallSlots, call, found, patch_as_text},
     },
-    network_definition::NetworkRef,
+    rules::network::NetworkRef,
 };
 
 pub(super) const CONFIG: Kind =

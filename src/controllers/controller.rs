@@ -9,14 +9,12 @@ use tokio::sync::watch;
 use super::{inputs::ControllerInputs, node_delays::NodeDelays, queue::ReconcileOutcome};
 pub use crate::k8s::call::CallError as Error;
 use crate::{
+    caches::{Caches, ClusterStores},
     certs::{published::PublishedWebhooks, serving::ServingStore},
-    health::HealthChecks,
-    inject::LoadedControlSwitches,
     k8s::events::Events,
-    metrics::Metrics,
-    render::Renderer,
+    observe::{health::HealthChecks, metrics::Metrics},
+    rules::{inject::LoadedControlSwitches, render::Renderer},
     settings::Settings,
-    stores::{Caches, ClusterStores},
 };
 
 /// The parts of the process that the controllers share.

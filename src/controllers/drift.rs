@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::{
     k8s::apply::{FieldManagerConflict, Repairs},
-    metrics::Metrics,
+    observe::metrics::Metrics,
 };
 
 /// The reason to write an object.

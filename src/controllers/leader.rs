@@ -20,9 +20,9 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
+    caches::{Cache, Caches, NodeStateSummary, NodeSummary},
     k8s::lease::Leadership,
-    metrics::Metrics,
-    stores::{Cache, Caches, NodeStateSummary, NodeSummary},
+    observe::metrics::Metrics,
 };
 
 /// A new leader starts no drain and releases no held node for this time, in which the last writes of the previous leader end.

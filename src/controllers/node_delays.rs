@@ -21,7 +21,7 @@ use std::{
 use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
-use crate::rollout_hold::Hold;
+use crate::rules::rollout::hold::Hold;
 
 /// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not report which spec it has read. Newer
 /// config daemons keep their request.
@@ -184,7 +184,7 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::rollout_hold::HoldReason;
+    use crate::rules::rollout::hold::HoldReason;
 
     #[test]
     fn holds_and_blocked_drains_are_reported_once() {

@@ -25,7 +25,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::text::{error_chain, one_line};
+use crate::base::text::{error_chain, one_line};
 
 /// The time limit of a call. The API server's own limit is 60 s.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(20);

@@ -30,7 +30,7 @@ use tokio::{sync::mpsc, time::Instant};
 use tracing::warn;
 
 use super::call::{CallError, call_within};
-use crate::text::{escape_control, shorten};
+use crate::base::text::{escape_control, shorten};
 
 /// The number of Events that can wait to be sent. Further Events are dropped.
 const QUEUE: usize = 128;
@@ -403,6 +403,9 @@ mod tests {
         object.name = Some("a-".repeat(126) + "a");
         events.publish(&object, Reason::DriftRepaired, "note");
         let name = waiting.try_recv().unwrap().metadata.name.unwrap();
-        assert!(crate::names::check_dns_subdomain(&name).is_ok(), "{name}");
+        assert!(
+            crate::base::names::check_dns_subdomain(&name).is_ok(),
+            "{name}"
+        );
     }
 }

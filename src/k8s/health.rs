@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::{sync::watch, time::Instant};
 
 use super::call::CallError;
-use crate::change::ChangeOutcome;
+use crate::base::change::ChangeOutcome;
 
 /// The time for which a silent watch counts as fresh: longer than a watch lasts before it is renewed.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(90);

@@ -7,7 +7,7 @@ use std::fmt;
 use kube::api::WatchEvent;
 use serde::{Deserialize, Deserializer, de::IgnoredAny};
 
-use crate::json_scan::{elements, member};
+use crate::base::json_scan::{elements, member};
 
 /// Identifies an object of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

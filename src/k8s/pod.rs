@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{Pod, PodStatus};
 
-use crate::text::{one_line, shorten};
+use crate::base::text::{one_line, shorten};
 
 /// The longest reason of a pod, in bytes.
 const MAX_REASON_BYTES: usize = 200;

@@ -14,7 +14,7 @@ use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 
-use crate::json_scan::{MAX_VALUES, Scanner, count_values, elements, has_more_levels};
+use crate::base::json_scan::{MAX_VALUES, Scanner, count_values, elements, has_more_levels};
 
 /// No string contains this text, because its quotes would be escaped.
 const KEY: &str = "\"managedFields\":";

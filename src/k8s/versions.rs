@@ -12,7 +12,7 @@
 use std::collections::HashMap;
 
 use super::object::ObjectKey;
-use crate::change::ChangeOutcome;
+use crate::base::change::ChangeOutcome;
 
 /// The known versions of one cache.
 #[derive(Debug, Default)]

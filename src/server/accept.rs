@@ -24,8 +24,8 @@ use super::{
 };
 use crate::{
     admission::LineLimit,
-    metrics::{InProgress, LabeledMetric, Metrics},
-    text::shorten,
+    base::text::shorten,
+    observe::metrics::{InProgress, LabeledMetric, Metrics},
 };
 
 /// The idle connections of one API server for one webhook path and one CA bundle.

@@ -8,7 +8,7 @@ use clap::{
 };
 
 use super::values::format_duration;
-use crate::text::quote_unless_long;
+use crate::base::text::quote_unless_long;
 
 /// An invalid setting. The message names the setting, its value and the allowed values.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -12,7 +12,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::{
+use crate::base::{
     names::{NameError, check_dns_label, check_dns_subdomain},
     text::quote_unless_long,
 };

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sriov_operator::cli::images::DeployedImage;
-use sriov_operator::metrics::Metrics;
+use sriov_operator::observe::metrics::Metrics;
 
 use super::helm::{Helm, chart, everything, render};
 use crate::support::generated;

@@ -6,7 +6,7 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use sriov_operator::k8s::apply::{Kind, KindWatch};
-use sriov_operator::render::Component;
+use sriov_operator::rules::render::Component;
 
 use crate::support::generated;
 use crate::support::kinds::text;
@@ -14,7 +14,7 @@ use crate::support::manifests::{read_yaml, root};
 
 const FILE: &str = "deploy/chart/files/object-rights.yaml";
 const HEAD: &str = "\
-# Generated from src/render/components by `make generate`. Do not edit.
+# Generated from src/rules/render/components by `make generate`. Do not edit.
 # The operator's rights on the objects of the components, by serving mode and scope:
 # - It creates and changes the objects that it deploys, and only deletes those of another mode or of the upstream operator.
 # - It watches them for changes. A watch of several objects cannot have names.

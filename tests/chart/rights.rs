@@ -8,7 +8,7 @@ use kube::Config;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use serde_json::{Value, json};
 use sriov_operator::k8s::apply::Kind;
-use sriov_operator::render::{CONTROL_SWITCHES, Component, ObjectName};
+use sriov_operator::rules::render::{CONTROL_SWITCHES, Component, ObjectName};
 
 use super::helm::{Objects, RELEASE, render};
 use super::{ensure_denied, grant};

@@ -7,9 +7,9 @@ use anyhow::{Context, Result, ensure};
 use clap::CommandFactory as _;
 use sriov_operator::api::features::Feature;
 use sriov_operator::cli::Cli;
-use sriov_operator::cli::config_daemon::known_errors::KNOWN_ERRORS;
 use sriov_operator::cli::images::DeployedImage;
-use sriov_operator::metrics::Metrics;
+use sriov_operator::observe::metrics::Metrics;
+use sriov_operator::rules::node::config_daemon::known_errors::KNOWN_ERRORS;
 use sriov_operator::settings::{Settings, WebhookSettings};
 
 use super::pages::Page;

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
+use sriov_operator::base::field_error::join_errors;
 use sriov_operator::cli::check::schema::Schema;
-use sriov_operator::field_error::join_errors;
-use sriov_operator::inject::{
+use sriov_operator::rules::inject::{
     self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad, Nads,
     PodReview,
 };
-use sriov_operator::{
-    cluster::Cluster,
+use sriov_operator::rules::{
+    model::Cluster,
     validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
 };
 

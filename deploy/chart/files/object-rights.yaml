@@ -1,4 +1,4 @@
-# Generated from src/render/components by `make generate`. Do not edit.
+# Generated from src/rules/render/components by `make generate`. Do not edit.
 # The operator's rights on the objects of the components, by serving mode and scope:
 # - It creates and changes the objects that it deploys, and only deletes those of another mode or of the upstream operator.
 # - It watches them for changes. A watch of several objects cannot have names.

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
 use super::*;
-use crate::{metrics::Metrics, settings::FailurePolicy};
+use crate::{observe::metrics::Metrics, settings::FailurePolicy};
 
 const PATHS: [&str; 3] = [
     "/mutating-custom-resource",

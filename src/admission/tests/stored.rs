@@ -6,10 +6,9 @@ use futures::{FutureExt as _, future::BoxFuture};
 
 use super::*;
 use crate::{
-    inject::ControlSwitches,
+    caches::{Caches, ClusterStores, PodStores},
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
-    stores::{Caches, ClusterStores, PodStores},
-    validate::ValidationSettings,
+    rules::{inject::ControlSwitches, validate::ValidationSettings},
 };
 
 const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";

@@ -9,6 +9,7 @@ use super::{
     state::{CaState, SuccessorCa},
 };
 use crate::{
+    base::time::{after, span},
     certs::{
         bundle::Bundle,
         ca::{CA_NAME, CaError},
@@ -17,7 +18,6 @@ use crate::{
         lifetimes::MAX_CHECK_INTERVAL,
     },
     settings::Lifetimes,
-    time::{after, span},
 };
 
 /// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it earlier.

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use crate::{
+    base::time::after,
     certs::{
         SecretData,
         bundle::Bundle,
@@ -12,7 +13,6 @@ use crate::{
         serving_certificate::{CA_CRT, UnusableCertificate},
     },
     settings::Lifetimes,
-    time::after,
 };
 
 /// The content of a serving Secret, parsed once.

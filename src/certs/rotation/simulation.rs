@@ -13,13 +13,13 @@ use super::{
     serving_secret::{SecretAction, ServingSecret},
     state::CaState,
 };
+use crate::base::time::after;
 use crate::certs::SecretData;
 use crate::certs::bundle::Bundle;
 use crate::certs::serving::slot::CertificateSlot;
 use crate::certs::serving_certificate::{CA_CRT, TLS_CRT};
 use crate::certs::testing::{endpoints, now};
 use crate::settings::Lifetimes;
-use crate::time::after;
 
 const CA: u64 = 60;
 const CERTIFICATE: u64 = 20;

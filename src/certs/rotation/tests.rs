@@ -7,6 +7,7 @@ use k8s_openapi::ByteString;
 
 use super::*;
 use crate::{
+    base::time::before,
     certs::{
         SecretData,
         bundle::Bundle,
@@ -15,14 +16,13 @@ use crate::{
         serving_certificate::{CA_CRT, UnusableCertificate},
         testing::{at, endpoints, now, operator_service},
     },
-    time::before,
 };
 
 use super::{
     serving_secret::{IssueReason, SecretAction, ServingSecret},
     state::CaState,
 };
-use crate::{settings::Lifetimes, time::span};
+use crate::{base::time::span, settings::Lifetimes};
 
 fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

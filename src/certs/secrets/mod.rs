@@ -42,13 +42,13 @@ use super::{
 };
 use crate::{
     api::CA_SECRET,
+    base::time::span,
+    caches::{Cache, Cached, Caches},
     k8s::{
         apply::{FIELD_MANAGER, patch_params, post_params},
         call::{CallError, call},
     },
     settings::Lifetimes,
-    stores::{Cache, Cached, Caches},
-    time::span,
 };
 
 pub use new_issuer::NewIssuer;

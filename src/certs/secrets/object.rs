@@ -21,7 +21,7 @@ use crate::{
         apply::{is_controlled_by, is_created},
         cache::Cached,
     },
-    render::{MANAGED_BY, MANAGED_BY_LABEL},
+    rules::render::{MANAGED_BY, MANAGED_BY_LABEL},
 };
 
 /// The keys of a serving Secret that the operator owns.

@@ -27,7 +27,7 @@ use super::{
     key::CertificateWithKey,
     names::{ServiceName, TlsEndpoint},
 };
-use crate::stores::Caches;
+use crate::caches::Caches;
 
 /// The interval between two checks of the certificates, because they become valid, expire, or stay unusable.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);

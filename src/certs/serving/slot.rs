@@ -7,12 +7,11 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::{
+    base::{change::ChangeOutcome, time::span},
     certs::{
         SecretData, bundle::Bundle, key::CertificateWithKey, lifetimes::Validity,
         names::TlsEndpoint, serving_certificate::UnusableCertificate,
     },
-    change::ChangeOutcome,
-    time::span,
 };
 
 /// The time for which a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the

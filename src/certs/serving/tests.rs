@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::{
+    base::time::after,
     certs::{
         serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate},
         testing::{
@@ -9,7 +10,6 @@ use crate::{
             serving_certificate,
         },
     },
-    time::after,
 };
 use slot::UNUSABLE_GRACE;
 

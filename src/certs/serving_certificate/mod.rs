@@ -12,7 +12,7 @@ use rustls::{
 };
 
 use super::{bundle::Bundle, certificate::Certificate, names::ServiceName};
-use crate::{text::quote, time::span};
+use crate::base::{text::quote, time::span};
 
 /// The key with the certificate in a Secret of type `kubernetes.io/tls`.
 pub const TLS_CRT: &str = "tls.crt";

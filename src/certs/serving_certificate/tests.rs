@@ -10,11 +10,11 @@ use time::OffsetDateTime;
 
 use super::*;
 use crate::{
+    base::time::{after, before},
     certs::{
         key::{CertificateWithKey, PrivateKey},
         testing::{HOUR, LATER, ca, injector_service, now, operator_service, serving_certificate},
     },
-    time::{after, before},
 };
 
 /// A certificate as another tool creates it.

@@ -11,12 +11,15 @@ use super::{
 };
 use crate::{
     api,
-    cluster::ParsedPolicy,
-    field_error::FieldError,
-    inject::{self, Injection, KnownNads, PodReview},
-    names::check_dns_subdomain,
-    network_definition::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
-    validate::{self, NicClaim, ResourceKind, StatusCause, ValidationSettings, ValidationSubject},
+    base::{field_error::FieldError, names::check_dns_subdomain},
+    rules::{
+        inject::{self, Injection, KnownNads, PodReview},
+        model::ParsedPolicy,
+        network::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
+        validate::{
+            self, NicClaim, ResourceKind, StatusCause, ValidationSettings, ValidationSubject,
+        },
+    },
 };
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.

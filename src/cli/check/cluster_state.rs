@@ -13,17 +13,17 @@ use crate::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
         SriovNetworkNodeStateStatus, SriovOperatorConfig,
     },
-    cli::{
-        config_daemon::progress::{is_degraded, reported_error},
-        process::default_control_switches,
+    caches::{NodeStateSummary, NodeSummary},
+    cli::config_daemon::progress::{is_degraded, reported_error},
+    process::default_control_switches,
+    rules::{
+        inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
+        model::{Cluster, ReportedState, pool::Pool},
+        node::config_daemon::ReportedNode,
+        render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        validate::ResourceKind,
     },
-    cluster::{Cluster, ReportedState, pool::Pool},
-    inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
-    render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
-    rollout_plan::ReportedNode,
     settings::Settings,
-    stores::{NodeStateSummary, NodeSummary},
-    validate::ResourceKind,
 };
 
 /// The name prefix of a placeholder node, which represents all nodes that one node selector selects.

@@ -12,11 +12,13 @@ use crate::{
         client::ConnectedCluster,
         lists::{allow_unknown_kind, for_each},
     },
-    cluster::supported_nics,
     k8s::{apply::Kind, collection::Collection},
-    render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+    rules::{
+        model::supported_nics,
+        render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        validate::ResourceKind,
+    },
     settings::GivenSettings,
-    validate::ResourceKind,
 };
 
 /// Reads the cluster state that is needed to check objects of these kinds.

@@ -34,8 +34,8 @@ use self::{
 use super::{
     file::FileLimit,
     output::{self, ColorArgs, ReportFormat, print_error},
-    process,
 };
+use crate::process;
 
 /// Exit code if an object is denied.
 const DENIED: u8 = 1;

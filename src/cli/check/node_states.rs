@@ -8,13 +8,15 @@ use serde_json::Value;
 use super::{checker::CheckedObject, cluster_state::ClusterState};
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
-    cluster::{Node, pool::Pool},
-    node_state::{
-        NodePlan, hash_spec,
-        placement::{DaemonPlacement, find_placement},
-        plugin::{PluginFormat, format_config},
+    rules::{
+        model::{Node, pool::Pool},
+        node_state::{
+            NodePlan, hash_spec,
+            placement::{DaemonPlacement, find_placement},
+            plugin::{PluginFormat, format_config},
+        },
+        validate::ResourceKind,
     },
-    validate::ResourceKind,
 };
 
 /// Computes the future states of nodes.

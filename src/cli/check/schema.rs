@@ -10,8 +10,8 @@ use serde_json::{Map, Value};
 
 use crate::{
     api::crd,
-    field_error::{FieldError, entry_path},
-    validate::ResourceKind,
+    base::field_error::{FieldError, entry_path},
+    rules::validate::ResourceKind,
 };
 
 /// The schema of a kind, without the status.

@@ -16,8 +16,8 @@ use crate::{
         NETWORK_FINALIZER, OVSNetwork, POOL_FINALIZER, SriovIBNetwork, SriovNetwork,
         SriovNetworkPoolConfig,
     },
+    base::json_scan::member,
     cli::output,
-    json_scan::member,
     k8s::{
         apply::{FinalizerChange, Finalizers},
         call::{CallError, call, found},

@@ -36,7 +36,7 @@ use tokio_util::sync::CancellationToken;
 use self::problem::CleanupProblem;
 use super::{
     client::{ClusterArgs, ConnectedCluster},
-    output, process,
+    output,
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
@@ -47,7 +47,8 @@ use crate::{
         call::{CallError, call, found, with_uid},
         lease::{self, Elector, LEASE_NAME, Leadership},
     },
-    render::Component,
+    process,
+    rules::render::Component,
     settings::{self, ClusterType, ExporterSecret, LeaderElection, SecretNames},
 };
 

@@ -15,15 +15,17 @@ use serde_json::{Value, json};
 use super::{AT_ONCE, Cleaner};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState},
-    drain::{
-        CORDONED_BY, STATE,
-        pause::{PAUSED, fields_to_write},
-    },
     k8s::{
         apply::Kind,
         call::{CallError, call, found, with_uid},
     },
-    machine_config::MACHINE_CONFIG_GROUP,
+    rules::{
+        drain::{
+            CORDONED_BY, STATE,
+            pause::{PAUSED, fields_to_write},
+        },
+        render::machine_config::MACHINE_CONFIG_GROUP,
+    },
 };
 
 /// A change that removes what the operator wrote on one node.

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     api::DEFAULT_CONFIG_NAME, certs::secrets::removal, controllers::config::teardown,
-    render::Component, settings::ClusterType,
+    rules::render::Component, settings::ClusterType,
 };
 
 impl Cleaner {

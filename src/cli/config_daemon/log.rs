@@ -8,12 +8,12 @@ use kube::{Api, Client, api::LogParams};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::known_errors::{self, KnownError};
+use crate::rules::node::config_daemon::known_errors::{self, KnownError};
 use crate::{
+    base::text::{one_line, shorten},
     cli::readable::Readable,
     k8s::call::call_within,
-    render::CONFIG_DAEMON,
-    text::{one_line, shorten},
+    rules::render::CONFIG_DAEMON,
 };
 
 /// The time limit for a log. The API server waits much longer for a node that is down.

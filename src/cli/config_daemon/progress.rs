@@ -8,11 +8,13 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovNetworkNodeState},
-    drain::{DESIRED_STATE, protocol::is_daemon_next},
-    rollout_status::{
-        ConditionKind, DaemonReport, OwnedFields, ProgressTimeout, STATUS_MANAGER, last_change,
+    caches::NodeStateSummary,
+    rules::{
+        drain::{DESIRED_STATE, protocol::is_daemon_next},
+        rollout::status::{
+            ConditionKind, DaemonReport, OwnedFields, ProgressTimeout, STATUS_MANAGER, last_change,
+        },
     },
-    stores::NodeStateSummary,
 };
 
 /// The time without progress after which the commands report a config daemon. It is longer than the restart of a node. It is shorter
@@ -121,7 +123,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::drain::CURRENT_STATE;
+    use crate::rules::drain::CURRENT_STATE;
 
     #[test]
     fn a_daemon_is_stuck_if_it_fails_or_is_quiet_although_it_has_to_work() {

@@ -8,15 +8,15 @@ use serde_json::{Value, json};
 
 use crate::{
     api::SriovOperatorConfig,
+    caches::{ApiServerConfig, Infrastructure, Platform},
     cli::{
         check::{checker::Checker, cluster_state::ClusterState, input::Document, live::read_each},
         client::ConnectedCluster,
         lists::{allow_unknown_kind, for_each, list},
     },
     k8s::collection::Collection,
+    rules::validate::ResourceKind,
     settings::{ClusterType, Settings},
-    stores::{ApiServerConfig, Infrastructure, Platform},
-    validate::ResourceKind,
 };
 
 /// The uid of an object that is not in the cluster yet.

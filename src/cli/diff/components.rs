@@ -8,18 +8,20 @@ use serde_json::Value;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    caches::node_selector,
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    cli::process::default_control_switches,
-    cluster::daemon_nodes::default_daemon_nodes,
     controllers::config::teardown,
-    inject::{self, CONFIG_KEY, LoadedControlSwitches},
     k8s::apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
-    render::{
-        self, CONFIG_DAEMON, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners,
-        RenderInput, Renderer, WebhookRegistration,
+    process::default_control_switches,
+    rules::{
+        inject::{self, CONFIG_KEY, LoadedControlSwitches},
+        model::daemon_nodes::default_daemon_nodes,
+        render::{
+            self, CONFIG_DAEMON, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners,
+            RenderInput, Renderer, WebhookRegistration,
+        },
     },
     settings::{CertificateMode, Settings},
-    stores::node_selector,
 };
 
 /// The number of objects that are read at the same time.

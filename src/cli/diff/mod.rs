@@ -33,9 +33,8 @@ use super::{
     client::ClusterArgs,
     file::FileLimit,
     output::{self, ColorArgs, print_error},
-    process,
 };
-use crate::settings::GivenSettings;
+use crate::{process, settings::GivenSettings};
 
 /// Exit code if the operator would change something.
 const DIFFERENT: u8 = 1;

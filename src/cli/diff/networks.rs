@@ -13,15 +13,17 @@ use serde_json::{Value, json};
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::NETWORK_FINALIZER,
+    caches::{Cached, NamespaceSummary, StoredNad},
     controllers::networks::{
         objects::StoredNetwork,
         plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
     },
     k8s::apply::{AdoptedFields, Preview},
-    network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings},
+    rules::{
+        network::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings},
+        validate::ResourceKind,
+    },
     settings::Settings,
-    stores::{Cached, NamespaceSummary, StoredNad},
-    validate::ResourceKind,
 };
 
 const NAD_KIND: &str = "NetworkAttachmentDefinition";

@@ -10,6 +10,8 @@ use serde_json::{Value, json};
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
+    base::text::ShortList,
+    caches::{NodeStateSummary, WrittenState},
     cli::held_nodes,
     controllers::policies::{
         plugin_label,
@@ -17,13 +19,13 @@ use crate::{
         state_object::{new_state, state_patch},
     },
     k8s::apply::Preview,
-    node_state::{
-        hash_spec,
-        placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
+    rules::{
+        node_state::{
+            hash_spec,
+            placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
+        },
+        render::DEVICE_PLUGIN_CONFIG,
     },
-    render::DEVICE_PLUGIN_CONFIG,
-    stores::{NodeStateSummary, WrittenState},
-    text::ShortList,
 };
 
 const NODE_STATE: &str = "SriovNetworkNodeState";

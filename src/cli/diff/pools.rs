@@ -9,18 +9,20 @@ use serde_json::Value;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
+    caches::StoredPool,
     cli::lists::list,
     controllers::pools::to_offload_pool,
     k8s::{
         apply::{AdoptedFields, FinalizerChange, Kind, Preview, is_managed},
         collection::Collection,
     },
-    machine_config::{
-        ExistingObjects, is_current, machine_config, machine_config_name, machine_pool_of, plan,
+    rules::{
+        render::machine_config::{
+            ExistingObjects, is_current, machine_config, machine_config_name, machine_pool_of, plan,
+        },
+        validate::ResourceKind,
     },
     settings::{ClusterType, Settings},
-    stores::StoredPool,
-    validate::ResourceKind,
 };
 
 /// Compares the MachineConfigs with the pools.

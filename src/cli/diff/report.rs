@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use similar::{ChangeTag, TextDiff};
 
 use crate::{
+    base::text::escape_control,
     cli::output::{self, ReportFormat},
     k8s::apply::Preview,
-    text::escape_control,
 };
 
 /// Fields of the metadata that change with every write.

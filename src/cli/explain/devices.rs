@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::{api::core::v1::Pod, apimachinery::pkg::api::resource::Quantity};
 
-use crate::quantity::ParsedQuantity;
+use crate::base::quantity::ParsedQuantity;
 
 /// The number of devices, by resource.
 pub(crate) type DeviceCounts = BTreeMap<String, i64>;

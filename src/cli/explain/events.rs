@@ -6,9 +6,9 @@ use serde::Deserialize;
 
 use super::reader::FactReader;
 use crate::{
+    base::text::shorten,
     cli::readable::Readable,
     k8s::{collection::Collection, event_time::last_seen},
-    text::shorten,
 };
 
 /// The longest message that is kept of an Event, in bytes.

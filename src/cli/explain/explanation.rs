@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use serde::Serialize;
 
-use crate::text::{MAX_LINE, one_line, shorten};
+use crate::base::text::{MAX_LINE, one_line, shorten};
 
 /// The longest answer, in bytes. It can contain text from the cluster.
 const MAX_TEXT_BYTES: usize = 1024;

@@ -27,8 +27,8 @@ use self::{
 use super::{
     client::ClusterArgs,
     output::{self, ColorArgs, ReportFormat, print_error},
-    process,
 };
+use crate::process;
 
 /// Exit code if something is wrong.
 const PROBLEM: u8 = 1;

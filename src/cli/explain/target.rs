@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{names::check_dns_subdomain, text::quote};
+use crate::base::{names::check_dns_subdomain, text::quote};
 
 /// The object that the user asks about.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -25,9 +25,8 @@ use super::{
     },
     file::FileLimit,
     output::{self, ColorArgs, ReportFormat},
-    process,
 };
-use crate::validate::ResourceKind;
+use crate::{process, rules::validate::ResourceKind};
 
 /// Show which nodes a change drains or restarts, and why.
 ///

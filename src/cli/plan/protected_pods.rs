@@ -11,8 +11,8 @@ use serde::Serialize;
 use crate::{
     cli::{lists::for_each, output::print_to_stderr},
     controllers::drain::pod::{DrainedPod, PodFields},
-    drain::{DrainRequest, pods::is_to_evict},
     k8s::collection::Collection,
+    rules::drain::{DrainRequest, pods::is_to_evict},
 };
 
 /// The number of budgets that are compared with their pods at the same time.

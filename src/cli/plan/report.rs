@@ -9,18 +9,20 @@ use serde::Serialize;
 use super::protected_pods::ProtectedPod;
 use crate::{
     api::SriovNetworkNodeStateSpec,
+    base::text::ShortList,
     cli::{
         check::{cluster_state::ClusterState, node_states::NodeStatePlanner},
         held_nodes::{self, HeldGroup},
         output,
     },
-    cluster::daemon_settings::DaemonSettings,
-    drain::{DrainRequest, protocol, queue::drain_queues},
-    node_state::hash_spec,
-    rollout_plan::{
-        NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, predict_changes,
+    rules::{
+        drain::{DrainRequest, protocol, queue::drain_queues},
+        model::daemon_settings::DaemonSettings,
+        node::config_daemon::{
+            NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, predict_changes,
+        },
+        node_state::hash_spec,
     },
-    text::ShortList,
 };
 
 /// The effects of a change on the nodes.

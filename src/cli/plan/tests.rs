@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::check::operator_settings, drain::DrainRequest, k8s::fake_api::FakeApi,
+    cli::check::operator_settings, k8s::fake_api::FakeApi, rules::drain::DrainRequest,
     settings::GivenSettings,
 };
 

@@ -7,12 +7,11 @@ use serde_json::Value;
 
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfigSpec},
+    base::{field_error::decode_spec, text::quote},
     cli::{
         check::input,
         file::{self, FileLimit},
     },
-    field_error::decode_spec,
-    text::quote,
 };
 
 /// The config of a file.

@@ -17,18 +17,20 @@ use super::{
     client::DEFAULT_NAMESPACE,
     images::default_images,
     output::{self, ObjectFormat},
-    process::default_control_switches,
 };
 use crate::{
     api::DEFAULT_CONFIG_NAME,
+    base::text::quote,
     certs::bundle::Bundle,
-    cluster::daemon_nodes::linux_workers,
-    inject,
-    render::{
-        self, Component, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration,
+    process::default_control_switches,
+    rules::{
+        inject,
+        model::daemon_nodes::linux_workers,
+        render::{
+            self, Component, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration,
+        },
     },
     settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
-    text::quote,
 };
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.

@@ -19,7 +19,7 @@ use crate::{
         serving_certificate::{CA_CRT, TLS_CRT},
     },
     cli::readable::{Readable, find},
-    render::Component,
+    rules::render::Component,
     settings::OPERATOR_CA_CRT,
 };
 

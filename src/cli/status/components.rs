@@ -12,10 +12,10 @@ use serde::Serialize;
 
 use super::{gather::StatusObjects, replicas::MisplacedPod};
 use crate::{
+    caches::{has_no_node, node_selector},
     cli::{check::operator_settings::is_operator, readable::Readable},
     k8s::pod::{has_labels, is_ready, why_not_running},
-    render::Component,
-    stores::{has_no_node, node_selector},
+    rules::render::Component,
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

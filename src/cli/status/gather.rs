@@ -23,6 +23,7 @@ use crate::{
         API_VERSION, CA_SECRET, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovOperatorConfig,
     },
+    caches::nad_collection,
     certs::published::WebhookConfiguration,
     cli::{
         client::ConnectedCluster,
@@ -35,10 +36,8 @@ use crate::{
         readable::Readable,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
-    network_definition::NetworkKind,
-    render::CONFIG_DAEMON,
+    rules::{network::NetworkKind, render::CONFIG_DAEMON},
     settings::SecretNames,
-    stores::nad_collection,
 };
 
 /// The most config daemons whose log is read.
@@ -197,7 +196,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{k8s::fake_api::FakeApi, network_definition::OWNER_ANNOTATION};
+    use crate::{k8s::fake_api::FakeApi, rules::network::OWNER_ANNOTATION};
 
     async fn read(api: &FakeApi) -> StatusObjects {
         #[derive(Parser)]

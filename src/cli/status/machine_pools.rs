@@ -7,8 +7,10 @@ use serde_json::Value;
 use super::gather::StatusObjects;
 use crate::{
     cli::readable::Readable,
-    drain::{STATE, pause::PAUSED},
-    machine_config::machine_config_name,
+    rules::{
+        drain::{STATE, pause::PAUSED},
+        render::machine_config::machine_config_name,
+    },
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

@@ -36,9 +36,8 @@ use self::{
 use super::{
     client::ClusterArgs,
     output::{self, ColorArgs, ReportFormat},
-    process,
 };
-use crate::settings::SecretNames;
+use crate::{process, settings::SecretNames};
 
 /// The time between two requests of `--watch`.
 const WATCH_PERIOD: Duration = Duration::from_secs(2);

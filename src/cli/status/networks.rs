@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
+    base::text::shorten,
     cli::readable::Readable,
-    network_definition::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
-    text::shorten,
+    rules::network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
 };
 
 /// The longest text that is kept of an object, in bytes. Users can store a megabyte in each object.

@@ -9,9 +9,9 @@ use crate::{
         SriovNetworkNodeState,
         node_state::{Interface, InterfaceStatus},
     },
+    base::text::{non_empty, shorten},
     cli::config_daemon::progress::reported_error,
-    drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE},
-    text::{non_empty, shorten},
+    rules::drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE},
 };
 
 /// The longest state that is shown. A compromised node can write a megabyte.

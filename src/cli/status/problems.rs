@@ -11,10 +11,10 @@ use super::{
 };
 use crate::{
     cli::{
-        config_daemon::{known_errors, log::DaemonLog},
+        config_daemon::log::DaemonLog,
         readable::{Readable, UnreadableCause},
     },
-    cluster::node_policy::EFFECT_OF_INVALID,
+    rules::{model::node_policy::EFFECT_OF_INVALID, node::config_daemon::known_errors},
 };
 
 /// Returns the problems that a report shows.

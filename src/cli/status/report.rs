@@ -20,9 +20,8 @@ use super::{
 use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
-    cluster::ParsedPolicy,
     k8s::{lease::current_holder, pod::MIRROR_ANNOTATION},
-    rollout_hold::rollout_settings,
+    rules::{model::ParsedPolicy, rollout::hold::rollout_settings},
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

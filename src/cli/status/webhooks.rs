@@ -17,9 +17,11 @@ use crate::{
     api::OPERATOR_LABEL,
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::readable::{Readable, find},
-    cluster::label_selector::ParsedLabelSelector,
     k8s::pod::{has_labels, is_ready},
-    render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE},
+    rules::{
+        model::label_selector::ParsedLabelSelector,
+        render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE},
+    },
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

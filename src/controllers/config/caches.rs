@@ -10,10 +10,10 @@ use super::{
 };
 use crate::{
     api::{Condition, SriovOperatorConfig},
-    cluster::Nodes,
+    caches::{Cache, Cached, NamespaceSummary},
     controllers::{ControllerContext, ControllerInputs},
+    rules::model::Nodes,
     settings::ClusterType,
-    stores::{Cache, Cached, NamespaceSummary},
 };
 
 /// The pause before the operator writes its conditions again. A running upstream operator overwrites them after each write.

@@ -21,8 +21,8 @@ use crate::{
         serving::{ServingStatus, ServingStore},
     },
     controllers::ControllerContext,
-    metrics::Metrics,
-    render::{Component, EXPORTER_SERVICE},
+    observe::metrics::Metrics,
+    rules::render::{Component, EXPORTER_SERVICE},
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 

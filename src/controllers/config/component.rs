@@ -12,20 +12,22 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
+    base::change::ChangeOutcome,
+    caches::node_selector,
     certs::published::WebhookConfiguration,
-    change::ChangeOutcome,
-    cluster::daemon_nodes::default_daemon_nodes,
     controllers::ControllerContext,
-    inject,
     k8s::{
         apply::{Applier, ApplyOutcome, Error, ObjectRef},
         events::Reason,
     },
-    render::{
-        CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
-        RenderedComponent,
+    rules::{
+        inject,
+        model::daemon_nodes::default_daemon_nodes,
+        render::{
+            CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
+            RenderedComponent,
+        },
     },
-    stores::node_selector,
 };
 
 /// Deploys components. A component does not wait for another one.

@@ -13,7 +13,7 @@ use crate::{
     api::{SriovOperatorConfig, features::Feature},
     controllers::Error,
     k8s::{apply::FinalizerChange, events::Reason},
-    render::Component,
+    rules::render::Component,
 };
 
 /// The time for which the operator waits for the first lists before the condition `Ready` names those that are missing.

@@ -12,7 +12,7 @@ use crate::{
         apply::{ObjectRef, RepairReason},
         events::{Events, Reason},
     },
-    render::Component,
+    rules::render::Component,
 };
 
 /// Records Events about the config during one leadership.

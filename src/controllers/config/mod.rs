@@ -57,7 +57,7 @@ use super::{
 use crate::{
     api::SriovOperatorConfig,
     k8s::apply::{Applier, ObjectRef},
-    render::Component,
+    rules::render::Component,
     settings::{ComponentSettings, Settings},
 };
 

@@ -9,10 +9,12 @@ use serde::Deserialize;
 
 use crate::{
     api::WAIT_FOR_CONFIG,
+    base::{
+        text::{one_line, shorten},
+        time::after,
+    },
     k8s::pod::waiting_cause,
-    render::Component,
-    text::{one_line, shorten},
-    time::after,
+    rules::render::Component,
 };
 
 /// The time for which a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new

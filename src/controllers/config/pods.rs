@@ -17,8 +17,13 @@ use super::{
     pod_health::{ComponentPod, MAX_CAUSE_BYTES, PodCause, find_failing},
 };
 use crate::{
+    base::{
+        json_scan::decode_limited,
+        text::{one_line, shorten},
+        time::after,
+    },
+    caches::{Cache, Caches},
     controllers::Queue,
-    json_scan::decode_limited,
     k8s::{
         apply::LiveObject,
         cache::Subscription,
@@ -26,10 +31,7 @@ use crate::{
         collection::Collection,
         event_time::last_seen,
     },
-    render::Component,
-    stores::{Cache, Caches},
-    text::{one_line, shorten},
-    time::after,
+    rules::render::Component,
 };
 
 /// The time for which the operator waits after a change, since many pods can change at the same time.

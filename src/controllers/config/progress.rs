@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{ConfigKey, certificates::IssuedCertificates, report::KeyReport};
-use crate::{api::SriovOperatorConfig, change::ChangeOutcome};
+use crate::{api::SriovOperatorConfig, base::change::ChangeOutcome};
 
 /// The uid and the generation of a config.
 type ConfigGeneration = (Option<String>, Option<i64>);

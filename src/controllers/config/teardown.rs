@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use crate::{
     k8s::apply::{Applier, Error, ObjectRef},
-    render::{CONTROL_SWITCHES, Component, DEVICE_PLUGIN_CONFIG, ObjectName},
+    rules::render::{CONTROL_SWITCHES, Component, DEVICE_PLUGIN_CONFIG, ObjectName},
     settings::ClusterType,
 };
 

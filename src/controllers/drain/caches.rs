@@ -8,14 +8,16 @@ use parking_lot::Mutex;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::SriovOperatorConfig,
-    controllers::{ControllerContext, ControllerInputs, Queue},
-    drain::{DrainBudget, protocol},
-    rollout_hold::{CurrentHolds, Hold, rollout_settings},
-    settings::ClusterType,
-    stores::{
+    caches::{
         Cache, CacheChange, Caches, Infrastructure, MachinePool, NodeStateSummary, NodeSummary,
         StoredPool,
     },
+    controllers::{ControllerContext, ControllerInputs, Queue},
+    rules::{
+        drain::{DrainBudget, protocol},
+        rollout::hold::{CurrentHolds, Hold, rollout_settings},
+    },
+    settings::ClusterType,
 };
 
 /// The caches and the drain budget of the controller.

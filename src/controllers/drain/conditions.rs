@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::stalled::StalledNodes;
 use crate::{
     api::{Condition, SriovOperatorConfig},
-    text::ShortList,
+    base::text::ShortList,
 };
 
 /// Type of the condition that says if nodes are draining.

@@ -5,12 +5,12 @@ use tracing::info;
 
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
+    caches::{Cached, NodeStateSummary},
     controllers::{
         ControllerContext, NodeDelays, Queue,
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::{Events, Reason},
-    stores::{Cached, NodeStateSummary},
 };
 
 /// Records Events about node states.

@@ -20,17 +20,19 @@ use super::{
     pod_calls::PodCalls,
 };
 use crate::{
-    cluster::drain_timeout::TimeoutAction,
+    base::text::ShortList,
     controllers::{Error, Queue},
-    drain::{
-        DrainRequest,
-        pods::{EvictionRounds, is_to_evict},
-    },
     k8s::{
         cache::{Cache, Cached, Subscription, from_json},
         collection::Collection,
     },
-    text::ShortList,
+    rules::{
+        drain::{
+            DrainRequest,
+            pods::{EvictionRounds, is_to_evict},
+        },
+        model::drain_timeout::TimeoutAction,
+    },
 };
 
 /// The pause between two attempts to evict a pod.

@@ -11,16 +11,17 @@ use super::{
     writer::DrainWriter,
 };
 use crate::{
-    cluster::label_selector::ParsedLabelSelector,
+    base::{names::check_dns_subdomain, text::quote},
+    caches::{Cached, MachinePool, NodeSummary},
     controllers::{Error, NodeDelays},
-    drain::{
-        pause::{self, PauseStep},
-        protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
-    },
     k8s::call::found,
-    names::check_dns_subdomain,
-    stores::{Cached, MachinePool, NodeSummary},
-    text::quote,
+    rules::{
+        drain::{
+            pause::{self, PauseStep},
+            protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
+        },
+        model::label_selector::ParsedLabelSelector,
+    },
 };
 
 /// The state of a node's MachineConfigPool before a drain.

@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! Nodes, node states, pools -> caches -> budget
-//!                                '-> crate::drain::next -> pause the MachineConfigPool, cordon, evict, write the node state
+//!                                '-> crate::rules::drain::next -> pause the MachineConfigPool, cordon, evict, write the node state
 //! pods of a draining node -> evictions
 //! ```
 //!
-//! The progress of a drain is in annotations (see [`crate::drain`]), so that another replica can continue it. A reconcile never waits
+//! The progress of a drain is in annotations (see [`crate::rules::drain`]), so that another replica can continue it. A reconcile never waits
 //! for a pod: it sends the evictions and ends, and the watch of the pods triggers the next reconcile. The config daemons decide if nodes
 //! drain at all (`disableDrain`), because they request the drains.
 //!
@@ -52,12 +52,13 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    cluster::drain_timeout::TimeoutAction,
-    drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
+    base::{text::quote, time::span},
+    caches::{Cached, NodeStateSummary, NodeSummary},
     k8s::{call::CallSlots, events::Reason},
-    stores::{Cached, NodeStateSummary, NodeSummary},
-    text::quote,
-    time::span,
+    rules::{
+        drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
+        model::drain_timeout::TimeoutAction,
+    },
 };
 
 /// The interval at which the controller checks if a request is still for an earlier spec.

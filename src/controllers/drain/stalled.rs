@@ -15,18 +15,21 @@ use tracing::debug;
 
 use super::caches::DrainCaches;
 use crate::{
+    base::{
+        json_scan::decode_limited,
+        text::{ShortList, node_count},
+    },
+    caches::{Cached, NodeStateSummary},
     controllers::{ControllerContext, Error},
-    drain::protocol::is_draining_or_drained,
-    json_scan::decode_limited,
     k8s::{
         collection::Collection,
         pod::{is_for_node, why_not_running},
     },
-    metrics::Metrics,
-    render::CONFIG_DAEMON,
-    rollout_status::ProgressTimeout,
-    stores::{Cached, NodeStateSummary},
-    text::{ShortList, node_count},
+    observe::metrics::Metrics,
+    rules::{
+        drain::protocol::is_draining_or_drained, render::CONFIG_DAEMON,
+        rollout::status::ProgressTimeout,
+    },
 };
 
 /// The number of stalled nodes that the operator describes in the condition and in Events.

@@ -6,14 +6,16 @@ use jiff::Timestamp;
 
 use super::{DrainController, key::DrainKey};
 use crate::{
-    cluster::drain_timeout::TimeoutAction,
+    caches::{Cached, NodeStateSummary, NodeSummary},
     controllers::{
         Error, ReconcileOutcome,
         calls::{POOL, ResourceRef},
     },
-    drain::{TimeLimit, protocol},
     k8s::events::Reason,
-    stores::{Cached, NodeStateSummary, NodeSummary},
+    rules::{
+        drain::{TimeLimit, protocol},
+        model::drain_timeout::TimeoutAction,
+    },
 };
 
 impl DrainController {

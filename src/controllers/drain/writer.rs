@@ -16,21 +16,21 @@ use serde_json::{Value, json};
 use super::caches::DrainCaches;
 use crate::{
     api::{Condition, SriovNetworkNodeState, SriovOperatorConfig},
+    base::time::annotation_text,
+    caches::{CORDONED_BY_OPERATOR, Cached, MachinePool, NodeStateSummary, NodeSummary},
     controllers::{
         ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
         leader::LEADER_SETTLE,
     },
-    drain::{
-        CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED,
-        DRAINING, IDLE, STATE, pause,
-    },
     k8s::{
         apply::{Kind, patch_params},
         call::{CallSlots, patch_as_text},
     },
-    stores::{CORDONED_BY_OPERATOR, Cached, MachinePool, NodeStateSummary, NodeSummary},
-    time::annotation_text,
+    rules::drain::{
+        CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED,
+        DRAINING, IDLE, STATE, pause,
+    },
 };
 
 /// The time limit for the API server to write the start of a drain. The next leader starts no drain before this time is over.

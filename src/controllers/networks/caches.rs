@@ -10,14 +10,14 @@ use parking_lot::Mutex;
 use super::{key::NetworkKey, objects::StoredNetwork};
 use crate::{
     api::{API_VERSION, SriovOperatorConfig},
+    caches::{Caches, NamespaceSummary, StoredNad},
     controllers::ControllerInputs,
     k8s::{
         cache::{Cache, CacheChange, Cached},
         collection::Collection,
         object::ObjectKey,
     },
-    network_definition::{NetworkKind, NetworkRef},
-    stores::{Caches, NamespaceSummary, StoredNad},
+    rules::network::{NetworkKind, NetworkRef},
 };
 
 /// For each network, the namespaces that have a `NetworkAttachmentDefinition` with its name and its owner annotation.

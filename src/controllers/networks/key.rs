@@ -1,6 +1,6 @@
 //! The keys of the controller of networks.
 
-use crate::network_definition::NetworkRef;
+use crate::rules::network::NetworkRef;
 
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

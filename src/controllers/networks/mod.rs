@@ -35,14 +35,14 @@ use super::{
 };
 use crate::{
     api::{Condition, condition::READY},
-    fingerprint::fingerprint,
+    base::fingerprint::fingerprint,
     k8s::{
         apply::{FinalizerChange, RepairReason},
         cache::Cached,
         call::Deletion,
         events::{Events, Reason},
     },
-    network_definition::{NetworkRef, NetworkSettings, WantedNad},
+    rules::network::{NetworkRef, NetworkSettings, WantedNad},
 };
 
 /// The label of the metrics about `NetworkAttachmentDefinition`s.

@@ -10,9 +10,11 @@ use serde_json::Value;
 
 use crate::{
     api::{Condition, NETWORK_FINALIZER, condition::READY},
-    field_error::FieldError,
-    json_scan::{self, decode_limited, member},
-    network_definition::{LAST_NAMESPACE_ANNOTATION, PassedMetadata},
+    base::{
+        field_error::FieldError,
+        json_scan::{self, decode_limited, member},
+    },
+    rules::network::{LAST_NAMESPACE_ANNOTATION, PassedMetadata},
 };
 
 /// A network of any kind.
@@ -135,7 +137,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::json_scan::MAX_VALUES;
+    use crate::base::json_scan::MAX_VALUES;
 
     #[test]
     fn a_spec_with_too_many_values_stays_text() {

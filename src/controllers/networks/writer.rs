@@ -9,6 +9,7 @@ use serde_json::json;
 use super::{objects::StoredNetwork, plan::StaleNad};
 use crate::{
     api::{Condition, NETWORK_FINALIZER},
+    caches::StoredNad,
     controllers::{
         Error,
         calls::{ResourceRef, network_kind, undecodable},
@@ -21,8 +22,7 @@ use crate::{
         cache::Cached,
         call::{Deletion, call, delete, found, patch_as_text, with_uid},
     },
-    network_definition::{LAST_NAMESPACE_ANNOTATION, NetworkRef, WantedNad},
-    stores::StoredNad,
+    rules::network::{LAST_NAMESPACE_ANNOTATION, NetworkRef, WantedNad},
 };
 
 #[derive(Clone)]
@@ -162,7 +162,7 @@ fn described(namespace: &str, name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{k8s::fake_api::FakeApi, network_definition::NetworkKind};
+    use crate::{k8s::fake_api::FakeApi, rules::network::NetworkKind};
 
     /// The spec is too deep for `serde_json`, so the write fails if the writer decodes it.
     #[tokio::test(start_paused = true)]

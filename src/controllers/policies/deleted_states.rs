@@ -7,7 +7,7 @@ use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
-use crate::stores::{CacheChange, Cached, NodeStateSummary};
+use crate::caches::{CacheChange, Cached, NodeStateSummary};
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 
@@ -54,7 +54,7 @@ pub(super) fn unknown_state() -> Arc<Cached<NodeStateSummary>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stores::ObjectKey;
+    use crate::caches::ObjectKey;
 
     #[test]
     fn a_deleted_node_state_is_known_until_there_is_a_new_one() {

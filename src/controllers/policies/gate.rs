@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 
 use crate::{
     controllers::NodeDelays,
-    metrics::Metrics,
-    rollout_hold::{CanaryProgress, Hold, HoldReason, PendingChange},
+    observe::metrics::Metrics,
+    rules::rollout::hold::{CanaryProgress, Hold, HoldReason, PendingChange},
 };
 
 /// The changes of nodes that an administrator may hold.

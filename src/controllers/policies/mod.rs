@@ -7,11 +7,11 @@
 //!                                  node state, label, key in the ConfigMap, pod of the device plugin
 //! ```
 //!
-//! [`crate::node_state`] decides the desired state of a node. This controller writes the objects that differ. If a node needs a device
+//! [`crate::rules::node_state`] decides the desired state of a node. This controller writes the objects that differ. If a node needs a device
 //! plugin, the controller writes the ConfigMap first and the node state last. The reason is that the config daemon restarts the device plugin
 //! after a change of the node state. Otherwise, the order is the reverse.
 //!
-//! If annotations can hold a node, its change waits in the gate until [`crate::rollout_hold`] allows it.
+//! If annotations can hold a node, its change waits in the gate until [`crate::rules::rollout::hold`] allows it.
 //!
 //! If somebody deletes the state of an existing node, the operator creates it again with the former spec. If a held change makes the
 //! former spec unknown, the node has no node state until the hold ends. Meanwhile, its config daemon changes nothing.
@@ -54,22 +54,26 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    cluster::node_policy::EFFECT_OF_INVALID,
+    caches::{
+        Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool,
+        node_selector,
+    },
     k8s::{
         apply::LiveObject,
         call::CallSlots,
         events::{Events, Reason},
     },
-    node_state::{
-        self,
-        placement::{DaemonPlacement, daemon_selector, find_placement, has_managed_bridges},
-    },
-    render::CONFIG_DAEMON,
-    rollout_hold::{HoldReason, rollout_settings},
-    rollout_status::ProgressTimeout,
-    stores::{
-        Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool,
-        node_selector,
+    rules::{
+        model::node_policy::EFFECT_OF_INVALID,
+        node_state::{
+            self,
+            placement::{DaemonPlacement, daemon_selector, find_placement, has_managed_bridges},
+        },
+        render::CONFIG_DAEMON,
+        rollout::{
+            hold::{HoldReason, rollout_settings},
+            status::ProgressTimeout,
+        },
     },
 };
 

@@ -10,18 +10,20 @@ use super::{
 };
 use crate::{
     api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec},
+    caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
     controllers::{
         drift::WriteCause,
         node_delays::{NewSpec, NodeDelay},
     },
-    drain::protocol::has_drain_request,
     k8s::{
         apply::{FieldManagerConflict, RepairReason},
         events::Reason,
     },
-    node_state::{NodePlan, hash_spec, placement::SelectedNode},
-    rollout_hold::{CanaryMark, PendingChange},
-    stores::{Cached, NodeStateSummary, ObjectKey, WrittenState},
+    rules::{
+        drain::protocol::has_drain_request,
+        node_state::{NodePlan, hash_spec, placement::SelectedNode},
+        rollout::hold::{CanaryMark, PendingChange},
+    },
 };
 
 /// Returns the value of the Node's label that starts or stops the device plugin.

@@ -22,13 +22,13 @@ use super::{
     writer::NodeWriteError,
 };
 use crate::{
+    caches::{Cache, Cached},
     controllers::{Error, calls::undecodable},
     k8s::{
         apply::{LiveObject, patch_params, post_params},
         call::{CallSlots, patch_as_text, with_uid},
     },
-    render::DEVICE_PLUGIN_CONFIG,
-    stores::{Cache, Cached},
+    rules::render::DEVICE_PLUGIN_CONFIG,
 };
 
 /// The name of the `ConfigMap`.
@@ -216,7 +216,7 @@ mod tests {
     use tower::service_fn;
 
     use super::*;
-    use crate::{k8s::reflectors::Reflectors, stores::Caches};
+    use crate::{caches::Caches, k8s::reflectors::Reflectors};
 
     #[tokio::test(start_paused = true)]
     async fn changes_soon_after_a_write_share_the_next_write() {

@@ -13,13 +13,15 @@ use serde_json::{Value, json};
 
 use crate::{
     api::operator_config::owner_reference,
+    caches::Cached,
     k8s::apply::LiveObject,
-    node_state::{
-        Resource, is_same_plugin_config,
-        plugin::{PluginFormat, format_config},
+    rules::{
+        node_state::{
+            Resource, is_same_plugin_config,
+            plugin::{PluginFormat, format_config},
+        },
+        render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
     },
-    render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
-    stores::Cached,
 };
 
 /// The annotation with the nodes whose device plugin has to restart, separated by commas.

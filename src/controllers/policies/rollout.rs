@@ -12,22 +12,27 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
-    cluster::{Cluster, pool::Pool},
+    base::time::span,
+    caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
     controllers::{
         calls::{POOL, ResourceRef},
         leader::LEADER_SETTLE,
     },
-    drain::protocol::has_drain_request,
     k8s::events::Reason,
-    node_state::{hash_spec, placement::DaemonPlacement},
-    rollout_hold::{
-        CanaryMark, CurrentHolds, Hold, HoldDecision, HoldReason, MarkChange, PendingChange,
-        RolloutDecisions, RolloutNode, RolloutState, decide, is_drain_needed, rollout_settings,
+    rules::{
+        drain::protocol::has_drain_request,
+        model::{Cluster, pool::Pool},
+        node::config_daemon::ReportedNode,
+        node_state::{hash_spec, placement::DaemonPlacement},
+        rollout::{
+            hold::{
+                CanaryMark, CurrentHolds, Hold, HoldDecision, HoldReason, MarkChange,
+                PendingChange, RolloutDecisions, RolloutNode, RolloutState, decide,
+                is_drain_needed, rollout_settings,
+            },
+            status::DaemonReport,
+        },
     },
-    rollout_plan::ReportedNode,
-    rollout_status::DaemonReport,
-    stores::{Cached, NodeStateSummary, ObjectKey, WrittenState},
-    time::span,
 };
 
 /// The pause after the API server has denied the mark of a canary.

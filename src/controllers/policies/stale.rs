@@ -7,9 +7,9 @@ use jiff::Timestamp;
 
 use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::{
+    base::time::{after, span},
+    caches::{Cached, NodeStateSummary},
     k8s::call::Deletion,
-    stores::{Cached, NodeStateSummary},
-    time::{after, span},
 };
 
 /// The next step for a stale node state.

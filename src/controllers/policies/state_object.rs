@@ -4,9 +4,11 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
-    drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
-    rollout_hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
-    stores::{KEEP_UNTIL, WrittenState},
+    caches::{KEEP_UNTIL, WrittenState},
+    rules::{
+        drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
+        rollout::hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
+    },
 };
 
 /// Returns the node state to create.
@@ -91,7 +93,7 @@ pub(crate) fn state_patch(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node_state::hash_spec;
+    use crate::rules::node_state::hash_spec;
 
     fn written() -> WrittenState {
         let spec = SriovNetworkNodeStateSpec::default();

@@ -14,8 +14,9 @@ use tracing::{debug, info};
 use super::state_object::{new_state, state_patch};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    base::{json_scan::member, text::json_error, time::annotation_text},
+    caches::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
     controllers::{Error, calls::undecodable},
-    json_scan::member,
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
@@ -23,10 +24,7 @@ use crate::{
         collection::Collection,
         object::RawObject,
     },
-    render::DEVICE_PLUGIN,
-    stores::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
-    text::json_error,
-    time::annotation_text,
+    rules::render::DEVICE_PLUGIN,
 };
 
 /// The reason why the objects of a node could not be written.

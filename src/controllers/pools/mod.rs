@@ -28,16 +28,16 @@ use super::{
 };
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig},
+    caches::{Cache, Cached, Caches, Infrastructure, MachinePool, StoredPool},
     k8s::{
         apply::{FieldManagerConflict, FinalizerChange, LiveObject, RepairReason},
         call::Deletion,
         events::{Events, Reason},
     },
-    machine_config::{
+    rules::render::machine_config::{
         ExistingObjects, MachineConfigPlan, OffloadPool, machine_config_name, machine_pool_of, plan,
     },
     settings::ClusterType,
-    stores::{Cache, Cached, Caches, Infrastructure, MachinePool, StoredPool},
 };
 
 /// The pools of the operator's namespace by name.

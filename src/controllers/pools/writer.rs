@@ -7,6 +7,7 @@ use kube::{
 
 use crate::{
     api::POOL_FINALIZER,
+    caches::{Cached, StoredPool},
     controllers::{
         Error,
         calls::{POOL, ResourceRef},
@@ -15,8 +16,9 @@ use crate::{
         apply::{FIELD_MANAGER, FinalizerChange, Finalizers, Kind},
         call::{Deletion, call, delete, found, with_uid},
     },
-    machine_config::{is_current, machine_config, machine_config_name, machine_pool_of},
-    stores::{Cached, StoredPool},
+    rules::render::machine_config::{
+        is_current, machine_config, machine_config_name, machine_pool_of,
+    },
 };
 
 pub(crate) struct PoolWriter {

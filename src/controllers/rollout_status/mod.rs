@@ -7,7 +7,7 @@
 //!                                                         selects: counts, conditions
 //! ```
 //!
-//! [`crate::rollout_status`] has the rules. Each object is written at most once a second, because a change waits for that time before
+//! [`crate::rules::rollout::status`] has the rules. Each object is written at most once a second, because a change waits for that time before
 //! its reconcile.
 //!
 //! A policy is ready only after the controller of node policies has compared the node states with this version of the policy. So this
@@ -35,9 +35,11 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    rollout_hold::Hold,
-    rollout_status::{NodeHold, ProgressTimeout, StoredConditions},
-    stores::{Cache, ClusterStores, NodeSummary, ObjectKey, StoredPolicy, StoredPool},
+    caches::{Cache, ClusterStores, NodeSummary, ObjectKey, StoredPolicy, StoredPool},
+    rules::rollout::{
+        hold::Hold,
+        status::{NodeHold, ProgressTimeout, StoredConditions},
+    },
 };
 
 /// The time for which the controller collects the changes of an object before it writes the status.

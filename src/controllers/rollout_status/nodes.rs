@@ -8,11 +8,13 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    change::ChangeOutcome,
+    base::change::ChangeOutcome,
+    caches::{Cache, CacheChange, Cached, Caches, NodeStateSummary, NodeSummary},
     k8s::apply::Repairs,
-    rollout_plan::READ_WITHIN,
-    rollout_status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
-    stores::{Cache, CacheChange, Cached, Caches, NodeStateSummary, NodeSummary},
+    rules::{
+        node::config_daemon::READ_WITHIN,
+        rollout::status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
+    },
 };
 
 /// The nodes that run the config daemon.

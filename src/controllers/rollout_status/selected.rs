@@ -9,12 +9,14 @@ use tokio::time::Instant;
 use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    cluster::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
+    caches::{Cached, StoredPolicy, StoredPool, StoredStatus},
     controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
-    node_state::{placement::daemon_selector, waiting_nics},
-    rollout_status::{NodeReadiness, SelectedNodes},
-    stores::{Cached, StoredPolicy, StoredPool, StoredStatus},
+    rules::{
+        model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
+        node_state::{placement::daemon_selector, waiting_nics},
+        rollout::status::{NodeReadiness, SelectedNodes},
+    },
 };
 
 /// The time for which a status waits for pending nodes. After this time, they count as progressing.

@@ -4,10 +4,10 @@ use kube::Client;
 use serde_json::Value;
 
 use crate::{
+    caches::Cached,
     controllers::{ControllerContext, Error, calls::ResourceRef},
     k8s::{apply::Kind, cache::version_of, call::CallSlots},
-    rollout_status::STATUS_MANAGER,
-    stores::Cached,
+    rules::rollout::status::STATUS_MANAGER,
 };
 
 /// The number of writes that run at the same time. The specs of node states are more urgent.

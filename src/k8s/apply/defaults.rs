@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 
-use crate::quantity::ParsedQuantity;
+use crate::base::quantity::ParsedQuantity;
 
 /// A default: the path of a field, and its value as JSON. `*` stands for all items of a list.
 type Default = (&'static str, &'static str);

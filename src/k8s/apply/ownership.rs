@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use super::{FIELD_MANAGER, INITIAL_FIELD_MANAGER, INSTALLATION_ANNOTATION, field_set::union};
 use crate::{
     api::UPSTREAM_FIELD_MANAGER,
-    render::{MANAGED_BY, MANAGED_BY_LABEL},
+    rules::render::{MANAGED_BY, MANAGED_BY_LABEL},
 };
 
 /// The installation of this operator.

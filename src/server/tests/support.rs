@@ -32,7 +32,7 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    metrics::Metrics,
+    observe::metrics::Metrics,
     server::{ListenerMetrics, ServerOptions, ServerShutdown, bind, serve, tls},
     settings::{ClientCa, tls::TlsSettings},
 };

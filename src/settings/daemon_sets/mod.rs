@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 use serde_with::skip_serializing_none;
 
 use self::quantity::Quantity;
-use crate::{
+use crate::base::{
     field_error::{FieldError, entry_path},
     names::{check_dns_subdomain, check_label_key, check_label_value},
 };

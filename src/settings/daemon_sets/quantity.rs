@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::quantity::ParsedQuantity;
+use crate::base::quantity::ParsedQuantity;
 
 /// An amount of a resource. YAML users write whole numbers without quotes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

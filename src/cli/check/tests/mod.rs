@@ -8,9 +8,11 @@ use serde_json::{Value, json};
 
 use super::{checker::CheckedObject, *};
 use crate::{
-    cluster::Cluster,
+    rules::{
+        model::Cluster,
+        validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
+    },
     settings::{GivenSettings, Settings},
-    validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
 };
 
 mod agreement;

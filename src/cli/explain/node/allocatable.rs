@@ -7,14 +7,16 @@ use serde_json::Value;
 use super::facts::{NodeFacts, name_of};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodeState, WAIT_FOR_CONFIG},
+    base::field_error::annotation_path,
     cli::explain::{
         devices::devices,
         explanation::{Evidence, Explanation},
     },
-    cluster::vf_range::VfRange,
-    field_error::annotation_path,
     k8s::pod::why_not_running,
-    render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    rules::{
+        model::vf_range::VfRange,
+        render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    },
     settings::DEFAULT_RESOURCE_PREFIX,
 };
 

@@ -1,7 +1,7 @@
 //! Checks that the NICs have the wanted settings after the config daemon has reported success.
 
 use super::facts::{NodeFacts, name_of};
-use crate::{cli::explain::explanation::Explanation, render::CONFIG_DAEMON};
+use crate::{cli::explain::explanation::Explanation, rules::render::CONFIG_DAEMON};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let settled = facts.settled_state();

@@ -2,10 +2,10 @@
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
+    caches::node_selector,
     cli::explain::explanation::{Evidence, Explanation},
     k8s::pod::why_not_running,
-    render::CONFIG_DAEMON,
-    stores::node_selector,
+    rules::render::CONFIG_DAEMON,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -2,15 +2,15 @@
 
 use super::facts::NodeFacts;
 use crate::{
+    base::field_error::annotation_path,
     cli::explain::{
         events::last_event,
         explanation::{Evidence, Explanation},
     },
-    drain::{
+    rules::drain::{
         CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAINING, EXTERNAL_DRAINER,
         protocol::{has_drain_request, is_daemon_next},
     },
-    field_error::annotation_path,
 };
 
 /// The number of `DrainStarted` Events from which the command reports repeated drains. The API server keeps an Event for an hour.

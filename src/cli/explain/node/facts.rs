@@ -20,8 +20,10 @@ use crate::{
         readable::Readable,
     },
     k8s::pod::find_pod,
-    render::CONFIG_DAEMON,
-    rollout_plan::{ReportedNode, first_difference},
+    rules::{
+        node::config_daemon::{ReportedNode, first_difference},
+        render::CONFIG_DAEMON,
+    },
 };
 
 /// The config daemon and the kubelet notice a change within this time.

@@ -6,13 +6,15 @@ use super::facts::NodeFacts;
 use crate::{
     api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
     cli::explain::explanation::{Evidence, Explanation},
-    cluster::{
-        ParsedPolicy, ReportedState,
-        nic_selector::Nic,
-        nics::{USABLE_NICS, retain_usable},
-        supported_nics::CONFIG_MAP,
+    rules::{
+        model::{
+            ParsedPolicy, ReportedState,
+            nic_selector::Nic,
+            nics::{USABLE_NICS, retain_usable},
+            supported_nics::CONFIG_MAP,
+        },
+        node_state::waiting_nics,
     },
-    node_state::waiting_nics,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

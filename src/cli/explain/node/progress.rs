@@ -4,10 +4,10 @@ use super::facts::NodeFacts;
 use crate::{
     api::SriovNetworkNodeState,
     cli::{
-        config_daemon::{known_errors, log::DaemonLog, progress::DaemonProgress},
+        config_daemon::{log::DaemonLog, progress::DaemonProgress},
         explain::explanation::{Evidence, Explanation},
     },
-    render::CONFIG_DAEMON,
+    rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON},
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

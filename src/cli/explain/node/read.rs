@@ -14,7 +14,7 @@ use crate::{
         readable::Readable,
     },
     k8s::{collection::Collection, pod::find_pod},
-    render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
 };
 
 impl NodeFacts {

@@ -8,8 +8,10 @@ use super::*;
 use crate::{
     api::DEVICE_PLUGIN_LABEL,
     cli::readable::Readable,
-    drain::{CURRENT_STATE, DESIRED_STATE},
-    render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+    rules::{
+        drain::{CURRENT_STATE, DESIRED_STATE},
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+    },
 };
 
 const WORKER: &str = "node-role.kubernetes.io/worker";

@@ -9,12 +9,12 @@ use k8s_openapi::api::{
 
 use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig},
+    base::field_error::join_errors,
     cli::{
         explain::devices::{DeviceCounts, devices},
         readable::Readable,
     },
-    field_error::join_errors,
-    inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
+    rules::inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
 };
 
 /// The objects on which the answers about a pod are based.

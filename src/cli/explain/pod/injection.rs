@@ -11,8 +11,7 @@ use crate::{
         devices::{DeviceCounts, requested_devices},
         explanation::{Evidence, Explanation},
     },
-    inject::Nad,
-    render::Component,
+    rules::{inject::Nad, render::Component},
 };
 
 /// The reason why the injector did not add the devices: the reason, the field and the next command.

@@ -2,8 +2,8 @@
 
 use super::facts::{PodFacts, annotation};
 use crate::{
+    base::field_error::annotation_path,
     cli::explain::explanation::{Evidence, Explanation},
-    field_error::annotation_path,
 };
 
 /// The annotation in which Multus lists the interfaces of a pod.

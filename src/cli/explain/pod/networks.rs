@@ -2,6 +2,7 @@
 
 use super::facts::{PodFacts, annotation, selected_networks};
 use crate::{
+    base::field_error::annotation_path,
     cli::{
         explain::{
             devices::requested_devices,
@@ -9,8 +10,7 @@ use crate::{
         },
         readable::Readable,
     },
-    field_error::annotation_path,
-    inject::NETWORKS,
+    rules::inject::NETWORKS,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::explain::pod::tests::{change_pod, facts, problem},
-        inject::Nad,
+        rules::inject::Nad,
     };
 
     #[test]

@@ -20,8 +20,8 @@ use crate::{
         },
         readable::Readable,
     },
-    inject::Nad,
     k8s::{apply::Kind, collection::Collection},
+    rules::inject::Nad,
     settings::{GivenSettings, InjectorSettings},
 };
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{facts::PodNetwork, *};
 use crate::{
     cli::readable::Readable,
-    inject::{NETWORKS, Nad},
+    rules::inject::{NETWORKS, Nad},
 };
 
 pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {

@@ -10,15 +10,15 @@ use serde_json::{Value, json};
 use super::{StatusObjects, StatusReport};
 use crate::{
     api::CA_SECRET,
+    base::time::after,
     certs::{
         bundle::Bundle,
         published::WebhookConfiguration,
         testing::{HOUR, ca, now, serving_certificate},
     },
     cli::readable::{Readable, UnreadableCause},
-    network_definition::NetworkKind,
+    rules::network::NetworkKind,
     settings::SecretNames,
-    time::after,
 };
 
 mod nodes;

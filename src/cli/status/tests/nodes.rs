@@ -1,9 +1,9 @@
 //! Tests the report about nodes, networks, MachineConfigPools and drains.
 
 use super::*;
-use crate::cli::config_daemon::{
-    known_errors,
-    log::{DaemonLog, LoggedError},
+use crate::{
+    cli::config_daemon::log::{DaemonLog, LoggedError},
+    rules::node::config_daemon::known_errors,
 };
 
 #[test]

@@ -64,7 +64,7 @@ fn the_lease() {
     one_problem(
         &["has not renewed the Lease since 2027-01-15T07:"],
         |world| {
-            let then = crate::time::before(now(), HOUR);
+            let then = crate::base::time::before(now(), HOUR);
             world.lease = Readable::Read(Some(object(lease("a", then))));
         },
     );

@@ -13,12 +13,12 @@ use k8s_openapi::{
 use super::super::ConfigKey;
 use crate::{
     api::OPERATOR_LABEL,
+    caches::{Cache, has_no_node},
     controllers::{ControllerContext, ControllerInputs},
-    health::HealthChecks,
     k8s::apply::{LiveObject, is_managed},
-    render::Component,
+    observe::health::HealthChecks,
+    rules::render::Component,
     settings::AdmissionServing,
-    stores::{Cache, has_no_node},
 };
 
 /// The parts of a Service that decide which pods answer.

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     certs::webhook_call::{WebhookCallError, call_webhook},
-    render::{Component, INJECTOR_PATH, VALIDATING_PATH},
+    rules::render::{Component, INJECTOR_PATH, VALIDATING_PATH},
 };
 
 /// The time for which the operator tries to call a webhook. Then it registers the webhook anyway, because the Service may be unreachable

@@ -40,7 +40,7 @@ use crate::{
         published::WebhookConfiguration,
     },
     controllers::{ControllerContext, ControllerInputs},
-    render::Component,
+    rules::render::Component,
 };
 
 /// The pause between two calls through the Service, and between two checks if this process is ready.

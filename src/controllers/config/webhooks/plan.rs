@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use crate::{
     certs::published::WebhookConfiguration,
     k8s::apply::{Kind, ObjectRef},
-    render::WebhookRegistration,
+    rules::render::WebhookRegistration,
 };
 
 /// The changes to the webhook of a component that are possible now.

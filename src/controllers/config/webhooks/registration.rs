@@ -15,7 +15,7 @@ use crate::{
         names::TlsEndpoint, published::WebhookConfiguration,
     },
     k8s::apply::LiveWebhookConfiguration,
-    render::{Component, WebhookRegistration},
+    rules::render::{Component, WebhookRegistration},
     settings::FailurePolicy,
 };
 

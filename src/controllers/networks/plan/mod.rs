@@ -4,9 +4,9 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::objects::StoredNetwork;
 use crate::{
+    caches::{NadOwner, NamespaceSummary, StoredNad},
     k8s::{apply::FinalizerChange, cache::Cached},
-    network_definition::{NetworkRef, NetworkSettings, WantedNad},
-    stores::{NadOwner, NamespaceSummary, StoredNad},
+    rules::network::{NetworkRef, NetworkSettings, WantedNad},
 };
 
 /// The objects on which the plan depends.

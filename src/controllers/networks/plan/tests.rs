@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::network_definition::NetworkKind;
+use crate::rules::network::NetworkKind;
 
 const NS: &str = "sriov-network-operator";
 const MARK: &str = "SriovNetwork.sriovnetwork.openshift.io/sriov-network-operator/net";

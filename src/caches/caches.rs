@@ -1,0 +1,290 @@
+//! The caches of a process, with one function for each kind.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use serde::de::DeserializeOwned;
+
+use super::{
+    namespaces::NamespaceSummary,
+    node_states::NodeStateSummary,
+    nodes::NodeSummary,
+    openshift::{ApiServerConfig, Infrastructure, MachinePool},
+    policies::{StoredPolicy, SupportedNics},
+    pools::StoredPool,
+    stored_nad::{self, StoredNad},
+};
+use crate::{
+    api::{
+        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
+        SriovOperatorConfig,
+    },
+    k8s::{
+        apply::{Kind, LiveObject},
+        cache::{Cache, CacheStatus, Cached},
+        collection::Collection,
+        reflectors::Reflectors,
+    },
+    rules::{
+        model::{nics::SharedNics, supported_nics},
+        network::RESOURCE_ANNOTATION,
+        render::{CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+    },
+};
+
+impl Cache<SriovOperatorConfig> {
+    /// Returns the config, even if it is being deleted.
+    pub fn current(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
+        self.read(|configs| configs.values().next().cloned())
+    }
+
+    /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing that `cleanup` removes.
+    pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
+        self.current()
+            .filter(|config| config.metadata.deletion_timestamp.is_none())
+    }
+}
+
+/// The caches of a process. Clones are the same caches.
+///
+/// The first call of a function starts the watch, which lasts as long as the process. So a replica starts the watches that only the
+/// leader needs when it first becomes the leader.
+#[derive(Clone)]
+pub struct Caches {
+    reflectors: Reflectors,
+    namespace: Arc<str>,
+    nics: Arc<SharedNics>,
+    /// The annotations of a `NetworkAttachmentDefinition` that name resources.
+    pub(super) resource_keys: Arc<[String]>,
+}
+
+impl Caches {
+    /// The caches for the operator in `namespace`.
+    pub fn new(reflectors: Reflectors, namespace: &str) -> Self {
+        Self {
+            reflectors,
+            namespace: namespace.into(),
+            nics: Arc::default(),
+            resource_keys: [RESOURCE_ANNOTATION.to_owned()].into(),
+        }
+    }
+
+    /// The same caches, for an injector that reads the resources from other annotations.
+    #[must_use]
+    pub fn with_resource_keys(mut self, resource_keys: &[String]) -> Self {
+        self.resource_keys = resource_keys.into();
+        self
+    }
+
+    /// The reflectors behind the caches, for the collections of [`crate::k8s`].
+    pub fn reflectors(&self) -> &Reflectors {
+        &self.reflectors
+    }
+
+    /// The operator's namespace.
+    pub fn namespace(&self) -> &str {
+        &self.namespace
+    }
+
+    /// The `SriovOperatorConfig` named `default`.
+    pub fn config(&self) -> Cache<SriovOperatorConfig> {
+        let configs = Collection::of::<SriovOperatorConfig>(Some(&self.namespace)).required();
+        self.get(configs.named(DEFAULT_CONFIG_NAME))
+    }
+
+    pub fn namespaces(&self) -> Cache<NamespaceSummary> {
+        self.get(Collection::new("/api/v1/namespaces").required())
+    }
+
+    pub fn nodes(&self) -> Cache<NodeSummary> {
+        self.get(Collection::new("/api/v1/nodes").required())
+    }
+
+    /// The `SriovNetworkNodeState`s of the operator's namespace.
+    pub fn node_states(&self) -> Cache<NodeStateSummary> {
+        let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace)).required();
+        let nics = Arc::clone(&self.nics);
+        let decode = move |text: &str| NodeStateSummary::decode(text, &nics);
+        self.reflectors.cache_with(states, decode)
+    }
+
+    /// The `SriovNetworkNodePolicy` objects of the operator's namespace.
+    pub fn policies(&self) -> Cache<StoredPolicy> {
+        self.get(Collection::of::<SriovNetworkNodePolicy>(Some(&self.namespace)).required())
+    }
+
+    /// The `SriovNetworkPoolConfig`s of the operator's namespace.
+    pub fn pools(&self) -> Cache<StoredPool> {
+        self.get(Collection::of::<SriovNetworkPoolConfig>(Some(&self.namespace)).required())
+    }
+
+    /// The `ConfigMap` with the supported NICs.
+    pub fn supported_nics(&self) -> Cache<SupportedNics> {
+        let config_maps = Collection::of::<ConfigMap>(Some(&self.namespace)).required();
+        self.get(config_maps.named(supported_nics::CONFIG_MAP))
+    }
+
+    /// The `NetworkAttachmentDefinition`s of all namespaces.
+    pub fn nads(&self) -> Cache<StoredNad> {
+        let resource_keys = Arc::clone(&self.resource_keys);
+        let decode = move |text: &str| StoredNad::decode(text, &resource_keys);
+        self.reflectors
+            .cache_with(stored_nad::nad_collection(), decode)
+    }
+
+    /// The `ConfigMap` `nri-control-switches`.
+    pub fn control_switches(&self) -> Cache<LiveObject> {
+        self.deployed_config_map(CONTROL_SWITCHES.name)
+    }
+
+    /// The `ConfigMap` `device-plugin-config`.
+    pub fn plugin_config(&self) -> Cache<LiveObject> {
+        self.deployed_config_map(DEVICE_PLUGIN_CONFIG.name)
+    }
+
+    fn deployed_config_map(&self, name: &str) -> Cache<LiveObject> {
+        LiveObject::watch_named(&self.reflectors, &Kind::CONFIG_MAP, &self.namespace, name)
+    }
+
+    /// One Secret of the operator's namespace.
+    pub fn secret(&self, name: &str) -> Cache<Secret> {
+        self.get(
+            Collection::of::<Secret>(Some(&self.namespace))
+                .required()
+                .named(name),
+        )
+    }
+
+    /// The DaemonSets of the operator's namespace.
+    pub fn daemon_sets(&self) -> Cache<LiveObject> {
+        LiveObject::watch_all(&self.reflectors, &Kind::DAEMON_SET, &self.namespace)
+    }
+
+    /// The Services of the operator's namespace.
+    pub fn services(&self) -> Cache<LiveObject> {
+        LiveObject::watch_all(&self.reflectors, &Kind::SERVICE, &self.namespace)
+    }
+
+    /// OpenShift: the Infrastructure `cluster`.
+    pub fn infrastructure(&self) -> Cache<Infrastructure> {
+        self.get(Collection::new("/apis/config.openshift.io/v1/infrastructures").named("cluster"))
+    }
+
+    /// OpenShift: the `APIServer` named `cluster`, which has the TLS profile.
+    pub fn api_server(&self) -> Cache<ApiServerConfig> {
+        self.get(Collection::new("/apis/config.openshift.io/v1/apiservers").named("cluster"))
+    }
+
+    /// OpenShift: the MachineConfigPools.
+    pub fn machine_pools(&self) -> Cache<MachinePool> {
+        self.get(Collection::new(Kind::MACHINE_CONFIG_POOL.path("")))
+    }
+
+    /// OpenShift: the metadata of the MachineConfigs. Rendered MachineConfigs have megabytes.
+    pub fn machine_configs(&self) -> Cache<LiveObject> {
+        LiveObject::watch_all(&self.reflectors, &Kind::MACHINE_CONFIG, "")
+    }
+
+    /// Any other collection.
+    pub fn get<T>(&self, collection: Collection) -> Cache<T>
+    where
+        T: DeserializeOwned + Send + Sync + 'static,
+    {
+        self.reflectors.cache(collection)
+    }
+
+    /// Like [`Self::get`], with a decoder. Use this to limit the memory for objects that untrusted users or nodes write.
+    pub fn get_with<T: Send + Sync + 'static>(
+        &self,
+        collection: Collection,
+        decode: fn(&str) -> Result<T, serde_json::Error>,
+    ) -> Cache<T> {
+        let decode = move |text: &str| decode(text).map_err(|error| error.to_string());
+        self.reflectors.cache_with(collection, decode)
+    }
+
+    /// The status of each cache, for metrics.
+    pub fn status(&self) -> Vec<CacheStatus> {
+        self.reflectors.status()
+    }
+
+    /// Names what the operator cannot do because it cannot read objects, each with the answers of the API server.
+    pub fn blocked_duties(&self) -> Vec<String> {
+        let mut blocked: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for cache in self.status() {
+            if let Some(error) = cache.lasting_error {
+                let duties = match cache.duties.as_slice() {
+                    [] => "notice changes of objects".to_owned(),
+                    duties => duties.join(", "),
+                };
+                let errors = blocked.entry(duties).or_default();
+                errors.push(error.to_string());
+            }
+        }
+        let texts = blocked
+            .into_iter()
+            .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")));
+        texts.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::StatusCode;
+    use tokio::time::sleep;
+
+    use super::*;
+    use crate::k8s::{
+        apply::{Applier, ObjectRef},
+        fake_api::FakeApi,
+        health::LASTING_AFTER,
+    };
+
+    #[tokio::test]
+    async fn the_applier_shares_the_caches_of_the_other_readers() {
+        let client = FakeApi::default().client();
+        let (reflectors, _run) = Reflectors::new(client.clone());
+        let caches = Caches::new(reflectors.clone(), "sriov");
+        let webhooks = &Kind::MUTATING_WEBHOOK_CONFIGURATION;
+        caches.daemon_sets();
+        caches.services();
+        caches.machine_configs();
+        caches.control_switches();
+        caches.plugin_config();
+        LiveObject::watch_named(&reflectors, webhooks, "", "a");
+        let objects = [
+            (&Kind::DAEMON_SET, "a"),
+            (&Kind::SERVICE, "a"),
+            (&Kind::MACHINE_CONFIG, "a"),
+            (&Kind::CONFIG_MAP, CONTROL_SWITCHES.name),
+            (&Kind::CONFIG_MAP, DEVICE_PLUGIN_CONFIG.name),
+            (webhooks, "a"),
+        ];
+        let objects = objects.map(|(kind, name)| ObjectRef {
+            kind,
+            name: name.into(),
+        });
+        let _applier = Applier::watching(client, "sriov", &reflectors, &objects, || {});
+        assert_eq!(caches.status().len(), objects.len());
+    }
+
+    /// One stored object can make the API server fail each list of its kind.
+    #[tokio::test(start_paused = true)]
+    async fn lists_that_keep_failing_block_a_duty() {
+        let api = FakeApi::default();
+        api.fail("services", Some(StatusCode::INTERNAL_SERVER_ERROR));
+        let (reflectors, run) = Reflectors::new(api.client());
+        let _run = tokio::spawn(run);
+        let caches = Caches::new(reflectors, "sriov");
+        caches.services().health().add_duty("deploy");
+        sleep(LASTING_AFTER / 2).await;
+        assert_eq!(caches.blocked_duties(), [""; 0]);
+        sleep(LASTING_AFTER).await;
+        let blocked = caches.blocked_duties().concat();
+        let expected = "the operator cannot deploy: failed to list services";
+        assert!(blocked.starts_with(expected), "{blocked}");
+        api.fail("services", None);
+        sleep(LASTING_AFTER / 2).await;
+        assert_eq!(caches.blocked_duties(), [""; 0]);
+    }
+}

@@ -1,0 +1,266 @@
+//! Validates custom resources against the cluster: nodes, node states, policies, pools and supported NICs.
+//!
+//! The caches keep a [`Cluster`] up to date, which has the indexes that make a validation fast in a large cluster.
+
+use std::{sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use tracing::{Instrument as _, debug_span};
+
+use super::{
+    caches::Caches,
+    index::SharedIndex,
+    node_states::NodeStateSummary,
+    nodes::NodeSummary,
+    policies::{StoredPolicy, SupportedNics},
+    pools::StoredPool,
+    recent::RecentPolicies,
+};
+use crate::{
+    api::SriovOperatorConfig,
+    k8s::{
+        cache::{Cache, Subscription},
+        call::limit_time,
+        shared_call::SharedCall,
+    },
+    rules::{
+        model::{
+            Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, nics::USABLE_NICS,
+            supported_nics::NicIds,
+        },
+        validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
+    },
+};
+
+/// The time for which a review waits for a list of the policies.
+const LIST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// No decision is possible at the moment. The API server should ask again.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum StoreUnavailable {
+    /// A cache is not filled yet.
+    #[error("{0}")]
+    NotFilled(String),
+    /// The watch of the policies is interrupted, and they cannot be listed.
+    #[error("failed to list the policies: {0}")]
+    Policies(String),
+}
+
+/// The state of the cluster that custom resources are validated against.
+pub struct ClusterStores {
+    nodes: Cache<NodeSummary>,
+    states: Cache<NodeStateSummary>,
+    policies: Cache<StoredPolicy>,
+    nics: Cache<SupportedNics>,
+    cluster: SharedIndex<Cluster>,
+    recent: Arc<RecentPolicies>,
+    /// Makes two reviews of policies at the same time see each other. No watch takes this lock.
+    policy_review: Mutex<()>,
+    policy_list: SharedCall<Result<(), String>>,
+    _subscriptions: [Subscription; 6],
+}
+
+impl ClusterStores {
+    /// Creates the stores, and subscribes them to the caches.
+    pub fn new(caches: &Caches) -> Arc<Self> {
+        let cluster: SharedIndex<Cluster> = SharedIndex::default();
+        let recent = Arc::new(RecentPolicies::default());
+        let (nodes, states) = (caches.nodes(), caches.node_states());
+        let (policies, nics) = (caches.policies(), caches.supported_nics());
+        let subscriptions = [
+            follow_nodes(&nodes, cluster.clone()),
+            follow_states(&states, cluster.clone()),
+            follow_policies(&policies, cluster.clone(), Arc::clone(&recent)),
+            follow_nics(&nics, cluster.clone()),
+            follow_pools(&caches.pools(), cluster.clone()),
+            follow_config(&caches.config(), cluster.clone()),
+        ];
+        let listed = policies.clone();
+        let policy_list = SharedCall::new(move || {
+            let policies = listed.clone();
+            async move {
+                let list = policies.health().refresh();
+                let list = limit_time(LIST_TIMEOUT, "list", "the policies", list).await;
+                list.map_err(|error| error.message().to_owned())
+            }
+        });
+        Arc::new(Self {
+            nodes,
+            states,
+            policies,
+            policy_list,
+            nics,
+            cluster,
+            recent,
+            policy_review: Mutex::default(),
+            _subscriptions: subscriptions,
+        })
+    }
+
+    /// Validates an object against the stored ones. Returns `None` if this needs a new list of the policies. Call
+    /// [`list_policies`](Self::list_policies) then, and this again with `is_listed`.
+    ///
+    /// The watch may not show a policy yet that was created a moment ago. If the decision depends on a policy that this replica
+    /// has just admitted, the review waits for a new list. An admitted policy alone never changes a decision, because everybody
+    /// who reaches the webhook can send a review of a policy that is never stored.
+    pub fn validate(
+        &self,
+        subject: &ValidationSubject<'_>,
+        settings: &ValidationSettings,
+        dry_run: bool,
+        is_listed: bool,
+    ) -> Result<Option<Validation>, StoreUnavailable> {
+        if matches!(
+            subject.kind,
+            ResourceKind::NodePolicy | ResourceKind::OperatorConfig
+        ) {
+            self.check_filled().map_err(StoreUnavailable::NotFilled)?;
+        }
+        let compare = |cluster: &Cluster, admitted: &[Arc<ParsedPolicy>]| {
+            validate::validate(subject, ClusterView { cluster, admitted }, settings)
+        };
+        if subject.kind != ResourceKind::NodePolicy {
+            return Ok(Some(compare(&self.cluster.snapshot(), &[])));
+        }
+        if !is_listed && !self.policies.health().is_live(Instant::now()) {
+            return Ok(None);
+        }
+        let _only_review = self.policy_review.lock();
+        // The admitted policies come first, because the watch adds a policy to the cluster before it removes it from them.
+        let admitted = self.recent.lock().at(Instant::now()).to_vec();
+        let cluster = self.cluster.snapshot();
+        let validation = compare(&cluster, &[]);
+        let is_certain = is_listed
+            || admitted.is_empty()
+            || compare(&cluster, &admitted).is_allowed() == validation.is_allowed();
+        if !is_certain {
+            return Ok(None);
+        }
+        if !dry_run && let Some(policy) = validation.admitted() {
+            self.recent
+                .lock()
+                .record(Arc::clone(policy), Instant::now());
+        }
+        Ok(Some(validation))
+    }
+
+    /// Waits until the cache has a new list of the policies. Reviews that wait at the same time share a list.
+    pub async fn list_policies(&self) -> Result<(), StoreUnavailable> {
+        let list = self
+            .policy_list
+            .outcome()
+            .instrument(debug_span!("list policies"));
+        list.await.map_err(StoreUnavailable::Policies)
+    }
+
+    /// Calls `read` with the cluster, which does not change meanwhile.
+    pub fn read<R>(&self, read: impl FnOnce(&Cluster) -> R) -> R {
+        self.cluster.read(read)
+    }
+
+    /// Checks that every cache has ended its first list.
+    pub fn check_filled(&self) -> Result<(), String> {
+        self.nodes.check_filled()?;
+        self.states.check_filled()?;
+        self.policies.check_filled()?;
+        self.nics.check_filled()
+    }
+}
+
+fn follow_nodes(nodes: &Cache<NodeSummary>, cluster: SharedIndex<Cluster>) -> Subscription {
+    nodes.subscribe(move |change| {
+        let name = &change.key.name;
+        // Most changes of a Node are in its status, and must not cause a copy of the index.
+        if !change.has_changed(|node| (&node.labels, &node.provider_id)) {
+            return;
+        }
+        cluster.update(|cluster| match change.after {
+            Some(node) => cluster.set_node(name, node.labels.clone(), &node.provider_id),
+            None => cluster.remove_node(name),
+        });
+    })
+}
+
+fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>) -> Subscription {
+    let cache = states.clone();
+    states.subscribe(move |change| {
+        let name = &change.key.name;
+        match change.after {
+            Some(state) => {
+                cluster.update(|cluster| cluster.set_nics(name, &state.nics, state.is_in_progress));
+                if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
+                    let ignored = state.ignored_nics;
+                    let reason = format!("{ignored} NICs are ignored, because {USABLE_NICS}");
+                    cache.report_ignored(change.key, &reason);
+                }
+            }
+            None => cluster.update(|cluster| cluster.remove_state(name)),
+        }
+    })
+}
+
+fn follow_policies(
+    policies: &Cache<StoredPolicy>,
+    cluster: SharedIndex<Cluster>,
+    recent: Arc<RecentPolicies>,
+) -> Subscription {
+    let cache = policies.clone();
+    policies.subscribe(move |change| {
+        let name = &change.key.name;
+        let Some(policy) = change.after else {
+            cluster.update(|cluster| cluster.remove_policy(name));
+            return;
+        };
+        cluster.update(|cluster| cluster.set_policy(name, policy.parsed.clone()));
+        // A new status says nothing about an admitted policy. It can belong to a deleted policy with the same name and spec.
+        if !change.has_changed(|policy| &policy.parsed) {
+            return;
+        }
+        match &policy.parsed {
+            Ok(policy) => recent.forget_if_cached(policy),
+            Err(malformed) => cache.report_ignored(change.key, &malformed.to_string()),
+        }
+    })
+}
+
+fn follow_nics(nics: &Cache<SupportedNics>, cluster: SharedIndex<Cluster>) -> Subscription {
+    let cache = nics.clone();
+    nics.subscribe(move |change| {
+        let ids = change
+            .after
+            .map_or_else(NicIds::default, |nics| nics.ids.clone());
+        cluster.update(|cluster| cluster.set_nic_ids(ids));
+        if let Some(nics) = change.after
+            && !nics.ignored.is_empty()
+        {
+            cache.report_ignored(change.key, &nics.ignored.join("; "));
+        }
+    })
+}
+
+/// Follows the pools. No review waits for their first list, because they only affect warnings.
+fn follow_pools(pools: &Cache<StoredPool>, cluster: SharedIndex<Cluster>) -> Subscription {
+    pools.subscribe(move |change| {
+        if change.has_changed(|pool| &pool.nodes) {
+            let pool = change.after.and_then(|pool| pool.nodes.clone());
+            cluster.update(|cluster| cluster.set_pool(&change.key.name, pool));
+        }
+    })
+}
+
+/// Follows the settings of the config daemon. No review waits for the first list, because they only affect warnings.
+fn follow_config(
+    config: &Cache<SriovOperatorConfig>,
+    cluster: SharedIndex<Cluster>,
+) -> Subscription {
+    config.subscribe(move |change| {
+        let config = change
+            .after
+            .map(|config| DaemonSettings::from(&config.spec));
+        cluster.update(|cluster| cluster.set_daemon_settings(config.unwrap_or_default()));
+    })
+}
+
+#[cfg(test)]
+mod tests;

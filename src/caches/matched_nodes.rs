@@ -1,0 +1,52 @@
+//! The status of policies and pools: what the operator wrote about the nodes that they select.
+
+use kube::core::ObjectMeta;
+use serde::Deserialize;
+
+use crate::{
+    api::{Condition, condition::MatchedNodesStatus},
+    rules::rollout::status::{OwnedFields, SelectedNodes, StoredConditions},
+};
+
+/// The stored status of a policy or a pool.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StoredStatus {
+    /// `metadata.generation`, which counts the changes of the spec.
+    pub generation: Option<i64>,
+    pub matched_nodes: Option<i64>,
+    pub ready_nodes: Option<i64>,
+    pub conditions: StoredConditions,
+}
+
+impl StoredStatus {
+    pub(super) fn new(metadata: &ObjectMeta, status: Option<&MatchedNodesStatus>) -> Self {
+        let entries = metadata.managed_fields.iter().flatten();
+        let applied = entries.filter(|entry| entry.operation.as_deref() == Some("Apply"));
+        let applied: Vec<(&str, OwnedFields)> = applied
+            .filter_map(|entry| {
+                let fields = OwnedFields::deserialize(&entry.fields_v1.as_ref()?.0).ok()?;
+                Some((entry.manager.as_deref()?, fields))
+            })
+            .collect();
+        let conditions = status.map_or([].as_slice(), |status| &status.conditions);
+        let applied = applied.iter().map(|(manager, fields)| (*manager, fields));
+        Self {
+            generation: metadata.generation,
+            matched_nodes: status.and_then(|status| status.matched_node_count),
+            ready_nodes: status.and_then(|status| status.ready_node_count),
+            conditions: StoredConditions::new(conditions, applied),
+        }
+    }
+
+    /// Returns the status with these counts and conditions.
+    #[must_use]
+    pub fn with(&self, nodes: &SelectedNodes, conditions: &[Condition]) -> Self {
+        let count = |nodes: usize| i64::try_from(nodes).ok();
+        Self {
+            generation: self.generation,
+            matched_nodes: count(nodes.matched()),
+            ready_nodes: count(nodes.ready()),
+            conditions: self.conditions.written(conditions),
+        }
+    }
+}

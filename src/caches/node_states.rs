@@ -1,0 +1,451 @@
+//! Node states as admission and the controllers use them, small enough for thousands of nodes. The cache keeps a hash of the spec, and
+//! nodes that report the same NICs share them.
+
+use std::{collections::HashMap, sync::Arc};
+
+use jiff::Timestamp;
+use kube::core::ObjectMeta;
+use serde::{Deserialize, Serialize};
+
+use super::reported_status::ReportedStatus;
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
+    base::json_scan,
+    rules::{
+        drain::{
+            CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
+            StateView,
+        },
+        model::{
+            nic_selector::Nic,
+            nics::{SharedNics, retain_usable},
+        },
+        node_state::hash_spec,
+        rollout::{
+            hold::{CanaryMark, UsedPolicies},
+            status::{DaemonReport, OwnedFields, StoredConditions, last_change},
+        },
+    },
+};
+
+/// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
+pub const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
+
+/// A `SriovNetworkNodeState`, cut down to what is used.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeStateSummary {
+    /// The NICs that the node reports, by PCI address.
+    pub nics: Arc<[Nic]>,
+    /// The config daemon is configuring the node. Unlike `report`, this does not change when the operator writes a new spec.
+    pub is_in_progress: bool,
+    /// The time when the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
+    pub unfinished_since: Option<Timestamp>,
+    /// The number of NICs that are ignored, see [`retain_usable`].
+    pub ignored_nics: usize,
+    /// The parts that the operator writes.
+    pub written: WrittenState,
+    /// `metadata.generation`, which counts the changes of the spec.
+    pub generation: Option<i64>,
+    /// The report of the config daemon about the spec.
+    pub report: DaemonReport,
+    /// The conditions of the status.
+    pub conditions: StoredConditions,
+    drain: DrainAnnotations,
+}
+
+/// The parts of a node state that the operator writes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WrittenState {
+    /// The hash of its spec, see [`hash_spec`].
+    pub spec_hash: u64,
+    /// Its spec lists an interface.
+    pub configures: bool,
+    /// The policies in its spec.
+    pub policies: UsedPolicies,
+    /// The RDMA mode of its spec.
+    pub rdma_mode: Option<Box<str>>,
+    /// The uid of the config, if the config is the only owner, with the right fields.
+    pub owner: Option<Box<str>>,
+    /// The annotation [`KEEP_UNTIL`].
+    pub keep_until: Option<Box<str>>,
+    /// The marks of a node that changed as one of the first nodes of its pool.
+    pub canary: Option<CanaryMark>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct DrainAnnotations {
+    current: Option<Box<str>>,
+    has_desired: bool,
+    external: bool,
+    started: bool,
+    started_at: Option<Timestamp>,
+    given_up_at: Option<Timestamp>,
+}
+
+#[derive(Deserialize)]
+struct NodeStateBody {
+    #[serde(default)]
+    metadata: NodeStateMetadata,
+    spec: Option<SriovNetworkNodeStateSpec>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct NodeStateMetadata {
+    creation_timestamp: Option<Timestamp>,
+    generation: Option<i64>,
+    owner_references: Vec<NodeStateOwner>,
+    annotations: HashMap<Box<str>, Box<str>>,
+    managed_fields: Vec<FieldsEntry>,
+}
+
+/// The fields of one field manager.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct FieldsEntry {
+    manager: Box<str>,
+    operation: Box<str>,
+    /// The time when the manager changed one of its fields last.
+    time: Option<Timestamp>,
+    fields_v1: OwnedFields,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct NodeStateOwner {
+    kind: Box<str>,
+    name: Box<str>,
+    uid: Box<str>,
+    controller: bool,
+    block_owner_deletion: bool,
+}
+
+impl WrittenState {
+    /// Returns the content of a node state that the operator writes with this spec. `owner` is the uid of the config.
+    pub fn new(spec: &SriovNetworkNodeStateSpec, spec_hash: u64, owner: Option<Box<str>>) -> Self {
+        let system = spec.system.as_ref();
+        let rdma_mode = system.and_then(|system| system.rdma_mode.as_deref());
+        Self {
+            spec_hash,
+            configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
+            policies: UsedPolicies::new(spec),
+            rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
+            owner,
+            keep_until: None,
+            canary: None,
+        }
+    }
+}
+
+impl NodeStateMetadata {
+    fn owner(&self) -> Option<Box<str>> {
+        match self.owner_references.as_slice() {
+            [only]
+                if &*only.kind == "SriovOperatorConfig"
+                    && &*only.name == DEFAULT_CONFIG_NAME
+                    && only.controller
+                    && only.block_owner_deletion =>
+            {
+                Some(only.uid.clone())
+            }
+            _ => None,
+        }
+    }
+
+    fn last_change(&self) -> Option<Timestamp> {
+        let entries = self.managed_fields.iter();
+        last_change(
+            self.creation_timestamp,
+            entries.map(|entry| (&*entry.manager, entry.time)),
+        )
+    }
+
+    /// Returns the fields of each field manager that uses server-side apply.
+    fn applied(&self) -> impl Iterator<Item = (&str, &OwnedFields)> {
+        let entries = self.managed_fields.iter();
+        let applied = entries.filter(|entry| &*entry.operation == "Apply");
+        applied.map(|entry| (&*entry.manager, &entry.fields_v1))
+    }
+}
+
+impl DrainAnnotations {
+    fn read<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
+        let time = |key| annotation(key)?.parse().ok();
+        Self {
+            current: annotation(CURRENT_STATE).map(Box::from),
+            has_desired: annotation(DESIRED_STATE).is_some(),
+            external: annotation(EXTERNAL_DRAINER) == Some("true"),
+            started: annotation(DRAIN_STARTED).is_some(),
+            started_at: time(DRAIN_STARTED),
+            given_up_at: time(DRAIN_GIVEN_UP),
+        }
+    }
+}
+
+impl NodeStateSummary {
+    /// Returns an empty placeholder for a deleted node state whose content is unknown.
+    pub(crate) fn unknown() -> Self {
+        Self::created(WrittenState {
+            policies: UsedPolicies::unknown(),
+            ..WrittenState::default()
+        })
+    }
+
+    pub(crate) fn decode(text: &str, nics: &SharedNics) -> Result<Self, String> {
+        let body: NodeStateBody = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        let NodeStateBody { mut metadata, spec } = body;
+        let (spec, owner) = (spec.unwrap_or_default(), metadata.owner());
+        let text = json_scan::member(text, "status");
+        let mut status = ReportedStatus::decode(text).map_err(|error| error.to_string())?;
+        let report = status.report(&spec, text);
+        let is_unfinished = match report {
+            // No config daemon runs for a node state that is only kept.
+            DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
+            DaemonReport::InProgress(_) | DaemonReport::Failed(_) | DaemonReport::Differing(_) => {
+                true
+            }
+            _ => false,
+        };
+        let ignored_nics = retain_usable(&mut status.interfaces);
+        Ok(Self {
+            is_in_progress: matches!(report, DaemonReport::InProgress(_)),
+            unfinished_since: metadata.last_change().filter(|_| is_unfinished),
+            generation: metadata.generation,
+            conditions: StoredConditions::new(&status.conditions, metadata.applied()),
+            report,
+            nics: nics.share(status.interfaces),
+            ignored_nics,
+            written: WrittenState {
+                keep_until: metadata.annotations.remove(KEEP_UNTIL),
+                canary: CanaryMark::read(|key| metadata.annotations.get(key).map(AsRef::as_ref)),
+                ..WrittenState::new(&spec, hash_spec(&spec), owner)
+            },
+            drain: DrainAnnotations::read(|key| metadata.annotations.get(key).map(AsRef::as_ref)),
+        })
+    }
+
+    /// Decodes a node state that a command has read.
+    pub(crate) fn of(object: &impl Serialize) -> Result<Self, String> {
+        let text = serde_json::to_string(object).map_err(|error| error.to_string())?;
+        Self::decode(&text, &SharedNics::default())
+    }
+
+    /// A state that the operator has just created.
+    pub fn created(written: WrittenState) -> Self {
+        Self {
+            nics: Arc::default(),
+            is_in_progress: false,
+            unfinished_since: None,
+            ignored_nics: 0,
+            written,
+            generation: None,
+            report: DaemonReport::Missing,
+            conditions: StoredConditions::default(),
+            drain: DrainAnnotations {
+                current: Some(IDLE.into()),
+                has_desired: true,
+                ..DrainAnnotations::default()
+            },
+        }
+    }
+
+    /// Returns the state after the operator has written `written`. A drain can have begun in between, so its progress comes from the
+    /// `answer`.
+    #[must_use]
+    pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
+        let annotations = answer.annotations.as_ref();
+        let is_new = written.spec_hash != self.written.spec_hash;
+        Self {
+            written,
+            generation: answer.generation,
+            drain: DrainAnnotations::read(|key| annotations?.get(key).map(String::as_str)),
+            report: if is_new {
+                DaemonReport::Outdated
+            } else {
+                self.report.clone()
+            },
+            ..self.clone()
+        }
+    }
+
+    /// The same state after the operator wrote these conditions.
+    #[must_use]
+    pub fn with_conditions(&self, conditions: StoredConditions) -> Self {
+        Self {
+            conditions,
+            ..self.clone()
+        }
+    }
+
+    /// Returns the annotation in which the operator records the progress of the drain.
+    pub fn drain_progress(&self) -> Option<&str> {
+        self.drain.current.as_deref()
+    }
+
+    /// Returns the time when the operator began to drain the node.
+    pub fn drain_started(&self) -> Option<Timestamp> {
+        self.drain.started_at
+    }
+
+    /// Returns the time when the operator gave up the last drain of the node.
+    pub fn drain_given_up(&self) -> Option<Timestamp> {
+        self.drain.given_up_at
+    }
+
+    /// The state as the rules for drains see it.
+    pub fn view(&self) -> StateView<'_> {
+        StateView {
+            current: self.drain_progress(),
+            has_desired: self.drain.has_desired,
+            external: self.drain.external,
+            started_by_operator: self.drain.started,
+            is_stale: self.written.keep_until.is_some(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn state(metadata: &Value) -> NodeStateSummary {
+        let text = json!({ "metadata": metadata }).to_string();
+        NodeStateSummary::decode(&text, &SharedNics::default()).unwrap()
+    }
+
+    #[test]
+    fn the_number_of_nics_is_limited() {
+        let nic =
+            |number: usize| json!({"pciAddress": number.to_string(), "altNames": vec!["a"; 100]});
+        let mut nics: Vec<Value> = (0..4999).map(nic).collect();
+        nics.push(json!({"pciAddress": "a", "name": "x".repeat(1000)}));
+        let text = json!({"status": {"interfaces": nics}}).to_string();
+        let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
+        assert_eq!((state.nics.len(), state.ignored_nics), (256, 4744));
+        assert!(state.nics.iter().all(|nic| nic.alt_names.len() == 16));
+    }
+
+    #[test]
+    fn a_nic_with_a_long_text_is_ignored() {
+        let long = format!("aws/NetworkID:{}", "x".repeat(1000));
+        for field in [
+            "name",
+            "pciAddress",
+            "vendor",
+            "deviceID",
+            "linkType",
+            "netFilter",
+        ] {
+            let text = json!({"status": {"interfaces": [{field: long}]}}).to_string();
+            let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
+            assert_eq!((state.nics.len(), state.ignored_nics), (0, 1), "{field}");
+        }
+    }
+
+    #[test]
+    fn a_nic_whose_name_could_change_a_udev_rule_is_ignored() {
+        let ignored = |field: &str, text: &str| {
+            let state = json!({"status": {"interfaces": [{field: text}]}});
+            NodeStateSummary::of(&state).unwrap().ignored_nics
+        };
+        for field in ["name", "pciAddress"] {
+            let attack = r#"x", RUN+="/bin/sh"#;
+            for text in [attack, "a\nb", "a b", "$env", "%k", "a/b", "..", "-a", "*"] {
+                assert_eq!(ignored(field, text), 1, "{field}: {text}");
+            }
+            for text in ["", "enP1p1s0f0np0", "eth0.100", "_a-b@c+d", "0000:18:00.0"] {
+                assert_eq!(ignored(field, text), 0, "{field}: {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn owner_and_annotations_are_read() {
+        let owner = |controller: bool| json!({"kind": "SriovOperatorConfig", "name": "default", "uid": "c", "controller": controller, "blockOwnerDeletion": true});
+        let annotations = json!({KEEP_UNTIL: "2026-01-01T00:00:00Z", "other": "x"});
+        let owned = state(&json!({"ownerReferences": [owner(true)], "annotations": annotations}));
+        assert_eq!(owned.written.owner.as_deref(), Some("c"));
+        assert_eq!(
+            owned.written.keep_until.as_deref(),
+            Some("2026-01-01T00:00:00Z")
+        );
+        assert!(!owned.written.configures);
+        for owners in [
+            json!([]),
+            json!([owner(false)]),
+            json!([owner(true), owner(true)]),
+        ] {
+            assert_eq!(
+                state(&json!({"ownerReferences": owners})).written.owner,
+                None
+            );
+        }
+    }
+
+    #[test]
+    fn the_last_change_matters_until_the_config_daemon_has_finished() {
+        let unfinished_since = |status: &str, interfaces: Value| {
+            let times = ["2026-01-01T12:00:00Z", "2026-01-01T13:00:00Z"];
+            let fields = times.map(|time| json!({"manager": "m", "time": time, "fieldsV1": {}}));
+            let state = json!({
+                "metadata": {"managedFields": fields}, "spec": {"interfaces": interfaces},
+                "status": {"syncStatus": status},
+            });
+            let state = NodeStateSummary::decode(&state.to_string(), &SharedNics::default());
+            state.unwrap().unfinished_since
+        };
+        let last = "2026-01-01T13:00:00Z".parse().ok();
+        assert_eq!(unfinished_since("InProgress", json!([])), last);
+        assert_eq!(unfinished_since("", json!([])), last);
+        assert_eq!(unfinished_since("Failed", json!([])), last);
+        assert_eq!(unfinished_since("Succeeded", json!([])), None);
+        let missing = json!([{"pciAddress": "0000:18:00.0", "numVfs": 4}]);
+        assert_eq!(unfinished_since("Succeeded", missing), last);
+    }
+
+    #[test]
+    fn the_progress_of_a_drain_is_read() {
+        let state = state(&json!({"annotations": {
+            "sriovnetwork.openshift.io/current-state": "Draining",
+            "sriovnetwork.openshift.io/desired-state": "Drain_Required",
+            "sriovnetwork.openshift.io/use-external-drainer": "True",
+            "sriovnetwork.openshift.io/drain-given-up": "2026-01-01T12:00:00Z",
+        }}));
+        let given_up = "2026-01-01T12:00:00Z".parse().ok();
+        assert_eq!(
+            (state.drain_started(), state.drain_given_up()),
+            (None, given_up)
+        );
+        let expected = StateView {
+            current: Some("Draining"),
+            has_desired: true,
+            external: false,
+            started_by_operator: false,
+            is_stale: false,
+        };
+        assert_eq!(state.view(), expected);
+    }
+
+    #[test]
+    fn a_write_of_the_spec_does_not_hide_that_the_config_daemon_is_working() {
+        let working = NodeStateSummary::of(&json!({
+            "metadata": {}, "status": {"syncStatus": "InProgress"},
+        }));
+        let written = working
+            .unwrap()
+            .with_spec(WrittenState::default(), &ObjectMeta::default());
+        assert_eq!(written.report, DaemonReport::Outdated);
+        assert!(written.is_in_progress);
+    }
+
+    #[test]
+    fn a_write_of_the_spec_does_not_hide_a_drain_that_has_just_begun() {
+        let idle = state(&json!({"annotations": {CURRENT_STATE: IDLE}}));
+        let answer = json!({"annotations": {CURRENT_STATE: "Draining"}});
+        let answer = serde_json::from_value(answer).unwrap();
+        let written = idle.with_spec(WrittenState::default(), &answer);
+        assert_eq!(written.drain_progress(), Some("Draining"));
+    }
+}

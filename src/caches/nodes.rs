@@ -1,0 +1,152 @@
+//! Nodes as admission and the controllers use them.
+
+use serde::Deserialize;
+
+use crate::{
+    base::text::shorten,
+    rules::{drain::DrainNodeView, model::LabelList},
+};
+
+/// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
+pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
+/// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review would search for each NIC.
+const MAX_PROVIDER_ID: usize = 512;
+
+/// The parts of a Node that are used.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "NodeBody")]
+pub struct NodeSummary {
+    pub labels: LabelList,
+    /// `spec.providerID`, empty if absent.
+    pub provider_id: Box<str>,
+    /// True if the condition `Ready` is False or Unknown.
+    pub is_down: bool,
+    unschedulable: bool,
+    /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
+    annotations: Option<Box<NodeAnnotations>>,
+}
+
+#[derive(Deserialize)]
+struct NodeBody {
+    metadata: NodeMetadata,
+    #[serde(default)]
+    spec: NodeSpecFields,
+    #[serde(default)]
+    status: KubeletStatus,
+}
+
+#[derive(Deserialize)]
+struct NodeMetadata {
+    #[serde(default)]
+    labels: LabelList,
+    annotations: Option<NodeAnnotations>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+struct NodeAnnotations {
+    #[serde(rename = "sriovnetwork.openshift.io/state")]
+    wanted: Option<Box<str>>,
+    #[serde(rename = "sriovnetwork.openshift.io/cordoned-by")]
+    cordoned_by: Option<Box<str>>,
+    #[serde(rename = "machineconfiguration.openshift.io/desiredConfig")]
+    machine_config: Option<Box<str>>,
+}
+
+#[derive(Default, Deserialize)]
+struct NodeSpecFields {
+    #[serde(rename = "providerID")]
+    provider_id: Option<Box<str>>,
+    unschedulable: Option<bool>,
+}
+
+#[derive(Default, Deserialize)]
+struct KubeletStatus {
+    conditions: Option<Vec<KubeletCondition>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct KubeletCondition {
+    r#type: String,
+    status: String,
+}
+
+impl From<NodeBody> for NodeSummary {
+    fn from(body: NodeBody) -> Self {
+        let (metadata, spec) = (body.metadata, body.spec);
+        let mut conditions = body.status.conditions.iter().flatten();
+        let annotations = metadata.annotations.unwrap_or_default();
+        Self {
+            labels: metadata.labels,
+            provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
+            is_down: conditions.any(|one| one.r#type == "Ready" && one.status != "True"),
+            unschedulable: spec.unschedulable.unwrap_or_default(),
+            annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
+        }
+    }
+}
+
+impl NodeSummary {
+    /// The request of the config daemon.
+    pub fn drain_request(&self) -> Option<&str> {
+        self.annotations.as_ref()?.wanted.as_deref()
+    }
+
+    /// OpenShift: the name of the MachineConfig that the node should have.
+    pub fn machine_config(&self) -> Option<&str> {
+        self.annotations.as_ref()?.machine_config.as_deref()
+    }
+
+    /// The node as the rules for drains see it.
+    pub fn view(&self) -> DrainNodeView<'_> {
+        let cordoned_by = || self.annotations.as_ref()?.cordoned_by.as_deref();
+        DrainNodeView {
+            wanted: self.drain_request(),
+            unschedulable: self.unschedulable,
+            cordoned_by_operator: cordoned_by() == Some(CORDONED_BY_OPERATOR),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_node_is_read_from_labels_and_annotations() {
+        let node: NodeSummary = serde_json::from_value(json!({
+            "metadata": {
+                "labels": {"role": "bm", "rack": ""},
+                "annotations": {
+                    "sriovnetwork.openshift.io/state": "Drain_Required",
+                    "sriovnetwork.openshift.io/cordoned-by": "sriov-operator",
+                    "other": "x",
+                },
+            },
+            "spec": {"unschedulable": true, "providerID": "p://a"},
+        }))
+        .unwrap();
+        let expected = DrainNodeView {
+            wanted: Some("Drain_Required"),
+            unschedulable: true,
+            cordoned_by_operator: true,
+        };
+        assert_eq!(node.view(), expected);
+        assert_eq!(
+            node.labels.iter().collect::<Vec<_>>(),
+            [("rack", ""), ("role", "bm")]
+        );
+        assert_eq!(&*node.provider_id, "p://a");
+        let bare: NodeSummary = serde_json::from_value(json!({"metadata": {}})).unwrap();
+        assert_eq!(bare, NodeSummary::default());
+    }
+
+    #[test]
+    fn a_long_provider_id_is_shortened() {
+        let node = json!({"metadata": {}, "spec": {"providerID": "o".repeat(100_000)}});
+        let node: NodeSummary = serde_json::from_value(node).unwrap();
+        assert_eq!(node.provider_id.len(), MAX_PROVIDER_ID);
+    }
+}

@@ -1,0 +1,125 @@
+//! The input of the injection of pods: the `NetworkAttachmentDefinition`s (NADs) and the `ConfigMap`
+//! `nri-control-switches`.
+
+use std::{sync::Arc, time::Duration};
+
+use kube::Client;
+use tokio::{sync::watch, time::Instant};
+
+use super::{
+    caches::Caches,
+    index::SharedIndex,
+    nad_list::{NadListError, NadLister},
+    stored_nad::StoredNad,
+};
+use crate::{
+    base::field_error::join_errors,
+    k8s::{
+        apply::LiveObject,
+        cache::{Cache, Subscription},
+    },
+    rules::inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads},
+};
+
+/// The networks and settings that the injector uses.
+pub struct PodStores {
+    cache: Cache<StoredNad>,
+    config_map: Cache<LiveObject>,
+    /// An index of the cache, because a review looks up each network of its pod.
+    nads: SharedIndex<Nads>,
+    lister: NadLister,
+    control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
+    _subscriptions: [Subscription; 2],
+}
+
+impl PodStores {
+    /// Creates the stores, and subscribes them to the caches. Requests that a review waits for use `review_client`. `start_up` has the
+    /// values that the `ConfigMap` does not set.
+    pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
+        let nads: SharedIndex<Nads> = SharedIndex::default();
+        let cache = caches.nads();
+        let follow_nads = cache.subscribe({
+            let nads = nads.clone();
+            move |change| {
+                let (namespace, name) = (&change.key.namespace, &change.key.name);
+                if change.has_changed(|stored| &stored.nad) {
+                    nads.update(|nads| match change.after {
+                        Some(stored) => nads.insert(namespace, name, stored.nad.clone()),
+                        None => nads.remove(namespace, name),
+                    });
+                }
+            }
+        });
+
+        let (sender, control_switches) =
+            watch::channel(Arc::new(LoadedControlSwitches::parse(None, start_up)));
+        let config_map = caches.control_switches();
+        let follow_control_switches = config_map.subscribe({
+            let (cache, start_up) = (config_map.clone(), start_up.clone());
+            move |change| {
+                let data = change
+                    .after
+                    .and_then(|live| live.as_config_map()?.data.as_ref());
+                let text = data.and_then(|data| data.get(CONFIG_KEY));
+                let loaded = Arc::new(LoadedControlSwitches::parse(
+                    text.map(String::as_str),
+                    &start_up,
+                ));
+                if !loaded.ignored.is_empty() {
+                    cache.report_ignored(change.key, &join_errors(&loaded.ignored, 0));
+                }
+                sender.send_if_modified(|before| {
+                    let has_changed = *before != loaded;
+                    *before = loaded;
+                    has_changed
+                });
+            }
+        });
+        Arc::new(Self {
+            lister: NadLister::new(review_client, caches, &nads),
+            cache,
+            config_map,
+            nads,
+            control_switches,
+            _subscriptions: [follow_nads, follow_control_switches],
+        })
+    }
+
+    /// Calls `read` with the NADs that the watch has shown. They do not change meanwhile.
+    pub fn read<R>(&self, read: impl FnOnce(&Nads) -> R) -> Result<R, String> {
+        self.check_filled()?;
+        Ok(read(&self.nads.snapshot()))
+    }
+
+    /// Lists the NADs, and returns those that the watch has not shown. The reviews that wait at the same time share a list.
+    ///
+    /// # Errors
+    /// The list failed or takes longer than `limit`, or too many reviews wait for one.
+    pub async fn list_unwatched(&self, limit: Duration) -> Result<Arc<Nads>, NadListError> {
+        self.lister.unwatched(limit).await
+    }
+
+    /// Returns true if the watch of the NADs works.
+    pub fn is_watching(&self) -> bool {
+        self.cache.health().is_live(Instant::now())
+    }
+
+    /// Returns the current settings from the ConfigMap `nri-control-switches`.
+    pub fn control_switches(&self) -> Arc<LoadedControlSwitches> {
+        Arc::clone(&self.control_switches.borrow())
+    }
+
+    /// Follows the settings from the ConfigMap `nri-control-switches`.
+    pub fn watch_control_switches(&self) -> watch::Receiver<Arc<LoadedControlSwitches>> {
+        self.control_switches.clone()
+    }
+
+    /// Checks that every cache has ended its first list.
+    pub fn check_filled(&self) -> Result<(), String> {
+        self.cache.check_filled()?;
+        self.config_map.check_filled()
+    }
+}
+
+#[cfg(test)]
+mod tests;

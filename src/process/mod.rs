@@ -1,0 +1,10 @@
+//! The running process of the commands `run` and `webhook`: its start, its listeners, its probes, its logs and its shutdown.
+
+mod liveness;
+mod readiness;
+pub(crate) mod serving;
+mod start;
+pub mod supervisor;
+pub mod telemetry;
+
+pub(crate) use start::{Process, default_control_switches, runtime};

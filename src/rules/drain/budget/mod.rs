@@ -1,0 +1,329 @@
+//! The drain budget: which nodes may drain now, so that no pool exceeds its `maxUnavailable`.
+//!
+//! [`DrainBudget`] keeps the labels and the drain progress of each node. It computes each decision from all nodes. This takes less than
+//! a millisecond for ten thousand nodes, while a drain takes minutes.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
+
+use jiff::Timestamp;
+
+use crate::{
+    base::field_error::FieldError,
+    rules::model::{
+        LabelList,
+        pool::{Pool, WITHOUT_POOL, selecting_pools},
+    },
+};
+
+/// The number of names that a message lists.
+const LISTED_NAMES: usize = 3;
+
+type SharedName = Arc<str>;
+
+/// The reason why a node may not drain now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DrainDenial {
+    /// The maximum number of nodes is draining. The budget reports when the node may drain.
+    Full {
+        /// `None` for nodes without a pool.
+        pool: Option<SharedName>,
+        limit: usize,
+        /// Some of the draining nodes.
+        draining: Vec<SharedName>,
+    },
+    /// `maxUnavailable` of the pool is 0.
+    Never(SharedName),
+    /// More than one pool selects the node.
+    SeveralPools(Vec<SharedName>),
+    /// `maxUnavailable` of the pool is invalid.
+    Invalid { pool: SharedName, error: FieldError },
+    /// The node does not exist.
+    NoNode,
+}
+
+impl DrainDenial {
+    /// Returns whether the node waits until a user changes a pool.
+    pub fn is_lasting(&self) -> bool {
+        !matches!(self, Self::Full { .. } | Self::NoNode)
+    }
+}
+
+impl fmt::Display for DrainDenial {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Full {
+                pool,
+                limit,
+                draining,
+            } => {
+                match pool {
+                    Some(pool) => write!(f, "pool {pool} has reached its drain limit of {limit}")?,
+                    None => write!(
+                        f,
+                        "the nodes without a pool have reached their drain limit of {limit}"
+                    )?,
+                }
+                if !draining.is_empty() {
+                    write!(f, "; draining now: {}", draining.join(", "))?;
+                }
+                Ok(())
+            }
+            Self::Never(pool) => write!(
+                f,
+                "spec.maxUnavailable of pool {pool} is 0, so that none of its nodes may drain"
+            ),
+            Self::SeveralPools(pools) => write!(
+                f,
+                "pools {} all select the node: change their selectors so that only one selects it",
+                pools.join(", ")
+            ),
+            Self::Invalid { pool, error } => write!(f, "pool {pool}: {error}"),
+            Self::NoNode => f.write_str("the node does not exist"),
+        }
+    }
+}
+
+/// The known pools and nodes, and their drains.
+#[derive(Clone, Debug, Default)]
+pub struct DrainBudget {
+    /// Sorted by name.
+    pools: Vec<Pool>,
+    nodes: BTreeMap<SharedName, DrainNode>,
+    /// The nodes that asked for a drain and were denied, each with the time at which its last drain was given up.
+    waiting: BTreeMap<SharedName, Option<Timestamp>>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct DrainNode {
+    /// `None` if only the node state is known.
+    labels: Option<LabelList>,
+    /// The groups that the node belongs to.
+    groups: Vec<usize>,
+    /// The node state says that the node is draining or drained.
+    is_draining: bool,
+    /// The node may drain, and its node state does not say so yet.
+    is_granted: bool,
+}
+
+/// The nodes of one pool, or the nodes without a pool. The index of a group is the index of its pool, and the last group is that
+/// of the nodes without a pool.
+#[derive(Clone, Debug, Default)]
+struct DrainGroup<'a> {
+    size: usize,
+    draining: Vec<&'a SharedName>,
+}
+
+impl DrainBudget {
+    /// Replaces all pools. Returns the nodes to reconcile.
+    pub fn set_pools(&mut self, mut pools: Vec<Pool>) -> Vec<SharedName> {
+        pools.sort_by(|a, b| a.name().cmp(b.name()));
+        for node in self.nodes.values_mut() {
+            node.groups = groups_of(&pools, node.labels.as_ref());
+        }
+        self.pools = pools;
+        self.waiting.keys().cloned().collect()
+    }
+
+    /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
+    pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<SharedName> {
+        let groups = groups_of(&self.pools, labels);
+        self.change(name, |node| {
+            node.labels = labels.cloned();
+            node.groups = groups;
+        });
+        self.next_nodes()
+    }
+
+    /// Records whether the node state says that the node is draining or drained. Returns the nodes to reconcile.
+    pub fn set_draining(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
+        if is_draining {
+            self.waiting.remove(name);
+        }
+        self.change(name, |node| {
+            node.is_draining = is_draining;
+            node.is_granted &= !is_draining;
+        });
+        self.next_nodes()
+    }
+
+    /// Claims a share of the budget for a node. On success, the node counts as draining until its node state shows the end of the
+    /// drain, or until [`Self::release_slot`]. Otherwise, the node waits.
+    ///
+    /// A node whose drain was `given_up` waits behind the nodes that have not had an attempt since then. Otherwise, two blocked
+    /// nodes could take turns forever.
+    pub fn claim(&mut self, name: &str, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+        let known = self.nodes.get_key_value(name);
+        let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
+            return Err(DrainDenial::NoNode);
+        };
+        if node.is_draining || node.is_granted {
+            return Ok(());
+        }
+        let (name, decision) = (Arc::clone(name), self.decide(&node.groups, given_up));
+        if decision.is_ok() {
+            self.waiting.remove(&name);
+            self.change(&name, |node| node.is_granted = true);
+        } else {
+            self.waiting.insert(name, given_up);
+        }
+        decision
+    }
+
+    /// Records that the node does not need to drain now. Returns the nodes to reconcile.
+    pub fn release_slot(&mut self, name: &str) -> Vec<SharedName> {
+        let is_granted = self.nodes.get(name).is_some_and(|node| node.is_granted);
+        if self.waiting.remove(name).is_none() && !is_granted {
+            return Vec::new();
+        }
+        self.change(name, |node| node.is_granted = false);
+        self.next_nodes()
+    }
+
+    /// Returns the pool of a node. `None` if no pool selects the node, or more than one.
+    pub fn pool_of(&self, name: &str) -> Option<SharedName> {
+        let [index] = self.nodes.get(name)?.groups[..] else {
+            return None;
+        };
+        Some(Arc::clone(self.pools.get(index)?.name()))
+    }
+
+    /// Returns the nodes that cannot drain before one of these nodes has ended its drain.
+    pub fn find_waiting_for(&self, names: &[&str]) -> Vec<SharedName> {
+        let nodes = names.iter().filter_map(|name| self.nodes.get(*name));
+        let groups: BTreeSet<&[usize]> = nodes
+            .filter(|node| node.is_draining)
+            .map(|node| &*node.groups)
+            .collect();
+        let waits = |name: &&SharedName| {
+            let node = self.nodes.get(*name);
+            node.is_some_and(|node| node.groups.len() == 1 && groups.contains(&*node.groups))
+        };
+        self.waiting.keys().filter(waits).cloned().collect()
+    }
+
+    fn change(&mut self, name: &str, change: impl FnOnce(&mut DrainNode)) {
+        let known = self.nodes.remove_entry(name);
+        let (name, mut node) = known.unwrap_or_else(|| (name.into(), DrainNode::default()));
+        change(&mut node);
+        if node.labels.is_some() || node.is_draining {
+            self.nodes.insert(name, node);
+        } else {
+            self.waiting.remove(&name);
+        }
+    }
+
+    fn groups(&self) -> Vec<DrainGroup<'_>> {
+        let mut groups = vec![DrainGroup::default(); self.pools.len() + 1];
+        for (name, node) in &self.nodes {
+            for index in &node.groups {
+                if let Some(group) = groups.get_mut(*index) {
+                    group.size += 1;
+                    if node.is_draining || node.is_granted {
+                        group.draining.push(name);
+                    }
+                }
+            }
+        }
+        groups
+    }
+
+    /// Returns how many nodes of a group may drain at the same time, at least 1.
+    fn limit(&self, index: usize, group: &DrainGroup<'_>) -> Result<usize, DrainDenial> {
+        drain_limit(self.pools.get(index), group.size)
+    }
+
+    /// Decides whether one more node of these groups may drain.
+    fn decide(&self, groups: &[usize], given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+        let [index] = groups else {
+            let pools = groups.iter().filter_map(|index| self.pools.get(*index));
+            let names = pools.map(|pool| Arc::clone(pool.name())).collect();
+            return Err(DrainDenial::SeveralPools(names));
+        };
+        let is_ahead = |(name, other): &(&SharedName, &Option<Timestamp>)| {
+            **other < given_up && self.nodes.get(*name).is_some_and(|it| it.groups == groups)
+        };
+        let ahead = self.waiting.iter().filter(is_ahead).count();
+        let groups = self.groups();
+        let Some(group) = groups.get(*index) else {
+            return Err(DrainDenial::NoNode);
+        };
+        let limit = self.limit(*index, group)?;
+        if group.draining.len() + ahead < limit {
+            return Ok(());
+        }
+        let draining = group.draining.iter().take(LISTED_NAMES);
+        Err(DrainDenial::Full {
+            pool: self.pools.get(*index).map(|pool| Arc::clone(pool.name())),
+            limit,
+            draining: draining.map(|name| Arc::clone(name)).collect(),
+        })
+    }
+
+    /// Returns the waiting nodes that may drain now. Nodes whose drain was given up come last, and the others are in the order of their names.
+    fn next_nodes(&self) -> Vec<SharedName> {
+        if self.waiting.is_empty() {
+            return Vec::new();
+        }
+        let groups = self.groups();
+        let free = groups.iter().enumerate().map(|(index, group)| {
+            let limit = self.limit(index, group).unwrap_or(0);
+            limit.saturating_sub(group.draining.len())
+        });
+        let mut free: Vec<usize> = free.collect();
+        let mut may_drain = |name: &&SharedName| {
+            let [index] = self.nodes.get(*name)?.groups[..] else {
+                return None;
+            };
+            let free = free.get_mut(index)?;
+            *free = free.checked_sub(1)?;
+            Some(())
+        };
+        let mut waiting: Vec<_> = self.waiting.iter().collect();
+        waiting.sort_by_key(|(_, given_up)| **given_up);
+        let names = waiting.into_iter().map(|(name, _)| name);
+        let next = names.filter(|name| may_drain(name).is_some());
+        next.cloned().collect()
+    }
+}
+
+/// Returns how many nodes of a pool with `size` nodes may drain at the same time, at least 1. `None` means the nodes without a pool.
+pub(super) fn drain_limit(pool: Option<&Pool>, size: usize) -> Result<usize, DrainDenial> {
+    let Some(pool) = pool else {
+        return Ok(WITHOUT_POOL);
+    };
+    match pool.drain_limit(|| size) {
+        Ok(0) => Err(DrainDenial::Never(Arc::clone(pool.name()))),
+        Ok(limit) => Ok(limit),
+        Err(error) => Err(DrainDenial::Invalid {
+            pool: Arc::clone(pool.name()),
+            error: error.clone(),
+        }),
+    }
+}
+
+/// Returns the groups of a node with these labels.
+fn groups_of(pools: &[Pool], labels: Option<&LabelList>) -> Vec<usize> {
+    labels.map_or_else(Vec::new, |labels| {
+        selecting_groups(pools, |key| labels.get(key))
+    })
+}
+
+/// Returns the groups of a node. `label` returns the value of a label of the node.
+pub(super) fn selecting_groups<'l>(
+    pools: &[Pool],
+    label: impl Fn(&str) -> Option<&'l str>,
+) -> Vec<usize> {
+    let groups = selecting_pools(pools, label);
+    if groups.is_empty() {
+        vec![pools.len()]
+    } else {
+        groups
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,230 @@
+//! Injects network resources into pods, as pure functions: a pod and a view of the cluster go in, and a patch comes out.
+//!
+//! [`decide`] reads which networks the pod attaches to, counts the devices that they need, and creates the patch that requests
+//! the devices. The caller passes the NetworkAttachmentDefinitions (NADs) and the ConfigMap `nri-control-switches`. If the watch of the NADs may lag
+//! behind, the caller lists them and calls [`decide`] again:
+//!
+//! ```text
+//! decide(pod, KnownNads::watched(..)) ── UnknownNetwork ──> list the NADs ──> decide(pod, KnownNads::listed(..))
+//! ```
+
+mod condition;
+mod control_switches;
+mod json_object;
+mod nad;
+mod networks;
+mod patch;
+mod pod;
+mod podnetinfo;
+mod resources;
+pub mod selection;
+mod selector;
+mod spec;
+#[cfg(test)]
+mod tests;
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use crate::base::{
+    field_error::{FieldError, annotation_path},
+    json_scan::string,
+    text::{ShortList, limit_warnings, quote},
+};
+
+pub use self::{
+    condition::match_condition,
+    control_switches::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
+    nad::{KnownNads, NODE_SELECTOR, Nad, NadKey, Nads},
+    pod::PodReview,
+    resources::INJECTED_RESOURCES,
+    selection::{DEFAULT_NETWORK, NETWORKS},
+};
+use self::{
+    networks::{Attachments, SelectedNetworks},
+    patch::{NoPatch, Patch, PodPart},
+    podnetinfo::VolumeContent,
+    spec::{ContainerIndex, ContainerParts, PodSpecParts},
+};
+
+/// The annotation of a pod that names the container for the devices of its networks.
+pub const RESOURCES_CONTAINER: &str = "sriovnetwork.openshift.io/network-resources-container";
+/// The number of containers that an error lists.
+const LISTED_CONTAINERS: usize = 10;
+
+/// The decision about a pod. The warnings are within the limits of the API server.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Injection {
+    /// The pod is allowed without changes.
+    Unchanged { warnings: Vec<String> },
+    /// The pod is allowed with changes.
+    Patched {
+        /// The text of a JSON patch that applies to the pod.
+        patch: Vec<u8>,
+        warnings: Vec<String>,
+    },
+    /// The pod is denied.
+    Denied {
+        errors: Vec<FieldError>,
+        warnings: Vec<String>,
+    },
+    /// The watch has not shown a network of the pod yet. List the NADs, and call [`decide`] again with [`KnownNads::listed`].
+    UnknownNetwork,
+    /// The patch could not be written, which is a bug.
+    Bug(String),
+}
+
+/// Decides about a new pod. Multus searches a default network without a namespace in `multus_namespace`.
+///
+/// The decision depends only on the arguments, and a patched pod needs no second patch.
+pub fn decide(
+    pod: &PodReview<'_>,
+    nads: KnownNads<'_>,
+    control_switches: &ControlSwitches,
+    multus_namespace: &str,
+) -> Injection {
+    let mut warnings = Vec::new();
+    let result = inject(pod, nads, control_switches, multus_namespace, &mut warnings);
+    let warnings = limit_warnings(warnings);
+    match result {
+        Ok(None) => Injection::Unchanged { warnings },
+        Ok(Some(patch)) => Injection::Patched { patch, warnings },
+        Err(NoPatch::Denied(errors)) => Injection::Denied { errors, warnings },
+        Err(NoPatch::UnknownNetwork) => Injection::UnknownNetwork,
+        Err(NoPatch::Bug(message)) => Injection::Bug(message),
+    }
+}
+
+/// Returns the text of the patch, if the pod needs one.
+fn inject(
+    pod: &PodReview<'_>,
+    nads: KnownNads<'_>,
+    control_switches: &ControlSwitches,
+    multus_namespace: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Option<Vec<u8>>, NoPatch> {
+    // The user-defined injections come first, because they can change the networks of the pod.
+    let injected = injected_annotations(pod, control_switches);
+    let annotation = |key: &str| match injected.get(key) {
+        Some(value) => Ok(Some(Cow::Borrowed(*value))),
+        None => pod.annotation(key),
+    };
+    let attachments = match SelectedNetworks::read(annotation, warnings)? {
+        Some(networks) => networks.attach(&pod.namespace, multus_namespace, nads)?,
+        None => Attachments::default(),
+    };
+
+    let mut annotations = BTreeMap::new();
+    for (&key, &value) in &injected {
+        if pod.annotation(key)?.as_deref() != Some(value) {
+            annotations.insert(key, value.to_owned());
+        }
+    }
+    let mut patch = Patch::default();
+    let needs_spec = !attachments.resources.is_empty() || !attachments.node_labels.is_empty();
+    let spec = if needs_spec { pod.spec()? } else { None };
+    if let Some(spec) = &spec {
+        if let Some(record) =
+            inject_resources(spec, &attachments, control_switches, annotation, &mut patch)?
+        {
+            annotations.insert(INJECTED_RESOURCES, record);
+        }
+        if !attachments.resources.is_empty() {
+            let own = pod.annotations.as_ref();
+            let shown = VolumeContent {
+                labels: !pod.labels.is_empty(),
+                annotations: own.is_some_and(|own| !own.is_empty()) || !annotations.is_empty(),
+                hugepages: control_switches.hugepages,
+            };
+            podnetinfo::inject(spec, shown, &mut patch)?;
+        }
+        if !attachments.node_labels.is_empty() {
+            warnings.extend(attachments.node_labels.inject(spec, &mut patch));
+        }
+    }
+    add_annotations(pod, annotations, &mut patch);
+    if patch.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(patch.text(pod)?))
+}
+
+/// Returns the annotations that the labels of the pod request. The last injection of a key counts.
+fn injected_annotations<'s>(
+    pod: &PodReview<'_>,
+    control_switches: &'s ControlSwitches,
+) -> BTreeMap<&'s str, &'s str> {
+    let mut injected = BTreeMap::new();
+    for (label, annotations) in &control_switches.injections {
+        let value = pod.labels.get(label).and_then(string);
+        if value.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            let annotations = annotations.iter();
+            injected.extend(annotations.map(|(key, value)| (key.as_str(), value.as_str())));
+        }
+    }
+    injected
+}
+
+/// Adds the devices that the attachments need to one container. Returns the new record of added devices, if there is one.
+fn inject_resources<'p>(
+    spec: &PodSpecParts<'_>,
+    attachments: &Attachments<'_>,
+    control_switches: &ControlSwitches,
+    annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
+    patch: &mut Patch,
+) -> Result<Option<String>, FieldError> {
+    if attachments.resources.is_empty() {
+        return Ok(None);
+    }
+    let name = annotation(RESOURCES_CONTAINER)?;
+    let Some((index, container)) = container_for_devices(spec, name.as_deref())? else {
+        return Ok(None);
+    };
+    let (additions, record) = if control_switches.honor_existing {
+        let record = annotation(INJECTED_RESOURCES)?;
+        resources::missing_in_record(record.as_deref(), &attachments.resources)?
+    } else {
+        let additions = resources::missing(spec, &attachments.resources);
+        (additions?, None)
+    };
+    resources::add(&additions, index, container, patch)?;
+    Ok(record)
+}
+
+/// Returns the container with this name, or the first container if no name is given. Returns `None` for a pod without containers, which
+/// the API server denies.
+fn container_for_devices<'s, 'a>(
+    spec: &'s PodSpecParts<'a>,
+    name: Option<&str>,
+) -> Result<Option<(ContainerIndex, &'s ContainerParts<'a>)>, FieldError> {
+    let first = spec.first_container();
+    let Some(name) = name.filter(|name| !name.is_empty() && first.is_some()) else {
+        return Ok(first);
+    };
+    let mut running = spec.running();
+    if let Some(chosen) = running.find(|(_, container)| container.name == name) {
+        return Ok(Some(chosen));
+    }
+    let mut names = ShortList::new(LISTED_CONTAINERS);
+    for (_, container) in spec.running() {
+        names.add(|| quote(&container.name));
+    }
+    let detail = format!(
+        "must be one of the containers and sidecars of the pod: {}",
+        names.join(", ")
+    );
+    Err(FieldError::invalid(
+        annotation_path(RESOURCES_CONTAINER),
+        name,
+        detail,
+    ))
+}
+
+fn add_annotations(pod: &PodReview<'_>, annotations: BTreeMap<&str, String>, patch: &mut Patch) {
+    if pod.annotations.is_some() {
+        for (key, value) in annotations {
+            patch.add_member(PodPart::Annotations, key, &value);
+        }
+    } else if !annotations.is_empty() {
+        patch.create(PodPart::Annotations, &annotations);
+    }
+}

@@ -1,0 +1,26 @@
+//! The decisions of the operator as pure functions: no tokio, no client, no file, and no clock that is not an argument.
+//!
+//! The server, the commands, the controllers and the tests call the same functions, so they give the same answers. A module uses only
+//! the modules above it in this table.
+//!
+//! | module | subject |
+//! | --- | --- |
+//! | [`model`] | the cluster as plain data |
+//! | [`node`] | the behavior of the config daemon, the device plugin and the CNI plugins |
+//! | [`node_state`] | the desired state of a node |
+//! | [`network`] | the NetworkAttachmentDefinition of a network |
+//! | [`inject`] | the resources that a pod gets for its networks |
+//! | [`drain`] | the order and the steps of drains |
+//! | [`render`] | the objects that the config deploys |
+//! | [`rollout`] | the effect, the holds and the progress of a change |
+//! | [`validate`] | the admission of custom resources |
+
+pub mod drain;
+pub mod inject;
+pub mod model;
+pub mod network;
+pub mod node;
+pub mod node_state;
+pub mod render;
+pub mod rollout;
+pub mod validate;

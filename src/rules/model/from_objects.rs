@@ -1,0 +1,94 @@
+//! Fills a [`Cluster`] from whole objects, as `kubectl get -o yaml` prints them.
+
+use k8s_openapi::api::core::v1::{ConfigMap, Node};
+use kube::core::ObjectMeta;
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::Value;
+
+use super::{
+    Cluster, ReportedState,
+    daemon_settings::DaemonSettings,
+    ignored_object::IgnoredObject,
+    pool::Pool,
+    supported_nics::{CONFIG_MAP, NicIds},
+};
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfigSpec, SriovOperatorConfigSpec},
+    base::field_error::decode_field,
+};
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ObjectHead {
+    kind: String,
+    metadata: ObjectMeta,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ReportedNodeState {
+    status: ReportedState,
+}
+
+impl Cluster {
+    /// Adds a node, or an object of the operator's `namespace`: a node state, a policy, a pool, the config or the ConfigMap with the
+    /// supported NICs.
+    /// Ignores other objects. Returns the objects that are ignored because they are invalid.
+    pub fn insert_object(&mut self, object: &Value, namespace: &str) -> Vec<IgnoredObject> {
+        let head: ObjectHead = match decode("object", "", object) {
+            Ok(head) => head,
+            Err(ignored) => return vec![ignored],
+        };
+        let name = head.metadata.name.as_deref().unwrap_or_default();
+        let is_managed = head.metadata.namespace.as_deref() == Some(namespace);
+        let result = match head.kind.as_str() {
+            "Node" => decode("Node", name, object).map(|node: Node| {
+                let labels = node.metadata.labels.iter().flatten();
+                let labels = labels.map(|(key, value)| (key.as_str(), value.as_str()));
+                let provider_id = node.spec.and_then(|spec| spec.provider_id);
+                self.insert_node(name, labels, &provider_id.unwrap_or_default());
+            }),
+            "SriovNetworkNodeState" if is_managed => decode("SriovNetworkNodeState", name, object)
+                .map(|state: ReportedNodeState| self.insert_state(name, state.status)),
+            "SriovNetworkNodePolicy" if is_managed => {
+                decode("SriovNetworkNodePolicy", name, object)
+                    .and_then(|policy| self.insert_policy(&policy))
+            }
+            "SriovNetworkPoolConfig" if is_managed => {
+                let spec = Option::<SriovNetworkPoolConfigSpec>::deserialize(&object["spec"]);
+                let spec = spec.map(Option::unwrap_or_default);
+                self.set_pool(name, spec.ok().and_then(|spec| Pool::new(name, &spec)));
+                Ok(())
+            }
+            "SriovOperatorConfig" if is_managed && name == DEFAULT_CONFIG_NAME => {
+                let spec = SriovOperatorConfigSpec::deserialize(&object["spec"]);
+                self.set_daemon_settings(DaemonSettings::from(&spec.unwrap_or_default()));
+                Ok(())
+            }
+            "ConfigMap" if is_managed && name == CONFIG_MAP => {
+                match decode("ConfigMap", name, object) {
+                    Ok(ConfigMap { data, .. }) => {
+                        let (ids, ignored) = NicIds::parse(&data.unwrap_or_default());
+                        self.set_nic_ids(ids);
+                        return ignored;
+                    }
+                    Err(ignored) => Err(ignored),
+                }
+            }
+            _ => Ok(()),
+        };
+        result.err().into_iter().collect()
+    }
+}
+
+fn decode<T: DeserializeOwned>(
+    kind: &'static str,
+    name: &str,
+    object: &Value,
+) -> Result<T, IgnoredObject> {
+    decode_field("", object).map_err(|error| IgnoredObject {
+        kind,
+        name: name.to_owned(),
+        error,
+    })
+}

@@ -1,0 +1,270 @@
+//! The cluster as plain data for admission and the controllers: nodes, node states, policies and the supported NICs.
+//!
+//! An update costs in proportion to the change, and a query in proportion to its result. The caller reads the cluster and keeps
+//! this data up to date.
+
+pub mod daemon_nodes;
+pub mod daemon_settings;
+pub mod drain_timeout;
+pub(crate) mod from_objects;
+mod ignored_object;
+pub mod label_selector;
+mod labels;
+pub mod maintenance_window;
+pub mod max_unavailable;
+pub mod net_filter;
+pub mod nic_selector;
+pub(crate) mod nics;
+pub mod node_policy;
+mod nodes;
+pub mod pool;
+pub mod rollout_settings;
+pub mod supported_nics;
+pub mod vf_range;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use serde::Deserialize;
+
+#[cfg(test)]
+pub(crate) use self::nodes::work;
+use self::{
+    daemon_settings::DaemonSettings, nic_selector::Nic, pool::Pool, supported_nics::NicIds,
+};
+pub use self::{
+    ignored_object::IgnoredObject,
+    labels::LabelList,
+    node_policy::ParsedPolicy,
+    nodes::{Node, NodeSelection, Nodes},
+};
+use crate::{api::SriovNetworkNodePolicy, base::field_error::FieldError};
+
+/// The `syncStatus` of a node that the config daemon configures.
+const IN_PROGRESS: &str = "InProgress";
+
+/// The parts of the status of a node state that admission needs. The default is the status before the first report of the config
+/// daemon.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct ReportedState {
+    /// The NICs of the node.
+    pub interfaces: Vec<Nic>,
+    /// `Succeeded`, `Failed` or `InProgress`.
+    pub sync_status: Box<str>,
+}
+
+impl ReportedState {
+    /// Returns true if the config daemon configures the node, which can include a drain.
+    pub fn is_in_progress(&self) -> bool {
+        &*self.sync_status == IN_PROGRESS
+    }
+}
+
+/// The parts of the cluster that admission and the controllers need.
+#[derive(Clone, Debug, Default)]
+pub struct Cluster {
+    /// Clones of the cluster share the nodes, because they are its largest part and rarely change.
+    nodes: Arc<Nodes>,
+    /// The NICs of each node with a node state.
+    states: BTreeMap<Box<str>, Arc<[Nic]>>,
+    in_progress: BTreeSet<Box<str>>,
+    policies: BTreeMap<Box<str>, Arc<ParsedPolicy>>,
+    invalid_policies: BTreeMap<Box<str>, FieldError>,
+    pools: BTreeMap<Box<str>, Pool>,
+    nic_ids: NicIds,
+    daemon_settings: DaemonSettings,
+}
+
+impl Cluster {
+    /// Adds or replaces a node.
+    pub fn insert_node<'a>(
+        &mut self,
+        name: &str,
+        labels: impl IntoIterator<Item = (&'a str, &'a str)>,
+        provider_id: &str,
+    ) {
+        self.set_node(name, labels.into_iter().collect(), provider_id);
+    }
+
+    /// Adds or replaces a node, and shares the text of its labels.
+    pub(crate) fn set_node(&mut self, name: &str, labels: LabelList, provider_id: &str) {
+        Arc::make_mut(&mut self.nodes).insert(name, labels, provider_id);
+    }
+
+    pub fn remove_node(&mut self, name: &str) {
+        Arc::make_mut(&mut self.nodes).remove(name);
+    }
+
+    /// Adds or replaces a node state.
+    pub fn insert_state(&mut self, name: &str, mut state: ReportedState) {
+        nics::retain_usable(&mut state.interfaces);
+        let is_in_progress = state.is_in_progress();
+        self.set_nics(name, &nics::sorted(state.interfaces), is_in_progress);
+    }
+
+    /// Adds or replaces a node state by its NICs, which are sorted by PCI address.
+    pub(crate) fn set_nics(&mut self, name: &str, nics: &Arc<[Nic]>, is_in_progress: bool) {
+        if !is_in_progress {
+            self.in_progress.remove(name);
+        } else if !self.in_progress.contains(name) {
+            self.in_progress.insert(name.into());
+        }
+        match self.states.get_mut(name) {
+            Some(known) => *known = Arc::clone(nics),
+            None => drop(self.states.insert(name.into(), Arc::clone(nics))),
+        }
+    }
+
+    pub fn remove_state(&mut self, name: &str) {
+        self.states.remove(name);
+        self.in_progress.remove(name);
+    }
+
+    /// Adds or replaces a policy of the operator's namespace. An invalid policy also replaces its older version.
+    pub fn insert_policy(&mut self, policy: &SriovNetworkNodePolicy) -> Result<(), IgnoredObject> {
+        let name = policy.metadata.name.as_deref().unwrap_or_default();
+        let parsed = ParsedPolicy::new(policy).map(Arc::new);
+        let result = parsed.as_ref().map(|_| ()).map_err(|error| IgnoredObject {
+            kind: "SriovNetworkNodePolicy",
+            name: name.into(),
+            error: error.clone(),
+        });
+        self.set_policy(name, parsed);
+        result
+    }
+
+    /// Adds or replaces a parsed policy, or the error of an invalid one.
+    pub(crate) fn set_policy(&mut self, name: &str, policy: Result<Arc<ParsedPolicy>, FieldError>) {
+        self.remove_policy(name);
+        match policy {
+            Ok(policy) => drop(self.policies.insert(name.into(), policy)),
+            Err(error) => drop(self.invalid_policies.insert(name.into(), error)),
+        }
+    }
+
+    pub fn remove_policy(&mut self, name: &str) {
+        self.policies.remove(name);
+        self.invalid_policies.remove(name);
+    }
+
+    /// Returns the names of the policies that cannot be parsed, with their errors.
+    pub fn invalid_policies(&self) -> impl Iterator<Item = (&str, &FieldError)> {
+        let policies = self.invalid_policies.iter();
+        policies.map(|(name, error)| (&**name, error))
+    }
+
+    #[cfg(test)]
+    pub fn remove_policies(&mut self) {
+        self.policies.clear();
+    }
+
+    /// Adds or replaces a pool, or removes it. A pool with OVS hardware offload is `None`, because it selects no nodes.
+    pub fn set_pool(&mut self, name: &str, pool: Option<Pool>) {
+        match pool {
+            Some(pool) => drop(self.pools.insert(name.into(), pool)),
+            None => drop(self.pools.remove(name)),
+        }
+    }
+
+    /// Replaces the list of supported NICs.
+    pub fn set_nic_ids(&mut self, ids: NicIds) {
+        self.nic_ids = ids;
+    }
+
+    /// Replaces the settings of the config daemon.
+    pub fn set_daemon_settings(&mut self, settings: DaemonSettings) {
+        self.daemon_settings = settings;
+    }
+
+    pub fn daemon_settings(&self) -> DaemonSettings {
+        self.daemon_settings
+    }
+
+    pub fn nodes(&self) -> &Nodes {
+        &self.nodes
+    }
+
+    /// Returns the NICs of a node, sorted by PCI address. Returns `None` if there is no node state, and an empty list before the
+    /// first report of the config daemon.
+    pub fn nics(&self, node: &str) -> Option<&[Nic]> {
+        self.states.get(node).map(AsRef::as_ref)
+    }
+
+    /// Returns the NICs of a node as a shared list, which does not borrow the cluster.
+    pub fn shared_nics(&self, node: &str) -> Arc<[Nic]> {
+        self.states.get(node).cloned().unwrap_or_default()
+    }
+
+    /// Returns the nodes with a node state, which run the config daemon, sorted by name.
+    pub fn daemon_nodes(&self) -> impl Iterator<Item = &Node> {
+        self.states.keys().filter_map(|name| self.nodes.get(name))
+    }
+
+    /// Returns the names of the nodes whose `syncStatus` is `InProgress`, sorted.
+    pub fn in_progress(&self) -> impl ExactSizeIterator<Item = &str> {
+        self.in_progress.iter().map(AsRef::as_ref)
+    }
+
+    /// Returns a valid policy.
+    #[cfg(test)]
+    pub fn policy(&self, name: &str) -> Option<&Arc<ParsedPolicy>> {
+        self.policies.get(name)
+    }
+
+    /// Returns the valid policies that select a node, sorted by name.
+    pub fn policies_of(&self, node: &Node) -> Vec<&Arc<ParsedPolicy>> {
+        let policies = self.policies.values();
+        policies
+            .filter(|policy| node.has_labels(policy.node_selector()))
+            .collect()
+    }
+
+    /// Returns the pools that select nodes, sorted by name.
+    pub fn pools(&self) -> impl Iterator<Item = &Pool> {
+        self.pools.values()
+    }
+
+    /// Returns the supported NICs.
+    pub fn nic_ids(&self) -> &NicIds {
+        &self.nic_ids
+    }
+}
+
+/// The cluster during a validation: the stored objects, and the policies that the webhook has admitted but the caches do not
+/// show yet. An admitted policy replaces the stored policy of the same name.
+#[derive(Clone, Copy, Debug)]
+pub struct ClusterView<'a> {
+    /// The content of the caches.
+    pub cluster: &'a Cluster,
+    /// The policies that were just admitted, each only once.
+    pub admitted: &'a [Arc<ParsedPolicy>],
+}
+
+impl<'a> ClusterView<'a> {
+    /// Returns all policies except `name`, in no particular order.
+    pub fn policies_except(self, name: &'a str) -> impl Iterator<Item = &'a ParsedPolicy> {
+        let Self { cluster, admitted } = self;
+        let is_replaced = move |name: &str| admitted.iter().any(|policy| policy.name() == name);
+        let stored = cluster.policies.values();
+        stored
+            .filter(move |policy| !is_replaced(policy.name()))
+            .chain(admitted)
+            .map(AsRef::as_ref)
+            .filter(move |policy: &&ParsedPolicy| policy.name() != name)
+    }
+}
+
+impl<'a> From<&'a Cluster> for ClusterView<'a> {
+    fn from(cluster: &'a Cluster) -> Self {
+        Self {
+            cluster,
+            admitted: &[],
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,60 @@
+//! Compares a node with its spec, after the config daemon has reported success.
+
+use std::time::Duration;
+
+use super::{
+    nics::{differences, is_external},
+    reported::{ReportedNode, ReportedPf},
+};
+use crate::{
+    api::{SriovNetworkNodeStateSpec, node_state::Interface},
+    base::text::non_empty,
+};
+
+/// The time limit for a config daemon to read a new spec. Until then, it reports the success of the older one.
+pub const READ_WITHIN: Duration = Duration::from_secs(10);
+
+/// Returns the first setting of a node that differs from its spec, such as `ens1f0 numVfs: 0 -> 8`.
+///
+/// Some changes show no difference, such as the removal of a NIC from the spec. So callers also wait for [`READ_WITHIN`].
+pub fn first_difference(
+    reported: &ReportedNode,
+    spec: &SriovNetworkNodeStateSpec,
+) -> Option<String> {
+    let mut interfaces = spec.interfaces.iter().flatten();
+    let nic = interfaces.find_map(|settings| {
+        let mut pfs = reported.pfs.iter();
+        let pf = pfs.find(|pf| *pf.pci_address == *settings.pci_address);
+        let name = non_empty(settings.name.as_ref()).unwrap_or(&settings.pci_address);
+        let Some(pf) = pf else {
+            return Some(format!("the node does not report the NIC {name}"));
+        };
+        Some(format!("{name} {}", nic_difference(pf, settings)?))
+    });
+    nic.or_else(|| rdma_difference(reported, spec))
+}
+
+fn nic_difference(pf: &ReportedPf, settings: &Interface) -> Option<String> {
+    let num_vfs = settings.num_vfs.unwrap_or_default();
+    if pf.is_virtual {
+        // The config daemon of a virtual machine changes only drivers, and does not compare them.
+        return None;
+    }
+    if is_external(settings) {
+        // The NIC can have more virtual functions than the policies use.
+        return (pf.num_vfs < num_vfs).then(|| format!("numVfs: {} -> {num_vfs}", pf.num_vfs));
+    }
+    let link_type = non_empty(settings.link_type.as_ref());
+    let link_type = link_type.filter(|_| !pf.link_type.is_empty());
+    if let Some(new) = link_type.filter(|new| !new.eq_ignore_ascii_case(&pf.link_type)) {
+        return Some(format!("linkType: {} -> {new}", pf.link_type));
+    }
+    differences(pf, settings).into_iter().next()
+}
+
+fn rdma_difference(reported: &ReportedNode, spec: &SriovNetworkNodeStateSpec) -> Option<String> {
+    let system = spec.system.as_ref()?;
+    let new = non_empty(system.rdma_mode.as_ref())?;
+    let old = reported.rdma_mode.as_deref()?;
+    (old != new).then(|| format!("rdmaMode: {old} -> {new}"))
+}

@@ -1,0 +1,95 @@
+//! The rules for whole nodes.
+
+use super::{
+    change::{
+        NodeChange,
+        NodeEffect::{Drain, Restart},
+    },
+    reported::groups,
+    view::RolloutView,
+};
+use crate::{
+    api::{SriovNetworkNodeStateSpec, node_state::OvsBridgeState},
+    base::text::non_empty,
+};
+
+/// The driver and device type of virtual functions for user space.
+const VFIO: &str = "vfio-pci";
+
+/// Returns the change of the RDMA mode, which is an argument of the kernel.
+pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
+    let mode = |spec: &SriovNetworkNodeStateSpec| {
+        let system = spec.system.as_ref();
+        non_empty(system.and_then(|system| system.rdma_mode.as_ref())).map(str::to_owned)
+    };
+    let (stored, new) = (mode(view.before), mode(view.after));
+    let reported = view.reported.rdma_mode.as_deref().map(str::to_owned);
+    // The node may not have applied the stored mode yet.
+    let old = if stored == new && new.is_some() && reported.is_some() {
+        reported
+    } else {
+        stored
+    };
+    let text = |mode: Option<String>| mode.unwrap_or_else(|| "none".to_owned());
+    (old != new).then(|| {
+        let text = format!("rdmaMode: {} -> {}", text(old), text(new));
+        NodeChange::of_node(Restart, text)
+    })
+}
+
+/// Returns the change for the first virtual function with vfio-pci. The kernel of the node may lack the arguments for it.
+pub(super) fn first_vfio(view: &RolloutView<'_>) -> Option<NodeChange> {
+    let uses_vfio = |spec: &SriovNetworkNodeStateSpec| {
+        let mut groups = spec.interfaces.iter().flatten().flat_map(groups);
+        groups.any(|group| group.device_type.as_deref() == Some(VFIO))
+    };
+    let pfs = &view.reported.pfs;
+    let is_in_use = pfs
+        .iter()
+        .flat_map(|pf| &pf.vfs)
+        .any(|vfs| &*vfs.driver == VFIO)
+        || (view.reported.is_synced && uses_vfio(view.before));
+    let is_virtual = pfs.iter().any(|pf| pf.is_virtual);
+    (uses_vfio(view.after) && !is_in_use && !is_virtual).then(|| {
+        let text = "first vfio-pci, if the kernel lacks intel_iommu=on or iommu=pt";
+        NodeChange::of_node(Restart, text).uncertain()
+    })
+}
+
+/// Returns the change of the software bridges.
+pub(super) fn bridges(view: &RolloutView<'_>) -> Option<NodeChange> {
+    let names = |spec: &SriovNetworkNodeStateSpec| {
+        let names = bridges_of(spec).iter().map(|bridge| &*bridge.name);
+        let names = names.collect::<Vec<_>>().join(", ");
+        if names.is_empty() {
+            "none".to_owned()
+        } else {
+            names
+        }
+    };
+    (bridges_of(view.before) != bridges_of(view.after)).then(|| {
+        let text = format!("bridges: {} -> {}", names(view.before), names(view.after));
+        NodeChange::of_node(Drain, text)
+    })
+}
+
+fn bridges_of(spec: &SriovNetworkNodeStateSpec) -> &[OvsBridgeState] {
+    let bridges = spec.bridges.as_ref();
+    bridges
+        .and_then(|bridges| bridges.ovs.as_deref())
+        .unwrap_or_default()
+}
+
+/// Returns the restart that applies the other changes, if services of the host configure the NICs.
+pub(super) fn systemd(view: &RolloutView<'_>, changes: &[NodeChange]) -> Option<NodeChange> {
+    let text = if !view.settings.uses_systemd {
+        return None;
+    } else if !view.settings_before.uses_systemd {
+        "configurationMode: daemon -> systemd"
+    } else if view.is_spec_changed || changes.iter().any(|change| change.effect >= Drain) {
+        "configurationMode systemd: changes apply when the node starts"
+    } else {
+        return None;
+    };
+    Some(NodeChange::of_node(Restart, text))
+}

@@ -1,0 +1,163 @@
+//! The state that the config daemon reports, cut down to the parts that decide about drains and restarts. A node state has a
+//! kilobyte for each virtual function, and a plan needs the states of all nodes.
+
+use crate::{
+    api::{
+        SriovNetworkNodeStateStatus,
+        node_policy::E_SWITCH_LEGACY,
+        node_state::{Interface, InterfaceStatus, VfGroup, VirtualFunction},
+    },
+    base::text::non_empty,
+    rules::model::{
+        nic_selector::{MELLANOX, Nic},
+        vf_range::VfRange,
+    },
+};
+
+/// The device type of virtual functions with a kernel driver.
+const NETDEVICE: &str = "netdevice";
+
+/// The reported state of a node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReportedNode {
+    /// The physical functions. The list is empty before the first report.
+    pub pfs: Vec<ReportedPf>,
+    pub rdma_mode: Option<Box<str>>,
+    /// True if the config daemon has applied the stored spec.
+    pub is_synced: bool,
+}
+
+/// The reported state of a physical function.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReportedPf {
+    /// The name, or the PCI address if there is none.
+    pub name: Box<str>,
+    pub pci_address: Box<str>,
+    pub is_mellanox: bool,
+    /// True if the node is a virtual machine. There, the config daemon changes no number of virtual functions.
+    pub is_virtual: bool,
+    pub is_down: bool,
+    pub total_vfs: i64,
+    pub num_vfs: i64,
+    pub mtu: i64,
+    pub link_type: Box<str>,
+    pub e_switch_mode: Box<str>,
+    pub vfs: Vec<ReportedVfs>,
+}
+
+/// Neighboring virtual functions with the same settings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedVfs {
+    pub range: VfRange,
+    /// Empty if there is no driver.
+    pub driver: Box<str>,
+    pub mtu: i64,
+    pub vdpa_type: Box<str>,
+}
+
+impl From<&SriovNetworkNodeStateStatus> for ReportedNode {
+    fn from(status: &SriovNetworkNodeStateStatus) -> Self {
+        let system = status.system.as_ref();
+        let rdma_mode = system.and_then(|system| system.rdma_mode.as_ref());
+        Self {
+            pfs: status.interfaces.iter().flatten().map(Into::into).collect(),
+            rdma_mode: non_empty(rdma_mode).map(Box::from),
+            is_synced: status.sync_status.as_deref() == Some("Succeeded"),
+        }
+    }
+}
+
+impl ReportedNode {
+    /// Returns the probable state of a node with these NICs that the config daemon has configured with these interfaces.
+    pub fn assumed(nics: &[Nic], interfaces: &[Interface]) -> Self {
+        let pfs = nics.iter().map(|nic| {
+            let mut interfaces = interfaces.iter();
+            let settings = interfaces.find(|it| *it.pci_address == *nic.pci_address);
+            ReportedPf::assumed(nic, settings)
+        });
+        Self {
+            pfs: pfs.collect(),
+            rdma_mode: None,
+            is_synced: true,
+        }
+    }
+}
+
+impl From<&InterfaceStatus> for ReportedPf {
+    fn from(pf: &InterfaceStatus) -> Self {
+        let name = non_empty(pf.name.as_ref()).unwrap_or(&pf.pci_address);
+        let mode = non_empty(pf.e_switch_mode.as_ref()).unwrap_or(E_SWITCH_LEGACY);
+        let mut vfs: Vec<ReportedVfs> = Vec::new();
+        for next in pf.vfs.iter().flatten().filter_map(ReportedVfs::new) {
+            match vfs.last_mut() {
+                Some(last) if last.is_followed_by(&next) => {
+                    last.range = last.range.joined(next.range);
+                }
+                _ => vfs.push(next),
+            }
+        }
+        Self {
+            name: name.into(),
+            pci_address: pf.pci_address.as_str().into(),
+            is_mellanox: pf.vendor.as_deref() == Some(MELLANOX),
+            is_virtual: non_empty(pf.net_filter.as_ref()).is_some(),
+            is_down: pf.link_admin_state.as_deref() == Some("down"),
+            total_vfs: pf.total_vfs.unwrap_or_default(),
+            num_vfs: pf.num_vfs.unwrap_or_default(),
+            mtu: pf.mtu.unwrap_or_default(),
+            link_type: pf.link_type.as_deref().unwrap_or_default().into(),
+            e_switch_mode: mode.into(),
+            vfs,
+        }
+    }
+}
+
+impl ReportedPf {
+    fn assumed(nic: &Nic, settings: Option<&Interface>) -> Self {
+        let mode = settings.and_then(|settings| non_empty(settings.e_switch_mode.as_ref()));
+        let vfs = settings.into_iter().flat_map(groups).filter_map(|group| {
+            let driver = non_empty(group.device_type.as_ref()).unwrap_or(NETDEVICE);
+            Some(ReportedVfs {
+                range: VfRange::parse(group.vf_range.as_deref()?)?,
+                driver: driver.into(),
+                mtu: group.mtu.unwrap_or_default(),
+                vdpa_type: group.vdpa_type.as_deref().unwrap_or_default().into(),
+            })
+        });
+        Self {
+            name: nic.label().into(),
+            pci_address: nic.pci_address.clone(),
+            is_mellanox: &*nic.vendor == MELLANOX,
+            is_virtual: nic.net_filter.is_some(),
+            is_down: false,
+            total_vfs: nic.total_vfs,
+            num_vfs: nic.num_vfs,
+            mtu: nic.mtu,
+            link_type: nic.link_type.clone(),
+            e_switch_mode: mode.unwrap_or(E_SWITCH_LEGACY).into(),
+            vfs: vfs.filter(|_| nic.num_vfs > 0).collect(),
+        }
+    }
+}
+
+impl ReportedVfs {
+    fn new(vf: &VirtualFunction) -> Option<Self> {
+        let id = u32::try_from(vf.vf_id).ok()?;
+        Some(Self {
+            range: VfRange::new(id, id)?,
+            driver: vf.driver.as_deref().unwrap_or_default().into(),
+            mtu: vf.mtu.unwrap_or_default(),
+            vdpa_type: vf.vdpa_type.as_deref().unwrap_or_default().into(),
+        })
+    }
+
+    fn is_followed_by(&self, next: &Self) -> bool {
+        self.range.end().checked_add(1) == Some(next.range.start())
+            && (&self.driver, self.mtu, &self.vdpa_type)
+                == (&next.driver, next.mtu, &next.vdpa_type)
+    }
+}
+
+pub(super) fn groups(interface: &Interface) -> impl Iterator<Item = &VfGroup> {
+    interface.vf_groups.iter().flatten()
+}

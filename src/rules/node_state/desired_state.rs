@@ -1,0 +1,39 @@
+//! The desired state of a node, and the input from which the operator computes it.
+
+use super::{merge::PolicyProblem, plugin::Resource, waiting::WaitingNic};
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    rules::model::{ParsedPolicy, nic_selector::Nic, supported_nics::NicIds},
+};
+
+/// The input of [`plan`](super::plan) for one node.
+#[derive(Clone, Copy, Debug)]
+pub struct NodeView<'a> {
+    /// The NICs, by PCI address. The list is empty if the config daemon has not reported yet, or is starting.
+    pub nics: &'a [Nic],
+    /// The policies that select the node, in any order.
+    pub policies: &'a [&'a ParsedPolicy],
+    /// The supported NICs, with the device ids of their virtual functions.
+    pub nic_ids: &'a NicIds,
+    /// The feature gate `manageSoftwareBridges` is on.
+    pub bridges: bool,
+    /// The desired RDMA mode.
+    pub rdma_mode: Option<&'a str>,
+    /// The stored spec of the node state. The plan needs it only if there are no NICs.
+    pub stored: Option<&'a SriovNetworkNodeStateSpec>,
+}
+
+/// The desired state of a node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct NodePlan {
+    /// The spec of the node state.
+    pub spec: SriovNetworkNodeStateSpec,
+    /// The device plugin runs on the node.
+    pub enabled: bool,
+    /// The resources of the device plugin. `None` means that they do not change, because the NICs are not known.
+    pub resources: Option<Vec<Resource>>,
+    /// The parts of the policies that have no effect on this node.
+    pub problems: Vec<PolicyProblem>,
+    /// The externally managed NICs that lack virtual functions.
+    pub waiting: Vec<WaitingNic>,
+}

@@ -1,0 +1,164 @@
+//! Computes the desired state of a node: the spec of its `SriovNetworkNodeState`, the resources of its device plugin, and whether
+//! the device plugin runs on the node.
+//!
+//! ```text
+//! policies that select the node -> order -> merge (per NIC) -> groups of VFs -> spec.interfaces
+//!                                     |                             '-------> plugin: resources
+//!                                     '--> bridges                        '-> enabled, if there is any
+//! pools -> rdma -> spec.system
+//! ```
+//!
+//! Admission uses the same functions to find the NICs and virtual functions of a policy, so that the operator does what admission
+//! checked.
+//!
+//! # The rules
+//!
+//! - Policies apply from the weakest (priority 99) to the strongest (priority 0), and by name within one priority. A later policy
+//!   overrides an earlier one.
+//! - A PCI address identifies a NIC, whatever names the policies use. If two entries of one policy name the same virtual functions,
+//!   the first entry applies.
+//! - A policy removes the groups of weaker policies that overlap with its own groups. Other groups stay.
+//! - Policies *share* a NIC if a weaker group stays, or if they have the same priority. Then the greatest MTU and the greatest number
+//!   of virtual functions apply, and a setting that the stronger policy does not set comes from the weaker one. Otherwise, only the
+//!   settings of the stronger policy apply.
+//! - A resource contains the groups with its name. A policy without a group on a node therefore offers nothing on that node.
+//! - An externally managed NIC has only the virtual functions that exist. Without any, the node state does not contain the NIC.
+//! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that still select it.
+//! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual functions.
+
+mod bridges;
+mod comparison;
+mod desired_state;
+mod merge;
+pub mod placement;
+pub mod plugin;
+pub mod rdma;
+mod unreported_node;
+mod waiting;
+
+use crate::{
+    api::{
+        SriovNetworkNodeStateSpec,
+        node_policy::DEFAULT_POLICY_NAME,
+        node_state::{Bridges, Interface, System, VfGroup},
+    },
+    base::{field_error::FieldError, names::check_resource_name},
+    rules::model::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
+};
+pub use comparison::{hash_spec, is_same_plugin_config};
+pub use desired_state::{NodePlan, NodeView};
+pub use merge::PolicyProblem;
+use merge::{MergedNic, MergedVfGroup};
+pub use plugin::Resource;
+pub use waiting::{WaitingNic, waiting_nics};
+
+/// Computes the desired state of a node.
+pub fn plan(view: &NodeView<'_>) -> NodePlan {
+    let mut policies = order_weakest_first(view.policies);
+    let system = System {
+        rdma_mode: view.rdma_mode.map(str::to_owned),
+    };
+    if view.nics.is_empty() {
+        return unreported_node::plan(view, &policies, system);
+    }
+    policies.retain(|policy| policy.vf_count() > 0);
+    let mut problems = Vec::new();
+    let merged = merge::merge(view.nics, &policies, &mut problems);
+    let bridges = if view.bridges {
+        bridges::plan_bridges(view.nics, &policies)
+    } else {
+        Bridges::default()
+    };
+    NodePlan {
+        enabled: !merged.is_empty(),
+        resources: Some(plugin::resources(view.nics, &merged, view.nic_ids)),
+        spec: SriovNetworkNodeStateSpec {
+            bridges: Some(bridges),
+            interfaces: Some(merged.iter().map(interface).collect()),
+            system: Some(system),
+        },
+        problems,
+        waiting: waiting_nics(view.nics, &policies),
+    }
+}
+
+/// Returns the interfaces of a [`plan`], for callers that need nothing else.
+pub fn interfaces(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<Interface> {
+    let mut policies = order_weakest_first(policies);
+    policies.retain(|policy| policy.vf_count() > 0);
+    let merged = merge::merge(nics, &policies, &mut Vec::new());
+    merged.iter().map(interface).collect()
+}
+
+/// Returns the policies that have an effect, with the weakest one first.
+fn order_weakest_first<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
+    let policies = policies.iter().copied();
+    let mut policies: Vec<&ParsedPolicy> = policies
+        .filter(|policy| policy.name() != DEFAULT_POLICY_NAME)
+        .collect();
+    policies.sort_by(|a, b| a.compare_strength(b));
+    policies
+}
+
+/// Returns the parts of a policy that have no effect on any node, with the reasons.
+pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<FieldError> {
+    let spec = policy.spec();
+    let mut problems = Vec::new();
+    if policy.name() == DEFAULT_POLICY_NAME {
+        return problems;
+    }
+    if policy.vf_count() == 0 {
+        problems.push(FieldError::invalid(
+            "spec.numVfs",
+            0,
+            "must be at least 1; the policy has no effect",
+        ));
+    }
+    if !policy.nics().can_match() {
+        problems.push(FieldError::required(
+            "spec.nicSelector",
+            "must select NICs by a valid value; the policy has no effect",
+        ));
+    }
+    if let Err(error) = check_resource_name(&spec.resource_name) {
+        let error = FieldError::invalid("spec.resourceName", &spec.resource_name, error);
+        problems.push(error.with_effect("the virtual functions are created, but not offered"));
+    }
+    if bridges {
+        for error in bridge_errors(spec) {
+            problems.push(error.with_effect("the bridge is not changed"));
+        }
+    }
+    problems
+}
+
+fn interface(merged: &MergedNic<'_>) -> Interface {
+    let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    Interface {
+        e_switch_mode: merged.e_switch_mode.map(str::to_owned),
+        externally_managed: merged.externally_managed.then_some(true),
+        link_type: merged.link_type.map(str::to_owned),
+        mtu: merged.mtu,
+        name: set(&merged.nic.name),
+        num_vfs: Some(merged.num_vfs),
+        pci_address: merged.nic.pci_address.clone().into(),
+        vf_groups: Some(merged.groups.iter().map(vf_group).collect()),
+    }
+}
+
+fn vf_group(group: &MergedVfGroup<'_>) -> VfGroup {
+    let spec = group.policy.spec();
+    let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    VfGroup {
+        device_type: spec.device_type.as_deref().and_then(set),
+        is_rdma: spec.is_rdma.filter(|rdma| *rdma),
+        mtu: spec.mtu.filter(|mtu| *mtu != 0),
+        policy_name: Some(group.policy.name().to_owned()),
+        resource_name: set(&spec.resource_name),
+        vdpa_type: spec.vdpa_type.as_deref().and_then(set),
+        vf_range: Some(group.range.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,231 @@
+//! Decides if the config daemon runs on a node, and computes the desired state of the node.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use super::{
+    desired_state::{NodePlan, NodeView},
+    plan,
+    rdma::{self, RdmaMode},
+};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
+    base::field_error::{FieldError, label_errors},
+    rules::model::{
+        Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes, nic_selector::Nic, pool::Pool,
+        supported_nics::NicIds,
+    },
+};
+
+/// Says if the config daemon runs on a node.
+#[derive(Debug)]
+pub enum DaemonPlacement {
+    /// There is no config, so that no node runs a config daemon or a device plugin.
+    NoConfig {
+        /// The node has the label of the device plugin.
+        has_label: bool,
+    },
+    /// The node selector of the config is invalid, so that nothing changes.
+    InvalidSelector,
+    /// The config daemon does not run on the node, or the node is deleted.
+    Unselected {
+        /// The node exists and has the label of the device plugin.
+        has_label: bool,
+    },
+    /// The config daemon runs on the node.
+    Selected(Box<SelectedNode>),
+}
+
+/// A node that runs the config daemon, with a copy of everything that its desired state depends on.
+#[derive(Debug)]
+pub struct SelectedNode {
+    /// The current value of the label of the device plugin.
+    pub label: Option<Box<str>>,
+    /// The reason why the RDMA mode does not change.
+    pub rdma_note: Option<String>,
+    /// The uid of the config.
+    pub owner: Box<str>,
+    nics: Arc<[Nic]>,
+    policies: Vec<Arc<ParsedPolicy>>,
+    nic_ids: NicIds,
+    bridges: bool,
+    rdma_mode: Option<Box<str>>,
+}
+
+impl SelectedNode {
+    /// Replaces the NICs that the node reports.
+    pub fn set_nics(&mut self, nics: &Arc<[Nic]>) {
+        self.nics = Arc::clone(nics);
+    }
+
+    /// Computes the desired state of the node. `stored` is the spec of its node state, of which a node without reported NICs keeps a
+    /// part.
+    ///
+    /// This takes long if the node reports many NICs. It uses copies of the data, so that the cluster is not locked meanwhile.
+    pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
+        let policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
+        plan(&NodeView {
+            nics: &self.nics,
+            policies: &policies,
+            nic_ids: &self.nic_ids,
+            bridges: self.bridges,
+            rdma_mode: self.rdma_mode.as_deref(),
+            stored,
+        })
+    }
+}
+
+/// Returns whether the config daemon runs on the node `name`. `rdma_mode` is the mode in its node state. `deployed` is the node selector of
+/// the DaemonSet of the config daemon.
+pub fn find_placement<'a>(
+    name: &str,
+    cluster: &Cluster,
+    config: Option<&SriovOperatorConfig>,
+    pools: impl IntoIterator<Item = &'a Pool>,
+    rdma_mode: Option<&str>,
+    deployed: Option<&BTreeMap<String, String>>,
+) -> DaemonPlacement {
+    let nodes = cluster.nodes();
+    let node = nodes.get(name);
+    let label = node.and_then(|node| node.label(DEVICE_PLUGIN_LABEL));
+    let has_label = label.is_some();
+    let Some((config, owner)) = config.and_then(|c| Some((c, c.metadata.uid.as_deref()?))) else {
+        return DaemonPlacement::NoConfig { has_label };
+    };
+    let selector = match daemon_selector(config) {
+        Ok(Some(selector)) => selector,
+        Ok(None) => default_daemon_nodes(nodes, deployed),
+        Err(_) => return DaemonPlacement::InvalidSelector,
+    };
+    let Some(node) = node.filter(|node| node.has_labels(&selector)) else {
+        return DaemonPlacement::Unselected { has_label };
+    };
+    let (rdma_mode, rdma_note) = match rdma::find_mode(pools, |key| node.label(key)) {
+        RdmaMode::Desired(mode) => (mode, None),
+        RdmaMode::Unchanged(why) => (rdma_mode, Some(why)),
+    };
+    DaemonPlacement::Selected(Box::new(SelectedNode {
+        nics: cluster.shared_nics(name),
+        policies: cluster.policies_of(node).into_iter().cloned().collect(),
+        nic_ids: cluster.nic_ids().clone(),
+        bridges: has_managed_bridges(config),
+        rdma_mode: rdma_mode.map(Box::from),
+        label: label.map(Box::from),
+        rdma_note,
+        owner: owner.into(),
+    }))
+}
+
+/// Returns the labels of the nodes that run the config daemon, if the config sets any.
+///
+/// # Errors
+/// The selector is invalid. It would select no node, and the operator would delete every node state.
+pub fn daemon_selector(
+    config: &SriovOperatorConfig,
+) -> Result<Option<BTreeMap<String, String>>, FieldError> {
+    let selector = config.spec.config_daemon_node_selector.as_ref();
+    let Some(selector) = selector.filter(|selector| !selector.is_empty()) else {
+        return Ok(None);
+    };
+    let mut errors = label_errors("spec.configDaemonNodeSelector", selector).into_iter();
+    errors
+        .next()
+        .map_or_else(|| Ok(Some(selector.clone())), Err)
+}
+
+/// Returns whether the config daemon manages software bridges.
+pub fn has_managed_bridges(config: &SriovOperatorConfig) -> bool {
+    config
+        .spec
+        .features()
+        .is_enabled(Feature::ManageSoftwareBridges)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn config(spec: &Value) -> SriovOperatorConfig {
+        serde_json::from_value(json!({"metadata": {"name": "default", "uid": "c"}, "spec": spec}))
+            .unwrap()
+    }
+
+    fn cluster() -> Cluster {
+        let mut cluster = Cluster::default();
+        let worker = [
+            ("kubernetes.io/os", "linux"),
+            ("node-role.kubernetes.io/worker", ""),
+        ];
+        cluster.insert_node("worker", worker, "");
+        cluster.insert_node(
+            "other",
+            [("special", "yes"), (DEVICE_PLUGIN_LABEL, "Enabled")],
+            "",
+        );
+        cluster
+    }
+
+    fn placement(name: &str, config: Option<&SriovOperatorConfig>) -> DaemonPlacement {
+        find_placement(name, &cluster(), config, &[], None, None)
+    }
+
+    #[test]
+    fn workers_are_selected_unless_the_config_names_labels() {
+        let plain = config(&json!({}));
+        assert!(matches!(
+            placement("worker", Some(&plain)),
+            DaemonPlacement::Selected(_)
+        ));
+        assert!(matches!(
+            placement("other", Some(&plain)),
+            DaemonPlacement::Unselected { has_label: true }
+        ));
+        assert!(matches!(
+            placement("deleted", Some(&plain)),
+            DaemonPlacement::Unselected { has_label: false }
+        ));
+        let special = config(&json!({"configDaemonNodeSelector": {"special": "yes"}}));
+        assert!(matches!(
+            placement("worker", Some(&special)),
+            DaemonPlacement::Unselected { has_label: false }
+        ));
+        assert!(matches!(
+            placement("other", Some(&special)),
+            DaemonPlacement::Selected(_)
+        ));
+    }
+
+    #[test]
+    fn the_plan_of_a_node_does_not_lock_the_cluster() {
+        let config = config(&json!({}));
+        // The cluster does not exist any more when this returns.
+        let DaemonPlacement::Selected(node) = placement("worker", Some(&config)) else {
+            panic!("the node is selected");
+        };
+        assert!(!node.plan(None).enabled);
+    }
+
+    #[test]
+    fn a_malformed_selector_changes_nothing() {
+        let malformed = config(&json!({"configDaemonNodeSelector": {"special": "not legal"}}));
+        assert!(matches!(
+            placement("other", Some(&malformed)),
+            DaemonPlacement::InvalidSelector
+        ));
+        let error = daemon_selector(&malformed).unwrap_err();
+        assert!(
+            error.to_string().starts_with(
+                r#"spec.configDaemonNodeSelector[special]: Invalid value: "not legal""#
+            )
+        );
+    }
+
+    #[test]
+    fn without_a_config_only_the_label_matters() {
+        assert!(matches!(
+            placement("other", None),
+            DaemonPlacement::NoConfig { has_label: true }
+        ));
+    }
+}

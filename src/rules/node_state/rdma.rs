@@ -1,0 +1,134 @@
+//! The RDMA mode of a node, which comes from the pool that selects the node.
+
+use crate::rules::model::pool::Pool;
+
+/// The desired RDMA mode of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RdmaMode<'a> {
+    /// The mode of the pool, or `None` if no pool sets one.
+    Desired(Option<&'a str>),
+    /// The node keeps its mode for this reason, because a change of the mode reboots the node.
+    Unchanged(String),
+}
+
+/// Returns the RDMA mode of a node with these labels. If no valid pool selects the node and another pool has an invalid selector,
+/// the node keeps its mode, because that pool may be meant for the node.
+pub fn find_mode<'a, 'l>(
+    pools: impl IntoIterator<Item = &'a Pool>,
+    label: impl Fn(&str) -> Option<&'l str>,
+) -> RdmaMode<'a> {
+    let mut selecting: Option<&Pool> = None;
+    let mut invalid = None;
+    for pool in pools {
+        if pool.selector_error().is_some() {
+            invalid = Some(pool);
+        } else if pool.is_match(&label) {
+            if let Some(other) = selecting {
+                return RdmaMode::Unchanged(format!(
+                    "pools {} and {} both select the node",
+                    other.name(),
+                    pool.name()
+                ));
+            }
+            selecting = Some(pool);
+        }
+    }
+    match (selecting, invalid) {
+        (Some(pool), _) => RdmaMode::Desired(pool.rdma_mode()),
+        (None, None) => RdmaMode::Desired(None),
+        (None, Some(pool)) => {
+            RdmaMode::Unchanged(format!("pool {} has an invalid selector", pool.name()))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn pool(name: &str, spec: Value) -> Option<Pool> {
+        Pool::new(name, &serde_json::from_value(spec).unwrap())
+    }
+
+    fn rdma_mode(pools: &[Option<Pool>]) -> RdmaMode<'_> {
+        find_mode(pools.iter().flatten(), |key| {
+            (key == "role").then_some("bm")
+        })
+    }
+
+    #[test]
+    fn the_one_pool_that_selects_a_node_decides() {
+        let bm = || json!({"matchLabels": {"role": "bm"}});
+        let vm = || json!({"matchLabels": {"role": "vm"}});
+        let of = |selector: Value, mode: &str| json!({"nodeSelector": selector, "rdmaMode": mode});
+        for (pools, expected) in [
+            (vec![], RdmaMode::Desired(None)),
+            (
+                vec![pool("a", of(bm(), "exclusive"))],
+                RdmaMode::Desired(Some("exclusive")),
+            ),
+            (
+                vec![pool("a", of(vm(), "exclusive"))],
+                RdmaMode::Desired(None),
+            ),
+            (
+                vec![pool("a", json!({"rdmaMode": "shared"}))],
+                RdmaMode::Desired(Some("shared")),
+            ),
+            (
+                vec![pool("a", json!({"nodeSelector": bm()}))],
+                RdmaMode::Desired(None),
+            ),
+            (
+                vec![
+                    pool("a", of(vm(), "shared")),
+                    pool("b", of(bm(), "exclusive")),
+                ],
+                RdmaMode::Desired(Some("exclusive")),
+            ),
+            (
+                vec![pool(
+                    "a",
+                    json!({"ovsHardwareOffloadConfig": {"name": "w"}, "rdmaMode": "shared"}),
+                )],
+                RdmaMode::Desired(None),
+            ),
+        ] {
+            assert_eq!(rdma_mode(&pools), expected, "{pools:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_keeps_its_mode_if_the_pools_are_ambiguous() {
+        let any = || pool("any", json!({"rdmaMode": "shared"}));
+        let other = || pool("other", json!({"rdmaMode": "exclusive"}));
+        let broken = || {
+            pool(
+                "broken",
+                json!({"nodeSelector": {"matchExpressions": [{"key": "a", "operator": "Like"}]}}),
+            )
+        };
+        assert_eq!(
+            rdma_mode(&[any(), other()]),
+            RdmaMode::Unchanged("pools any and other both select the node".into())
+        );
+        assert_eq!(
+            rdma_mode(&[broken()]),
+            RdmaMode::Unchanged("pool broken has an invalid selector".into())
+        );
+        assert_eq!(
+            rdma_mode(&[broken(), any()]),
+            RdmaMode::Desired(Some("shared"))
+        );
+        assert!(
+            broken()
+                .unwrap()
+                .selector_error()
+                .unwrap()
+                .to_string()
+                .contains("Like")
+        );
+    }
+}

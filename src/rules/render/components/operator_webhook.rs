@@ -1,0 +1,65 @@
+//! The webhooks that set defaults in custom resources and validate them.
+
+use super::webhook::Webhook;
+use crate::{
+    rules::render::{
+        ComponentError, RenderInput,
+        catalog::{
+            ADMISSION, APPS, CORE, NETWORKING, OPERATOR_SERVICE, OPERATOR_WEBHOOK_CONFIG, RBAC,
+            object,
+        },
+        conditions,
+        definition::{ComponentDefinition, ComponentValues},
+    },
+    settings::FailurePolicy,
+};
+
+pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
+    name: "operator-webhook",
+    objects: &[
+        object(CORE, "Service", OPERATOR_SERVICE),
+        object(CORE, "ServiceAccount", "operator-webhook-sa"),
+        object(RBAC, "ClusterRoleBinding", "sriov-operator-webhook"),
+        object(RBAC, "RoleBinding", "sriov-operator-webhook"),
+        object(
+            NETWORKING,
+            "NetworkPolicy",
+            "operator-webhook-allow-traffic-api-server",
+        ),
+        object(APPS, "DaemonSet", "operator-webhook"),
+        object(
+            ADMISSION,
+            "MutatingWebhookConfiguration",
+            OPERATOR_WEBHOOK_CONFIG,
+        ),
+        object(
+            ADMISSION,
+            "ValidatingWebhookConfiguration",
+            OPERATOR_WEBHOOK_CONFIG,
+        ),
+    ],
+    former_objects: &[
+        object(RBAC, "ClusterRole", "operator-webhook"),
+        object(RBAC, "ClusterRoleBinding", "operator-webhook-role-binding"),
+        object(RBAC, "Role", "operator-webhook"),
+        object(RBAC, "RoleBinding", "operator-webhook"),
+    ],
+    is_enabled: |config| config.enable_operator_webhook == Some(true),
+    values,
+};
+
+fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
+    let webhook = Webhook {
+        secret_name: &input.settings.admission.secret_names.operator,
+        image: &input.settings.components.images.operator_webhook,
+        image_variable: "SRIOV_NETWORK_WEBHOOK_IMAGE",
+        arguments: Vec::new(),
+    };
+    let (mutating, validating) = (input.operator_registration, input.validating_registration);
+    let values = webhook
+        .values(input)?
+        .with("mutating", mutating.context(FailurePolicy::Fail))?
+        .with("validating", validating.context(FailurePolicy::Fail))?
+        .with("match_conditions", conditions::custom_resources())?;
+    Ok(Some(values))
+}

@@ -1,0 +1,163 @@
+//! OVS hardware offload on OpenShift: computes the MachineConfig for each MachineConfigPool that a `SriovNetworkPoolConfig` names.
+//!
+//! The plan depends only on the existing objects. The operator deletes a MachineConfig if no pool names its MachineConfigPool.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+
+use crate::{
+    api::pool_config::CONTROL_PLANE_POOL,
+    rules::render::objects::{MANAGED_BY, MANAGED_BY_LABEL},
+};
+
+/// The API group of MachineConfigs and MachineConfigPools.
+pub const MACHINE_CONFIG_GROUP: &str = "machineconfiguration.openshift.io";
+/// The label that assigns a MachineConfig to a MachineConfigPool.
+pub const ROLE: &str = "machineconfiguration.openshift.io/role";
+/// The drop-in of the systemd unit. The directive is the same as that of the upstream operator, because a change reboots the nodes.
+const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . other_config:hw-offload=true\n";
+
+/// The parts of a `SriovNetworkPoolConfig` that matter for hardware offload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OffloadPool<'a> {
+    pub name: &'a str,
+    /// The MachineConfigPool that the pool names.
+    pub offload: Option<&'a str>,
+    /// The pool is being deleted.
+    pub is_terminating: bool,
+    /// The pool has the finalizer of the operator.
+    pub has_finalizer: bool,
+}
+
+/// The existing objects.
+#[derive(Clone, Debug, Default)]
+pub struct ExistingObjects<'a> {
+    /// The config exists and is not being deleted.
+    pub is_installed: bool,
+    /// The pools in the namespace of the operator.
+    pub pools: Vec<OffloadPool<'a>>,
+    /// The MachineConfigPools. `None` on Kubernetes and with a hosted control plane, where the operator creates no MachineConfigs.
+    pub machine_pools: Option<BTreeSet<&'a str>>,
+    /// The MachineConfigs that the operator manages, by name, and whether each of them [`is_current`].
+    pub machine_configs: BTreeMap<&'a str, bool>,
+}
+
+/// The changes, in this order.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MachineConfigPlan {
+    /// Pools to which the operator adds the finalizer.
+    pub add_finalizer: Vec<String>,
+    /// MachineConfigPools whose MachineConfig the operator applies.
+    pub apply: Vec<String>,
+    /// Names of the MachineConfigs that the operator deletes.
+    pub delete: Vec<String>,
+    /// Pools from which the operator removes the finalizer after all other changes.
+    pub remove_finalizer: Vec<String>,
+    /// Pools whose MachineConfigPool does not exist, with the name of the MachineConfigPool.
+    pub missing: Vec<(String, String)>,
+}
+
+/// Computes the changes.
+pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
+    let mut plan = MachineConfigPlan::default();
+    let mut wanted = BTreeSet::new();
+    for pool in &view.pools {
+        let offload = pool.offload.filter(|_| !pool.is_terminating);
+        match (offload, pool.has_finalizer) {
+            // Without an installed operator, nothing would remove the finalizer.
+            (Some(_), false) if view.is_installed => plan.add_finalizer.push(pool.name.to_owned()),
+            (None, true) => plan.remove_finalizer.push(pool.name.to_owned()),
+            _ => {}
+        }
+        let Some(machine_pool) = offload.filter(|machine_pool| *machine_pool != CONTROL_PLANE_POOL)
+        else {
+            continue;
+        };
+        match &view.machine_pools {
+            Some(existing) if !existing.contains(machine_pool) => {
+                plan.missing
+                    .push((pool.name.to_owned(), machine_pool.to_owned()));
+            }
+            _ => {}
+        }
+        wanted.insert(machine_pool);
+    }
+    let Some(machine_pools) = &view.machine_pools else {
+        plan.missing.clear();
+        return plan;
+    };
+    for machine_pool in &wanted {
+        let live = view
+            .machine_configs
+            .get(machine_config_name(machine_pool).as_str());
+        if machine_pools.contains(machine_pool) && live.is_none_or(|is_current| !is_current) {
+            plan.apply.push((*machine_pool).to_owned());
+        }
+    }
+    let names: BTreeSet<String> = wanted
+        .iter()
+        .map(|machine_pool| machine_config_name(machine_pool))
+        .collect();
+    let unwanted = view
+        .machine_configs
+        .keys()
+        .filter(|name| !names.contains(**name));
+    plan.delete = unwanted.map(|name| (*name).to_owned()).collect();
+    plan
+}
+
+/// Returns the name of the MachineConfig for a MachineConfigPool.
+pub fn machine_config_name(machine_pool: &str) -> String {
+    format!("00-{machine_pool}-ovs-hw-offload")
+}
+
+/// Returns the MachineConfigPool of a MachineConfig, or `None` if the operator does not use this name.
+pub fn machine_pool_of(machine_config: &str) -> Option<&str> {
+    machine_config
+        .strip_prefix("00-")?
+        .strip_suffix("-ovs-hw-offload")
+        .filter(|machine_pool| !machine_pool.is_empty())
+}
+
+/// Returns the MachineConfig that enables hardware offload for a MachineConfigPool.
+pub fn machine_config(machine_pool: &str) -> Value {
+    json!({
+        "apiVersion": "machineconfiguration.openshift.io/v1",
+        "kind": "MachineConfig",
+        "metadata": {
+            "name": machine_config_name(machine_pool),
+            "labels": { MANAGED_BY_LABEL: MANAGED_BY, ROLE: machine_pool },
+        },
+        "spec": { "config": config() },
+    })
+}
+
+/// Returns whether a live MachineConfig has the effect of [`machine_config`]. Other labels and fields may differ, so that the operator
+/// does not change a MachineConfig of the upstream operator.
+pub fn is_current(live: &Value, machine_pool: &str) -> bool {
+    let role = live.pointer("/metadata/labels").map(|labels| &labels[ROLE]);
+    role == Some(&json!(machine_pool)) && live.pointer("/spec/config") == Some(&config())
+}
+
+/// Returns the Ignition config, with the same empty parts as that of the upstream operator.
+fn config() -> Value {
+    json!({
+        "ignition": {
+            "config": { "replace": { "verification": {} } },
+            "proxy": {},
+            "security": { "tls": {} },
+            "timeouts": {},
+            "version": "3.2.0",
+        },
+        "passwd": {},
+        "storage": {},
+        "systemd": { "units": [{
+            "name": "ovs-vswitchd.service",
+            "dropins": [{ "name": "10-hw-offload.conf", "contents": DROP_IN }],
+        }] },
+    })
+}
+
+#[cfg(test)]
+mod tests;

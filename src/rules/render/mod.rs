@@ -1,0 +1,96 @@
+//! Renders the objects of the components that the config deploys.
+//!
+//! ```text
+//! RenderInput -> one context -> templates/<component>/NNN-name.yaml -> objects -> label, owner
+//! ```
+//!
+//! All templates read the same context ([`RenderInput`]). The files in `components` define when a component is enabled, and add the
+//! few values that a template cannot compute. The reconciler renders each [`Component`] alone, and `sriov-operator render` calls [`all`].
+
+mod catalog;
+mod components;
+mod conditions;
+mod context;
+mod definition;
+mod error;
+pub mod machine_config;
+pub mod objects;
+mod renderer;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+pub use catalog::{
+    CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
+    INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
+    OPERATOR_WEBHOOK_CONFIG, ObjectName, VALIDATING_PATH,
+};
+pub use components::Component;
+pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
+pub use error::{ComponentError, RenderError, RenderWarning};
+pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};
+pub use renderer::Renderer;
+
+/// The desired state of a component.
+#[derive(Clone, Debug, PartialEq)]
+pub enum DesiredComponent {
+    /// The component is disabled. The operator deletes all of [`Component::objects`].
+    Off,
+    /// The component is enabled.
+    On(RenderedComponent),
+}
+
+/// The objects of an enabled component.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RenderedComponent {
+    /// The objects to apply, in this order. The operator deletes the other [`Component::objects`].
+    pub objects: Vec<Value>,
+    /// The objects to create if they are missing. Afterwards, the operator changes only their metadata.
+    pub created_once: Vec<Value>,
+    pub warnings: Vec<RenderWarning>,
+}
+
+impl Component {
+    /// Renders the objects of the component, if the config enables it.
+    ///
+    /// # Errors
+    /// The component is enabled, but cannot be deployed.
+    pub fn render(
+        self,
+        renderer: &Renderer,
+        input: &RenderInput<'_>,
+        owners: &Owners,
+    ) -> Result<DesiredComponent, ComponentError> {
+        if !self.is_enabled(input.config) {
+            return Ok(DesiredComponent::Off);
+        }
+        let Some(own) = (self.definition().values)(input)? else {
+            return Ok(DesiredComponent::Off);
+        };
+        let mut context = input.context()?;
+        context.extend(own.values);
+        let mut objects = renderer.objects(self.name(), &context)?;
+        for object in &mut objects {
+            objects::set_label_and_owner(object, owners);
+        }
+        let (created_once, objects) = objects
+            .into_iter()
+            .partition(|object| CONTROL_SWITCHES.is_name_of(object));
+        Ok(DesiredComponent::On(RenderedComponent {
+            objects,
+            created_once,
+            warnings: own.warnings,
+        }))
+    }
+}
+
+/// Renders every component, in the order in which the operator reconciles them. An error affects only its component.
+pub fn all(
+    renderer: &Renderer,
+    input: &RenderInput<'_>,
+    owners: &Owners,
+) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
+    let render = |component: Component| (component, component.render(renderer, input, owners));
+    Component::ALL.into_iter().map(render).collect()
+}

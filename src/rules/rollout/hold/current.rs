@@ -1,0 +1,135 @@
+//! The current holds by annotations: pauses, invalid values and maintenance windows. They do not depend on the nodes.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+
+use super::hold::{Hold, HoldReason};
+use crate::rules::model::{
+    maintenance_window::WindowState,
+    pool::{Pool, selecting_pools},
+    rollout_settings::{PAUSED, RolloutSettings},
+};
+
+/// The current holds of the pools and the config.
+#[derive(Debug)]
+pub struct CurrentHolds<'a> {
+    pools: &'a [Pool],
+    /// The holds of the pools in the order of `pools`, followed by the hold of the config.
+    holds: Vec<CurrentHold>,
+}
+
+/// The current holds of one object.
+#[derive(Debug, Default)]
+struct CurrentHold {
+    hold: Option<Hold>,
+    pool: Option<Arc<str>>,
+    /// True if changes without a drain may apply.
+    is_for_drains: bool,
+    /// The time when the window opens or closes.
+    changes_at: Option<Timestamp>,
+}
+
+impl<'a> CurrentHolds<'a> {
+    pub fn new(pools: &'a [Pool], config: &RolloutSettings, now: Timestamp) -> Self {
+        let holds = pools.iter().map(|pool| CurrentHold::of_pool(pool, now));
+        let holds = holds.chain([CurrentHold::new(config, now)]);
+        Self {
+            pools,
+            holds: holds.collect(),
+        }
+    }
+
+    /// Returns the pools that select a node, as indexes. `label` returns the value of a label of the node.
+    pub fn pools_of<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> Vec<usize> {
+        selecting_pools(self.pools, label)
+    }
+
+    /// Returns why the change of a node in these pools waits, and the pool whose annotations hold it. The config comes first, because
+    /// it holds all nodes.
+    pub fn hold(&self, pools: &[usize], needs_drain: bool) -> Option<(&Hold, Option<&Arc<str>>)> {
+        let config = self.holds.last();
+        let of_pools = pools.iter().filter_map(|index| self.holds.get(*index));
+        let is_without_pool = pools.is_empty();
+        let unselecting = self
+            .pools
+            .iter()
+            .zip(&self.holds)
+            .filter_map(|(pool, hold)| {
+                (is_without_pool && pool.selector_error().is_some()).then_some(hold)
+            });
+        let mut holds = config.into_iter().chain(of_pools).chain(unselecting);
+        holds.find_map(|current| {
+            let hold = current.hold.as_ref();
+            let hold = hold.filter(|_| needs_drain || !current.is_for_drains)?;
+            Some((hold, current.pool.as_ref()))
+        })
+    }
+
+    /// Returns when the next window opens or closes.
+    pub fn changes_at(&self) -> Option<Timestamp> {
+        self.holds.iter().filter_map(|hold| hold.changes_at).min()
+    }
+}
+
+impl CurrentHold {
+    /// The nodes of a pool with an invalid selector count as nodes without a pool. They must not lose its pause, window or canaries.
+    fn of_pool(pool: &Pool, now: Timestamp) -> Self {
+        let settings = pool.rollout();
+        let Some(error) = pool.selector_error().filter(|_| pool.can_hold()) else {
+            return Self::new(settings, now);
+        };
+        let owner = settings.owner();
+        let text = format!("the rollout waits until you correct the selector of {owner}: {error}");
+        Self {
+            hold: Some(Hold::paused(text)),
+            pool: settings.pool.clone(),
+            ..Self::default()
+        }
+    }
+
+    fn new(settings: &RolloutSettings, now: Timestamp) -> Self {
+        let owner = settings.owner();
+        let current = Self {
+            pool: settings.pool.clone(),
+            ..Self::default()
+        };
+        if let Some(error) = settings.errors.first() {
+            let text =
+                format!("the rollout waits until you correct an annotation of {owner}: {error}");
+            return Self {
+                hold: Some(Hold::paused(text)),
+                ..current
+            };
+        }
+        if settings.is_paused {
+            let text = format!("the annotation {PAUSED} of {owner} pauses the rollout");
+            return Self {
+                hold: Some(Hold::paused(text)),
+                ..current
+            };
+        }
+        let Some(window) = &settings.window else {
+            return current;
+        };
+        match window.times.state(now) {
+            WindowState::Open { closes } => Self {
+                changes_at: Some(closes),
+                ..current
+            },
+            WindowState::Closed { opens } => {
+                let at = opens.strftime("%a %Y-%m-%d %H:%M %Q");
+                let text = format!("the maintenance window of {owner} opens on {at}");
+                Self {
+                    hold: Some(Hold {
+                        reason: HoldReason::OutsideMaintenanceWindow,
+                        text: text.into(),
+                    }),
+                    is_for_drains: !window.holds_all,
+                    changes_at: Some(opens.timestamp()),
+                    ..current
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Holds a node whose policy has become invalid. Without the policy, the config daemon would drain the node and delete its virtual
+//! functions. The operator webhook denies such a change, but the webhook is optional.
+
+use super::hold::Hold;
+use crate::{
+    api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint, rules::model::Cluster,
+};
+
+/// The policies that have virtual functions in the spec of a node state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UsedPolicies {
+    /// The fingerprints of their names, which need less memory.
+    names: Box<[u64]>,
+    is_unknown: bool,
+}
+
+impl UsedPolicies {
+    pub fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
+        let interfaces = spec.interfaces.iter().flatten();
+        let groups = interfaces.flat_map(|interface| interface.vf_groups.iter().flatten());
+        let names = groups.filter_map(|group| group.policy_name.as_deref());
+        let mut hashes: Vec<u64> = names.map(fingerprint).collect();
+        hashes.sort_unstable();
+        hashes.dedup();
+        Self {
+            names: hashes.into(),
+            is_unknown: false,
+        }
+    }
+
+    /// The policies of a node state that was deleted before this leader saw it. It may have used each policy.
+    pub fn unknown() -> Self {
+        Self {
+            is_unknown: true,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the hold of the node if one of its policies is invalid.
+    pub fn find_hold(&self, cluster: &Cluster) -> Option<Hold> {
+        let mut invalid = cluster.invalid_policies();
+        let (name, error) =
+            invalid.find(|(name, _)| self.is_unknown || self.names.contains(&fingerprint(name)))?;
+        Some(Hold::paused(format!(
+            "the rollout waits until you correct or delete SriovNetworkNodePolicy {name}: {error}"
+        )))
+    }
+}

@@ -1,0 +1,5 @@
+//! The way of a change to the nodes: [`plan`] sums up its effect, [`hold`] permits it, and [`status`] reports its progress.
+
+pub mod hold;
+pub mod plan;
+pub mod status;

@@ -1,0 +1,234 @@
+//! The nodes that a policy or a pool selects.
+
+use std::collections::BTreeMap;
+
+use super::{
+    ConditionKind::{Degraded, Progressing, Ready},
+    NodeHold, NodeReadiness, WantedCondition,
+};
+use crate::base::text::{ShortList, node_count};
+
+/// The progress of the selected nodes.
+#[derive(Clone, Debug, Default)]
+pub struct SelectedNodes {
+    matched: usize,
+    ready: usize,
+    progressing: usize,
+    degraded: usize,
+    /// The first of the degraded nodes.
+    listed: ShortList,
+    held: BTreeMap<&'static str, HeldCount>,
+}
+
+/// The nodes that wait for the same reason.
+#[derive(Clone, Debug)]
+struct HeldCount {
+    nodes: usize,
+    /// The reason of the first node.
+    text: String,
+}
+
+impl SelectedNodes {
+    /// Adds a node. Add the nodes in the order of their names, so that the messages do not change without a reason.
+    pub fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
+        let hold = hold.filter(|_| !readiness.is_begun);
+        self.matched += 1;
+        self.ready += usize::from(readiness.is_ready() && hold.is_none());
+        self.progressing += usize::from(readiness.is_progressing() && hold.is_none());
+        if readiness.is_degraded {
+            self.degraded += 1;
+            self.listed.add(|| name.to_owned());
+        }
+        if let Some(hold) = hold {
+            let held = self.held.entry(hold.reason).or_insert_with(|| HeldCount {
+                nodes: 0,
+                text: hold.text.to_owned(),
+            });
+            held.nodes += 1;
+        }
+    }
+
+    /// Returns the number of selected nodes.
+    pub fn matched(&self) -> usize {
+        self.matched
+    }
+
+    /// Returns the number of ready nodes.
+    pub fn ready(&self) -> usize {
+        self.ready
+    }
+
+    /// Returns the conditions of the policy or the pool. `invalid` says why it has no effect.
+    pub fn conditions(&self, invalid: Option<&str>) -> Vec<WantedCondition> {
+        let is_ready = invalid.is_none() && self.matched > 0 && self.ready == self.matched;
+        let ready = if is_ready {
+            "PolicyReady"
+        } else if invalid.is_none() && self.matched == 0 {
+            "NoMatchingNodes"
+        } else if invalid.is_none() && self.ready > 0 {
+            "PartiallyApplied"
+        } else {
+            "PolicyNotReady"
+        };
+        let is_progressing = self.progressing > 0;
+        let progressing = match self.held.keys().next().copied() {
+            _ if is_progressing => "SomeNodesProgressing",
+            Some(reason) => reason,
+            None if is_ready => "AllNodesConfigured",
+            None => "NotProgressing",
+        };
+        let is_degraded = self.degraded > 0;
+        let degraded = if is_degraded {
+            "SomeNodesFailed"
+        } else {
+            "NotDegraded"
+        };
+        let text = invalid.map_or_else(|| self.text(), str::to_owned);
+        vec![
+            WantedCondition::new(Ready, is_ready, ready, text),
+            WantedCondition::new(
+                Progressing,
+                is_progressing,
+                progressing,
+                self.progress_text(),
+            ),
+            WantedCondition::new(Degraded, is_degraded, degraded, self.failure_text()),
+        ]
+    }
+
+    fn text(&self) -> String {
+        if self.matched == 0 {
+            return "no node that runs the config daemon has the selected labels".to_owned();
+        }
+        let mut texts = vec![format!(
+            "{} of {} are ready",
+            self.ready,
+            node_count(self.matched)
+        )];
+        texts.extend([self.progress_text(), self.failure_text()]);
+        texts.retain(|text| !text.is_empty());
+        texts.join("; ")
+    }
+
+    fn progress_text(&self) -> String {
+        let progressing = (self.progressing > 0).then(|| match self.progressing {
+            1 => "1 node is being configured".to_owned(),
+            nodes => format!("{nodes} nodes are being configured"),
+        });
+        let held = self.held.values().map(|held| {
+            let verb = if held.nodes == 1 { "waits" } else { "wait" };
+            format!("{} {verb}: {}", node_count(held.nodes), held.text)
+        });
+        let texts: Vec<String> = progressing.into_iter().chain(held).collect();
+        texts.join("; ")
+    }
+
+    fn failure_text(&self) -> String {
+        if self.degraded == 0 {
+            return String::new();
+        }
+        let names = self.listed.join(", ");
+        format!("{} failed or stalled: {names}", node_count(self.degraded))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rules::rollout::status::{DaemonReport, DrainPhase, NodeProgress};
+
+    const PAUSED: NodeHold<'_> = NodeHold {
+        reason: "Paused",
+        text: "pool a is paused",
+    };
+
+    /// Returns the nodes of a rollout, with one letter for each: ready, progressing, failed or held.
+    fn nodes(letters: &str) -> SelectedNodes {
+        let mut nodes = SelectedNodes::default();
+        for (number, letter) in letters.chars().enumerate() {
+            let report = match letter {
+                'p' => DaemonReport::InProgress(None),
+                'f' => DaemonReport::Failed("x".into()),
+                _ => DaemonReport::Applied,
+            };
+            let progress = NodeProgress {
+                name: "",
+                report: &report,
+                drain: DrainPhase::Idle,
+                stalled_since: None,
+            };
+            let hold = (letter == 'h').then_some(PAUSED);
+            nodes.add(&format!("n{number}"), progress.readiness(), hold);
+        }
+        nodes
+    }
+
+    #[test]
+    fn conditions_follow_from_the_nodes() {
+        for (letters, statuses, reasons, message) in [
+            (
+                "",
+                [false; 3],
+                ["NoMatchingNodes", "NotProgressing", "NotDegraded"],
+                "no node",
+            ),
+            (
+                "rr",
+                [true, false, false],
+                ["PolicyReady", "AllNodesConfigured", "NotDegraded"],
+                "2 of 2 nodes are ready",
+            ),
+            (
+                "rp",
+                [false, true, false],
+                ["PartiallyApplied", "SomeNodesProgressing", "NotDegraded"],
+                "1 of 2 nodes are ready; 1 node is being configured",
+            ),
+            (
+                "pp",
+                [false, true, false],
+                ["PolicyNotReady", "SomeNodesProgressing", "NotDegraded"],
+                "0 of 2 nodes are ready; 2 nodes are being configured",
+            ),
+            (
+                "rhh",
+                [false; 3],
+                ["PartiallyApplied", "Paused", "NotDegraded"],
+                "1 of 3 nodes are ready; 2 nodes wait: pool a is paused",
+            ),
+            (
+                "hpf",
+                [false, true, true],
+                ["PolicyNotReady", "SomeNodesProgressing", "SomeNodesFailed"],
+                "1 node failed or stalled: n2",
+            ),
+            (
+                "fffff",
+                [false, false, true],
+                ["PolicyNotReady", "NotProgressing", "SomeNodesFailed"],
+                "5 nodes failed or stalled: n0, n1, n2, and 2 more",
+            ),
+        ] {
+            let conditions = nodes(letters).conditions(None);
+            assert_eq!(
+                conditions.iter().map(|c| c.status).collect::<Vec<_>>(),
+                statuses,
+                "{letters}"
+            );
+            assert_eq!(
+                conditions.iter().map(|c| c.reason).collect::<Vec<_>>(),
+                reasons,
+                "{letters}"
+            );
+            let ready = &conditions[0].message;
+            assert!(ready.contains(message), "{letters}: {ready}");
+        }
+    }
+
+    #[test]
+    fn an_invalid_policy_is_not_ready() {
+        let conditions = nodes("rr").conditions(Some("it has no spec"));
+        assert!(!conditions[0].status);
+        assert_eq!(conditions[0].message, "it has no spec");
+    }
+}

@@ -1,0 +1,80 @@
+//! Sets the defaults of custom resources and validates them, as pure functions of the object, its stored version and the cluster.
+//!
+//! ```text
+//! ValidationSubject -> limit the sizes -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
+//! ```
+//!
+//! The API server does not call the webhooks for deletions. [`validate`] ignores objects that are being deleted. If the spec
+//! did not change, it checks only the annotations.
+
+mod decode;
+mod defaults;
+mod network;
+pub mod node_policy;
+mod operator_config;
+mod pool_config;
+mod rollout_annotations;
+mod size;
+mod subject;
+pub mod validation;
+
+pub use self::{
+    defaults::default_node_policy,
+    node_policy::{NicClaim, claims},
+    subject::{ResourceKind, ValidationSettings, ValidationSubject},
+    validation::{StatusCause, Validation},
+};
+use crate::{
+    api::{OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
+    rules::{model::ClusterView, network::NetworkKind},
+};
+
+/// Validates an object.
+pub fn validate(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    settings: &ValidationSettings,
+) -> Validation {
+    let mut validation = Validation::default();
+    if subject.is_being_deleted {
+        return validation;
+    }
+    if let Err(error) = size::check_annotations(subject.annotations) {
+        validation.add_error(error);
+        return validation;
+    }
+    let is_unchanged = subject.is_unchanged();
+    if !is_unchanged || subject.has_new_annotations() {
+        pool_config::validate_annotations(subject, &mut validation);
+        rollout_annotations::validate(subject, &mut validation);
+    }
+    if is_unchanged {
+        return validation;
+    }
+    let subject = &match size::limit(subject) {
+        Ok(subject) => subject,
+        Err(error) => {
+            validation.add_error(error);
+            return validation;
+        }
+    };
+    let result = &mut validation;
+    match subject.kind {
+        ResourceKind::OperatorConfig => operator_config::validate(subject, view, settings, result),
+        ResourceKind::NodePolicy => node_policy::validate(subject, view, settings, result),
+        ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),
+        ResourceKind::Network => {
+            network::validate::<SriovNetworkSpec>(NetworkKind::Sriov, subject, settings, result);
+        }
+        ResourceKind::IbNetwork => {
+            network::validate::<SriovIBNetworkSpec>(NetworkKind::Ib, subject, settings, result);
+        }
+        ResourceKind::OvsNetwork => {
+            network::validate::<OVSNetworkSpec>(NetworkKind::Ovs, subject, settings, result);
+        }
+    }
+    validation
+}
+
+#[cfg(test)]
+mod tests;

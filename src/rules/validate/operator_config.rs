@@ -1,0 +1,148 @@
+//! Rules of `SriovOperatorConfig`.
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{
+    subject::{ValidationSettings, ValidationSubject},
+    validation::Validation,
+};
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec},
+    base::{
+        field_error::{FieldError, entry_path, label_errors},
+        text::{ShortList, quote},
+    },
+    rules::{
+        model::{
+            ClusterView, Node,
+            daemon_settings::DaemonSettings,
+            pool::{Pool, common_drain_limit},
+        },
+        node::config_daemon::{NodeChange, NodeEffect},
+        rollout::plan::AffectedNodes,
+    },
+};
+
+pub(crate) fn validate(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    settings: &ValidationSettings,
+    validation: &mut Validation,
+) {
+    check_identity(subject, settings, validation);
+    let Some(spec) = subject.decode::<SriovOperatorConfigSpec>(&[], validation) else {
+        return;
+    };
+    if spec.disable_drain == Some(true) {
+        validation.add_warning("spec.disableDrain: the config daemon changes NICs without a drain, which can interrupt pods that use virtual functions");
+        check_no_drain_in_progress(subject, view, validation);
+    }
+    warn_about_restarts(subject, &spec, view, validation);
+    let node_selector = spec.config_daemon_node_selector.iter().flatten();
+    validation.add_errors(label_errors("spec.configDaemonNodeSelector", node_selector));
+    for (name, _) in spec.config_daemon_env_vars.iter().flatten() {
+        check_variable(name, validation);
+    }
+    for warning in spec.features().warnings() {
+        validation.add_warning(warning);
+    }
+}
+
+/// Warns if all nodes restart, because services of the host configure them from now on.
+fn warn_about_restarts(
+    subject: &ValidationSubject<'_>,
+    spec: &SriovOperatorConfigSpec,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    let old = subject.old_spec.map(SriovOperatorConfigSpec::deserialize);
+    let old = old.and_then(Result::ok).unwrap_or_default();
+    let uses_systemd = |spec: &SriovOperatorConfigSpec| DaemonSettings::from(spec).uses_systemd;
+    if uses_systemd(spec) && !uses_systemd(&old) {
+        let text = "configurationMode: daemon -> systemd";
+        let mut affected = AffectedNodes::default();
+        let nodes: Vec<&Node> = view.cluster.daemon_nodes().collect();
+        affected.add(
+            nodes.len(),
+            &[NodeChange::of_node(NodeEffect::Restart, text)],
+        );
+        if spec.disable_drain != Some(true) {
+            let pools: Vec<&Pool> = view.cluster.pools().collect();
+            affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &nodes));
+        }
+        validation.warn_about_nodes(&affected);
+    }
+}
+
+/// Denies every config except the one that the operator reads.
+fn check_identity(
+    subject: &ValidationSubject<'_>,
+    settings: &ValidationSettings,
+    validation: &mut Validation,
+) {
+    for (field, value, expected) in [
+        ("metadata.name", subject.name, DEFAULT_CONFIG_NAME),
+        ("metadata.namespace", subject.namespace, &settings.namespace),
+    ] {
+        if value != expected {
+            let detail = format!(
+                "the operator reads only the SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {:?}",
+                settings.namespace
+            );
+            validation.add_error(FieldError::invalid(field, value, detail));
+        }
+    }
+}
+
+/// Denies `disableDrain` while a node drains, because the operator would never uncordon the node. A new config, or one that
+/// already disables drains, changes nothing for the node.
+fn check_no_drain_in_progress(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    let was_disabled = |old: &Value| old.get("disableDrain").and_then(Value::as_bool) == Some(true);
+    if subject.old_spec.is_none_or(was_disabled) {
+        return;
+    }
+    let nodes: ShortList = view.cluster.in_progress().collect();
+    if !nodes.is_empty() {
+        let detail = format!(
+            "must stay false until the config daemon has configured {}; try again later",
+            nodes.join(", ")
+        );
+        validation.add_temporary_error(FieldError::forbidden("spec.disableDrain", detail));
+    }
+}
+
+fn check_variable(name: &str, validation: &mut Validation) {
+    let path = || entry_path("spec.configDaemonEnvVars", name);
+    let is_allowed = |b: u8| (b' '..=b'~').contains(&b) && b != b'=';
+    if name.is_empty() || !name.bytes().all(is_allowed) {
+        validation.add_error(FieldError::invalid(
+            path(),
+            name,
+            "the name of an environment variable must not be empty, and consists of printable ASCII characters without '='",
+        ));
+    } else if RESERVED_VARIABLES.contains(&name) {
+        validation.add_error(FieldError::forbidden(
+            path(),
+            "the operator sets this variable",
+        ));
+    } else if !is_always_accepted(name) {
+        validation.add_warning(format!(
+            "spec.configDaemonEnvVars: only newer API servers accept the name {}; older ones deny the pods of the config daemon",
+            quote(name)
+        ));
+    }
+}
+
+/// Returns true if every supported API server accepts the name of an environment variable.
+fn is_always_accepted(name: &str) -> bool {
+    let is_allowed = |b: u8| b.is_ascii_alphanumeric() || b"-._".contains(&b);
+    name.bytes().all(is_allowed)
+        && !name.starts_with(|c: char| c.is_ascii_digit())
+        && name != "."
+        && !name.starts_with("..")
+}

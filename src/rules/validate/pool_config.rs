@@ -1,0 +1,154 @@
+//! Rules of `SriovNetworkPoolConfig`.
+
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde::Deserialize;
+
+use super::{
+    subject::{ResourceKind, ValidationSettings, ValidationSubject},
+    validation::Validation,
+};
+use crate::{
+    api::{SriovNetworkPoolConfigSpec, pool_config::CONTROL_PLANE_POOL},
+    base::{
+        field_error::FieldError,
+        names::check_dns_subdomain,
+        text::{non_empty, quote},
+    },
+    rules::{
+        model::{
+            ClusterView, Node,
+            drain_timeout::DrainTimeoutSettings,
+            label_selector::ParsedLabelSelector,
+            max_unavailable::{self, MaxUnavailable},
+            pool::{Pool, common_drain_limit},
+        },
+        node::config_daemon::{NodeChange, NodeEffect},
+        rollout::plan::AffectedNodes,
+    },
+};
+
+/// The most nodes that are compared with a pool, so that the review stays fast in a large cluster.
+const MAX_COMPARED: usize = 2_000;
+
+pub(crate) fn validate(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    settings: &ValidationSettings,
+    validation: &mut Validation,
+) {
+    let Some(spec) = subject.decode::<SriovNetworkPoolConfigSpec>(&[], validation) else {
+        return;
+    };
+    subject.warn_outside_operator_namespace("pools", settings, validation);
+    if let Some(name) = spec.offload_pool() {
+        check_offload_pool(name, validation);
+        warn_about_ignored_mode(&spec, validation);
+        let excluded = [
+            ("spec.maxUnavailable", spec.max_unavailable.is_some()),
+            ("spec.nodeSelector", spec.node_selector.is_some()),
+        ];
+        for (field, _) in excluded.into_iter().filter(|(_, is_set)| *is_set) {
+            let detail = "must not be set together with ovsHardwareOffloadConfig, because its MachineConfigPool selects the nodes";
+            validation.add_error(FieldError::forbidden(field, detail));
+        }
+    }
+    if let Some(max_unavailable) = &spec.max_unavailable {
+        check_max_unavailable(max_unavailable, validation);
+    }
+    let selector = ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref());
+    validation.add_errors(selector.err().into_iter().flatten());
+    if validation.is_allowed() && subject.namespace == settings.namespace {
+        warn_about_restarts(subject, &spec, view, validation);
+    }
+}
+
+/// Checks the annotations that limit the time of drains.
+pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: &mut Validation) {
+    if subject.kind == ResourceKind::PoolConfig {
+        let annotation = |key: &str| subject.annotations.get(key)?.as_str();
+        validation.add_errors(DrainTimeoutSettings::parse(annotation).errors);
+    }
+}
+
+/// Warns about the nodes whose RDMA mode changes, because they restart.
+fn warn_about_restarts(
+    subject: &ValidationSubject<'_>,
+    spec: &SriovNetworkPoolConfigSpec,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    let old = subject
+        .old_spec
+        .map(SriovNetworkPoolConfigSpec::deserialize);
+    let old = old.and_then(Result::ok);
+    let old = old.and_then(|old| Pool::new(subject.name, &old));
+    let new = Pool::new(subject.name, spec);
+    let sets_mode = |pool: &Pool| pool.rdma_mode().is_some();
+    if !old.iter().chain(&new).any(sets_mode) {
+        return;
+    }
+    let mut affected = AffectedNodes::default();
+    let mut drained = Vec::new();
+    for (index, node) in view.cluster.daemon_nodes().enumerate() {
+        if index == MAX_COMPARED {
+            affected.set_partial();
+            break;
+        }
+        let (old, new) = (mode(old.as_ref(), node), mode(new.as_ref(), node));
+        if old != new {
+            let text = format!("rdmaMode: {old} -> {new}, if no other pool selects them");
+            affected.add(1, &[NodeChange::of_node(NodeEffect::Restart, text)]);
+            drained.push(node);
+        }
+    }
+    if !view.cluster.daemon_settings().disables_drain {
+        let others = view.cluster.pools();
+        let others = others.filter(|pool| **pool.name() != *subject.name);
+        let pools: Vec<&Pool> = others.chain(&new).collect();
+        affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &drained));
+    }
+    validation.warn_about_nodes(&affected);
+}
+
+/// Returns the RDMA mode that a pool sets on a node.
+fn mode<'a>(pool: Option<&'a Pool>, node: &Node) -> &'a str {
+    let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
+    pool.and_then(Pool::rdma_mode).unwrap_or("none")
+}
+
+/// Checks the name of a MachineConfigPool, which becomes a part of the name of a MachineConfig.
+fn check_offload_pool(name: &str, validation: &mut Validation) {
+    let field = "spec.ovsHardwareOffloadConfig.name";
+    if name == CONTROL_PLANE_POOL {
+        validation.add_warning(format!(
+            "{field}: {CONTROL_PLANE_POOL:?} has no effect, because the control plane gets no hardware offload"
+        ));
+    } else if check_dns_subdomain(name).is_err() {
+        validation.add_error(FieldError::invalid(
+            field,
+            name,
+            "must be the name of a MachineConfigPool: lower-case letters, digits, '-' and '.'",
+        ));
+    }
+}
+
+/// Warns if a pool with OVS hardware offload sets an RDMA mode. Such a pool selects no node itself, so no node gets the mode.
+fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut Validation) {
+    if let Some(mode) = non_empty(spec.rdma_mode.as_ref()) {
+        validation.add_warning(format!(
+            "spec.rdmaMode: {} has no effect together with ovsHardwareOffloadConfig; set it in another pool that selects the nodes",
+            quote(mode)
+        ));
+    }
+}
+
+fn check_max_unavailable(value: &IntOrString, validation: &mut Validation) {
+    match MaxUnavailable::parse(value) {
+        Ok(MaxUnavailable::Nodes(0)) => validation.add_warning(format!(
+            "{}: with 0, no node of the pool drains, so that changes that need a drain never apply",
+            max_unavailable::FIELD
+        )),
+        Ok(_) => {}
+        Err(error) => validation.add_error(error),
+    }
+}

@@ -1,0 +1,336 @@
+//! Rules for all kinds, and the rules of pools and networks.
+
+use serde_json::{Value, json};
+
+use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
+use crate::rules::validate::ResourceKind;
+
+/// Returns a spec that the CRD allows and the webhook denies.
+fn invalid_spec(kind: ResourceKind) -> Value {
+    match kind {
+        ResourceKind::OperatorConfig => json!({"configDaemonEnvVars": {"": "x"}}),
+        ResourceKind::NodePolicy => {
+            json!({"resourceName": "", "nodeSelector": {}, "numVfs": 0, "nicSelector": {}})
+        }
+        ResourceKind::PoolConfig => json!({"maxUnavailable": -1}),
+        ResourceKind::Network | ResourceKind::IbNetwork | ResourceKind::OvsNetwork => {
+            json!({"resourceName": "r", "networkNamespace": "tenant-b"})
+        }
+    }
+}
+
+fn invalid_object(kind: ResourceKind) -> TestObject {
+    let object = TestObject::create(kind, "default-x", invalid_spec(kind));
+    match kind {
+        ResourceKind::Network | ResourceKind::IbNetwork | ResourceKind::OvsNetwork => {
+            object.in_namespace("tenant-a")
+        }
+        _ => object,
+    }
+}
+
+#[test]
+fn kinds_are_found_by_name() {
+    for kind in ResourceKind::ALL {
+        assert_eq!(ResourceKind::parse(kind.as_str()), Some(kind));
+    }
+    assert_eq!(ResourceKind::parse("SriovNetworkNodeState"), None);
+}
+
+#[test]
+fn invalid_objects_are_denied_on_create_and_update() {
+    for kind in ResourceKind::ALL {
+        let mut object = invalid_object(kind);
+        assert_denied(&object.validation(&world(), &rules()), &["spec."]);
+        let mut old = object.object.clone();
+        old["spec"] = json!({});
+        object.old = Some(old);
+        assert_denied(&object.validation(&world(), &rules()), &["spec."]);
+    }
+}
+
+#[test]
+fn invalid_objects_can_be_relabeled_and_stripped_of_finalizers() {
+    for kind in ResourceKind::ALL {
+        let mut object = invalid_object(kind);
+        object.old = Some(object.object.clone());
+        object.object["metadata"]["labels"] = json!({"a": "b"});
+        assert_allowed(&object.validation(&world(), &rules()), &[]);
+
+        object.object["spec"]["resourceName"] = "changed".into();
+        object.object["metadata"]["deletionTimestamp"] = "2025-01-01T00:00:00Z".into();
+        assert_allowed(&object.validation(&world(), &rules()), &[]);
+    }
+}
+
+#[test]
+fn a_spec_that_is_not_an_object_is_denied() {
+    for kind in ResourceKind::ALL {
+        let object = TestObject::create(kind, "p", json!(5));
+        assert_denied(&object.validation(&world(), &rules()), &["spec: "]);
+    }
+}
+
+#[test]
+fn pools_without_effect_cause_a_warning() {
+    let with = |spec: Value| {
+        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&world(), &rules())
+    };
+    for (suspicious, says) in [
+        (
+            json!({"maxUnavailable": 0}),
+            "spec.maxUnavailable: with 0, no node of the pool drains",
+        ),
+        (
+            json!({"ovsHardwareOffloadConfig": {"name": "master"}}),
+            "spec.ovsHardwareOffloadConfig.name: \"master\" has no effect",
+        ),
+    ] {
+        assert_allowed(&with(suspicious), &[says]);
+    }
+    assert_denied(
+        &with(json!({"ovsHardwareOffloadConfig": {"name": "Worker pool"}})),
+        &["spec.ovsHardwareOffloadConfig.name: Invalid value: \"Worker pool\""],
+    );
+    let mut elsewhere = TestObject::create(ResourceKind::PoolConfig, "p", json!({}));
+    elsewhere.object["metadata"]["namespace"] = "other".into();
+    assert_allowed(
+        &elsewhere.validation(&world(), &rules()),
+        &["metadata.namespace: pools outside namespace"],
+    );
+}
+
+#[test]
+fn an_rdma_mode_with_hardware_offload_causes_a_warning() {
+    let with = |spec: Value| {
+        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&world(), &rules())
+    };
+    let offload = json!({"name": "worker"});
+    for mode in ["shared", "exclusive"] {
+        let validation = with(json!({"ovsHardwareOffloadConfig": offload, "rdmaMode": mode}));
+        let warning = format!(
+            "spec.rdmaMode: \"{mode}\" has no effect together with ovsHardwareOffloadConfig"
+        );
+        assert_allowed(&validation, &[&warning]);
+        assert_eq!(validation.warnings().len(), 1, "no node restarts");
+    }
+    for effective in [
+        json!({"rdmaMode": "exclusive"}),
+        json!({"ovsHardwareOffloadConfig": offload}),
+        // Without a name, there is no hardware offload, and the mode applies.
+        json!({"ovsHardwareOffloadConfig": {}, "rdmaMode": "exclusive"}),
+        json!({"ovsHardwareOffloadConfig": {"name": ""}, "rdmaMode": "exclusive"}),
+    ] {
+        let validation = with(effective);
+        assert_allowed(&validation, &[]);
+        assert_no_warnings(&validation);
+    }
+}
+
+#[test]
+fn pools_are_checked() {
+    let with = |spec: Value| {
+        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&world(), &rules())
+    };
+    for valid in [
+        json!({}),
+        json!({"maxUnavailable": 5000}),
+        json!({"maxUnavailable": "1%"}),
+        json!({"maxUnavailable": "100%"}),
+        json!({"maxUnavailable": "+5%"}),
+        json!({"nodeSelector": {}}),
+        json!({"nodeSelector": {"matchLabels": {"a": "b"}, "matchExpressions": [
+            {"key": "a", "operator": "In", "values": ["b"]}, {"key": "c", "operator": "DoesNotExist"}]}}),
+        json!({"ovsHardwareOffloadConfig": {"name": "worker"}}),
+        json!({"ovsHardwareOffloadConfig": {"name": ""}, "maxUnavailable": 1}),
+    ] {
+        assert_allowed(&with(valid), &[]);
+    }
+    for invalid in [
+        json!(-1),
+        json!("3"),
+        json!("0%"),
+        json!("101%"),
+        json!("1.5%"),
+        json!("%"),
+        json!("-5%"),
+        json!(" 5%"),
+        json!("5 %"),
+        json!("abc"),
+        json!(""),
+        json!(1.5),
+    ] {
+        assert_denied(
+            &with(json!({"maxUnavailable": invalid})),
+            &["spec.maxUnavailable: Invalid value"],
+        );
+    }
+    assert_denied(
+        &with(json!({"maxUnavailable": "3"})),
+        &["write a number without quotes"],
+    );
+    let offload = json!({"name": "worker"});
+    assert_denied(
+        &with(
+            json!({"ovsHardwareOffloadConfig": offload, "maxUnavailable": 1, "nodeSelector": {}}),
+        ),
+        &[
+            "spec.maxUnavailable: Forbidden",
+            "spec.nodeSelector: Forbidden",
+            "ovsHardwareOffloadConfig",
+        ],
+    );
+    for (expression, says) in [
+        (
+            json!({"key": "a b", "operator": "Exists"}),
+            "spec.nodeSelector.matchExpressions[0].key: Invalid value",
+        ),
+        (
+            json!({"key": "a", "operator": "in", "values": ["b"]}),
+            "operator: Unsupported value: \"in\": supported values: \"In\"",
+        ),
+        (
+            json!({"key": "a", "operator": "In"}),
+            "values: Required value",
+        ),
+        (
+            json!({"key": "a", "operator": "Exists", "values": ["b"]}),
+            "values: Forbidden",
+        ),
+        (
+            json!({"key": "a", "operator": "In", "values": ["x y"]}),
+            "values[0]: Invalid value",
+        ),
+    ] {
+        assert_denied(
+            &with(json!({"nodeSelector": {"matchExpressions": [expression]}})),
+            &[says],
+        );
+    }
+    assert_denied(
+        &with(json!({"nodeSelector": {"matchLabels": {"a": "-"}}})),
+        &["spec.nodeSelector.matchLabels[a]"],
+    );
+}
+
+#[test]
+fn networks_are_checked() {
+    for kind in [
+        ResourceKind::Network,
+        ResourceKind::IbNetwork,
+        ResourceKind::OvsNetwork,
+    ] {
+        let network = |spec: Value| TestObject::create(kind, "n", spec);
+        let dotted = TestObject::create(kind, "a.b", json!({"resourceName": "r"}));
+        assert_allowed(
+            &dotted.validation(&world(), &rules()),
+            &["\"a.b\" only in the JSON form"],
+        );
+        let to = |target: Value| network(json!({"resourceName": "r", "networkNamespace": target}));
+        assert_allowed(&to(json!("tenant-a")).validation(&world(), &rules()), &[]);
+        assert_allowed(
+            &to(json!(""))
+                .in_namespace("tenant-a")
+                .validation(&world(), &rules()),
+            &[],
+        );
+        assert_allowed(
+            &network(json!({"resourceName": "r"}))
+                .in_namespace("tenant-a")
+                .validation(&world(), &rules()),
+            &[],
+        );
+        assert_denied(
+            &to(json!("tenant-a"))
+                .in_namespace("tenant-a")
+                .validation(&world(), &rules()),
+            &[
+                "spec.networkNamespace: Forbidden: networkNamespace cannot be set outside namespace \"sriov-network-operator\"",
+            ],
+        );
+        assert_denied(
+            &to(json!(5)).validation(&world(), &rules()),
+            &["spec.networkNamespace: Invalid value: 5"],
+        );
+        assert_denied(
+            &network(json!({})).validation(&world(), &rules()),
+            &["spec.resourceName: Required value"],
+        );
+        let mut bare = network(json!({}));
+        bare.object.as_object_mut().unwrap().remove("spec");
+        assert_allowed(&bare.validation(&world(), &rules()), &[]);
+    }
+    for kind in [
+        ResourceKind::Network,
+        ResourceKind::IbNetwork,
+        ResourceKind::OvsNetwork,
+    ] {
+        let with = |field: &str, text: &str| {
+            let spec = json!({"resourceName": "r", field: text});
+            TestObject::create(kind, "n", spec).validation(&world(), &rules())
+        };
+        assert_allowed(&with("ipam", " {\"type\": \"x\"} "), &[]);
+        assert_allowed(
+            &with("metaPlugins", "{\"type\":\"a\"}, {\"type\":\"b\"}"),
+            &[],
+        );
+        for (field, text, error) in [
+            ("ipam", "{\n", "spec.ipam: Invalid value: \"{\\n\": line"),
+            (
+                "capabilities",
+                "[]",
+                "spec.capabilities: Invalid value: \"[]\": line 1, column 1: ",
+            ),
+            (
+                "metaPlugins",
+                "{}",
+                "spec.metaPlugins: Invalid value: \"{}\": plugin 1 needs a \"type\"",
+            ),
+            (
+                "resourceName",
+                "a b",
+                "spec.resourceName: Invalid value: \"a b\": ",
+            ),
+            (
+                "networkNamespace",
+                "a/b",
+                "spec.networkNamespace: Invalid value: \"a/b\": ",
+            ),
+        ] {
+            assert_denied(&with(field, text), &[error]);
+        }
+    }
+    let mtu = |mtu: i64| {
+        TestObject::create(
+            ResourceKind::OvsNetwork,
+            "n",
+            json!({"resourceName": "r", "mtu": mtu}),
+        )
+        .validation(&world(), &rules())
+    };
+    assert_allowed(&mtu(0), &[]);
+    assert_denied(
+        &mtu(-1),
+        &["spec.mtu: Invalid value: -1: must not be negative"],
+    );
+}
+
+#[test]
+fn a_pool_needs_valid_annotations_for_its_drains() {
+    let pool = |annotations: Value| {
+        let mut pool = TestObject::create(ResourceKind::PoolConfig, "p", json!({}));
+        pool.object["metadata"]["annotations"] = annotations;
+        pool
+    };
+    let timeout = "sriovnetwork.openshift.io/drain-timeout";
+    let valid = pool(json!({timeout: "30m", "other": "x"}));
+    assert_allowed(&valid.validation(&world(), &rules()), &[]);
+    let mut invalid = pool(json!({timeout: "30"}));
+    let says = "metadata.annotations[sriovnetwork.openshift.io/drain-timeout]: Invalid value: \"30\": must be a duration";
+    assert_denied(&invalid.validation(&world(), &rules()), &[says]);
+    // A stored object can have invalid annotations, and only a change of them matters.
+    invalid.old = Some(invalid.object.clone());
+    assert_allowed(&invalid.validation(&world(), &rules()), &[]);
+    invalid.old = Some(valid.object);
+    assert_denied(&invalid.validation(&world(), &rules()), &[says]);
+}

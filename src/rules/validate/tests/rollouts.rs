@@ -1,0 +1,138 @@
+//! The warnings about nodes that drain or restart.
+
+use serde_json::{Value, json};
+
+use super::support::{NAMESPACE, TestObject, rules, world};
+use crate::rules::{
+    model::{Cluster, daemon_settings::DaemonSettings},
+    validate::ResourceKind,
+};
+
+/// Returns a cluster whose nodes have one NIC with eight virtual functions each. The fields of `nic` replace those of the NIC.
+fn cluster(nodes: usize, nic: impl Fn(usize) -> Value) -> Cluster {
+    let mut cluster = Cluster::default();
+    cluster.set_nic_ids(world().nic_ids().clone());
+    for number in 0..nodes {
+        let name = format!("node-{number}");
+        let rack = if number == 0 { "a" } else { "b" };
+        cluster.insert_node(&name, [("role", "bm"), ("rack", rack)], "");
+        let mut interface = json!({
+            "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b",
+            "totalvfs": 64, "numVfs": 8, "mtu": 1500, "linkType": "ETH",
+        });
+        json_patch::merge(&mut interface, &nic(number));
+        let state = json!({"interfaces": [interface], "syncStatus": "Succeeded"});
+        cluster.insert_state(&name, serde_json::from_value(state).unwrap());
+    }
+    cluster
+}
+
+/// Every fourth node has a Mellanox NIC.
+fn mixed() -> Cluster {
+    let connect_x = json!({"vendor": "15b3", "deviceID": "1017", "totalvfs": 8});
+    cluster(12, |number| match number % 4 {
+        0 => connect_x.clone(),
+        _ => json!({}),
+    })
+}
+
+fn spec(change: &Value) -> Value {
+    let mut spec = json!({
+        "resourceName": "r", "nodeSelector": {"role": "bm"}, "numVfs": 8,
+        "nicSelector": {"pfNames": ["ens1f0"]},
+    });
+    json_patch::merge(&mut spec, change);
+    spec
+}
+
+/// Returns the warnings for a change of a policy, without the last words.
+fn warnings(cluster: &Cluster, change: &Value) -> Vec<String> {
+    let (old, new) = (spec(&json!({})), spec(change));
+    warnings_of(
+        cluster,
+        &TestObject::update(ResourceKind::NodePolicy, "p", old, new),
+    )
+}
+
+fn warnings_of(cluster: &Cluster, object: &TestObject) -> Vec<String> {
+    let validation = object.validation(cluster, &rules());
+    assert!(validation.is_allowed(), "{}", validation.status_message());
+    let warnings = validation.warnings().into_iter();
+    warnings
+        .filter_map(|it| Some(it.strip_suffix("; see: sriov-operator plan")?.to_owned()))
+        .collect()
+}
+
+#[test]
+fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
+    let mut cluster = mixed();
+    for (change, expected) in [
+        (
+            json!({"numVfs": 16}),
+            &[
+                "12 nodes will be drained one at a time, 3 of them will restart (ConnectX firmware: 8 -> 16 VFs)",
+            ][..],
+        ),
+        (json!({"resourceName": "s"}), &[]),
+        // The stored version selects the other nodes.
+        (
+            json!({"nodeSelector": {"rack": "a"}}),
+            &["11 nodes will be drained one at a time"],
+        ),
+    ] {
+        assert_eq!(warnings(&cluster, &change), expected, "{change}");
+    }
+    let object = TestObject::create(
+        ResourceKind::PoolConfig,
+        "all",
+        json!({"maxUnavailable": 4}),
+    );
+    cluster.insert_object(&object.object, NAMESPACE);
+    assert_eq!(
+        warnings(&cluster, &json!({"nodeSelector": {"rack": "a"}})),
+        ["11 nodes will be drained 4 at a time"]
+    );
+    cluster.set_daemon_settings(DaemonSettings {
+        disables_drain: true,
+        ..DaemonSettings::default()
+    });
+    assert_eq!(
+        warnings(&cluster, &json!({"numVfs": 16})),
+        ["3 nodes will restart (ConnectX firmware: 8 -> 16 VFs)"]
+    );
+}
+
+#[test]
+fn pools_and_the_config_count_the_nodes_that_restart() {
+    let create =
+        |kind, name: &str, spec| warnings_of(&mixed(), &TestObject::create(kind, name, spec));
+    let rack = json!({"matchLabels": {"rack": "a"}});
+    let pool = json!({"rdmaMode": "exclusive", "nodeSelector": rack});
+    assert_eq!(
+        create(ResourceKind::PoolConfig, "pool", pool),
+        ["1 node will restart (rdmaMode: none -> exclusive, if no other pool selects them)"]
+    );
+    let pool = json!({"rdmaMode": "exclusive", "maxUnavailable": "50%"});
+    assert_eq!(
+        create(ResourceKind::PoolConfig, "pool", pool),
+        [
+            "12 nodes will restart 6 at a time (rdmaMode: none -> exclusive, if no other pool selects them)"
+        ]
+    );
+    let pool = json!({"maxUnavailable": 3});
+    assert_eq!(create(ResourceKind::PoolConfig, "pool", pool), [""; 0]);
+    let config = json!({"configurationMode": "systemd"});
+    assert_eq!(
+        create(ResourceKind::OperatorConfig, "default", config),
+        ["12 nodes will restart one at a time (configurationMode: daemon -> systemd)"]
+    );
+}
+
+#[test]
+fn the_number_of_compared_nodes_is_limited() {
+    let cluster = cluster(100, |number| json!({"mtu": 1500 + number}));
+    assert_eq!(
+        warnings(&cluster, &json!({"numVfs": 16})),
+        ["at least 16 nodes will be drained"]
+    );
+}

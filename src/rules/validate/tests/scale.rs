@@ -1,0 +1,134 @@
+//! The cost of a validation depends on the selected nodes, not on the size of the cluster. The tests count comparisons instead of
+//! time.
+
+use serde_json::{Value, json};
+
+use super::support::{TestObject, assert_allowed, assert_denied, rules, world};
+use crate::rules::{
+    model::{Cluster, work},
+    validate::ResourceKind,
+};
+
+const SELECTED: usize = 125;
+
+/// Returns a cluster of `size` nodes with four PFs each. Pool `a` has 125 nodes and 20 stored policies.
+fn cluster(size: usize) -> Cluster {
+    let mut cluster = Cluster::default();
+    cluster.set_nic_ids(world().nic_ids().clone());
+    for i in 0..size {
+        let name = format!("node-{i:05}");
+        let pool = if i % (size / SELECTED) == 0 { "a" } else { "b" };
+        cluster.insert_node(
+            &name,
+            [
+                ("kubernetes.io/hostname", name.as_str()),
+                ("kubernetes.io/os", "linux"),
+                ("pool", pool),
+            ],
+            "",
+        );
+        let interfaces: Vec<_> = (0..4)
+            .map(|pf| json!({"name": format!("ens1f{pf}"), "pciAddress": format!("0000:18:00.{pf}"), "vendor": "8086", "deviceID": "158b", "totalvfs": 64}))
+            .collect();
+        cluster.insert_state(
+            &name,
+            serde_json::from_value(json!({"interfaces": interfaces})).unwrap(),
+        );
+    }
+    for i in 0..20 {
+        let pf = format!("ens1f{}#{}-{}", i % 4, i, i);
+        let spec = json!({"resourceName": format!("r{i}"), "nodeSelector": {"pool": "a"}, "numVfs": 40, "nicSelector": {"pfNames": [pf]}});
+        let policy = TestObject::create(ResourceKind::NodePolicy, &format!("p{i}"), spec).object;
+        assert_eq!(
+            cluster.insert_object(&policy, super::support::NAMESPACE),
+            []
+        );
+    }
+    cluster
+}
+
+fn object(nodes: Value, pf: &str) -> TestObject {
+    let mut spec = json!({"resourceName": "new", "numVfs": 40, "nicSelector": {"pfNames": [pf]}});
+    spec["nodeSelector"] = nodes;
+    TestObject::create(ResourceKind::NodePolicy, "new", spec)
+}
+
+#[test]
+fn the_cost_does_not_depend_on_the_size_of_the_cluster() {
+    let comparisons = |size: usize| {
+        let cluster = cluster(size);
+        let policy = object(
+            json!({"kubernetes.io/os": "linux", "pool": "a"}),
+            "ens1f0#30-39",
+        );
+        work::comparisons(|| assert_allowed(&policy.validation(&cluster, &rules()), &[]))
+    };
+    let (small, large) = (comparisons(1_000), comparisons(10_000));
+    assert_eq!(small, large);
+    assert_eq!(
+        large,
+        SELECTED * (1 + 20),
+        "one comparison per selected node and policy"
+    );
+}
+
+#[test]
+fn conflicts_are_found_in_a_large_cluster() {
+    let cluster = cluster(10_000);
+    let validation = object(json!({"pool": "a"}), "ens1f0#0-9").validation(&cluster, &rules());
+    assert_denied(
+        &validation,
+        &[
+            "overlaps policy \"p0\"",
+            "overlaps policy \"p4\"",
+            "and 122 more",
+        ],
+    );
+}
+
+#[test]
+fn other_kinds_compare_no_nodes() {
+    let cluster = cluster(1_000);
+    let mut config = TestObject::create(
+        ResourceKind::OperatorConfig,
+        "default",
+        json!({"disableDrain": true}),
+    );
+    config.old =
+        Some(TestObject::create(ResourceKind::OperatorConfig, "default", json!({})).object);
+    assert_eq!(
+        work::comparisons(|| assert_allowed(&config.validation(&cluster, &rules()), &[])),
+        0
+    );
+}
+
+#[test]
+fn a_policy_with_hundreds_of_overlaps_is_denied_quickly() {
+    let many: Vec<String> = (0..256)
+        .map(|i| format!("ens1f0#{i}-{}", i + 256))
+        .collect();
+    let spec = json!({"resourceName": "new", "nodeSelector": {"pool": "a"}, "numVfs": 512, "nicSelector": {"pfNames": many}});
+    let validation = TestObject::create(ResourceKind::NodePolicy, "new", spec)
+        .validation(&cluster(1_000), &rules());
+    assert_denied(&validation, &["overlap", "more errors"]);
+    assert!(validation.status_message().len() < 20_000);
+}
+
+#[test]
+fn the_cost_of_overlaps_is_limited() {
+    let mut cluster = cluster(1_000);
+    let policy = |name: &str, pf_names: Vec<String>| {
+        let spec = json!({"resourceName": "new", "nodeSelector": {"pool": "a"}, "numVfs": 64, "nicSelector": {"pfNames": pf_names}});
+        TestObject::create(ResourceKind::NodePolicy, name, spec)
+    };
+    let single: Vec<String> = (0..64).map(|vf| format!("ens1f0#{vf}-{vf}")).collect();
+    for number in 0..16 {
+        let other = policy(&format!("other-{number}"), single.clone()).object;
+        assert_eq!(cluster.insert_object(&other, super::support::NAMESPACE), []);
+    }
+    let hostile = policy("new", vec!["ens1f0#0-63".to_owned(); 256]);
+    let comparisons = work::comparisons(|| {
+        assert_denied(&hostile.validation(&cluster, &rules()), &["overlap"]);
+    });
+    assert!(comparisons < 50_000, "{comparisons} comparisons");
+}
