@@ -9,7 +9,7 @@
 
 pub mod check;
 mod cleanup;
-pub(crate) mod client;
+mod client;
 mod completion;
 pub mod config_daemon;
 mod crds;

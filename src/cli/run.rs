@@ -6,12 +6,12 @@ use anyhow::Result;
 use tokio::sync::watch;
 use tracing::warn;
 
-use super::client;
 use crate::{
     caches::{ApiServerConfig, Caches},
     certs::serving::ServingStore,
     controllers::{self, NodeDelays},
     k8s::{
+        connect,
         events::Events,
         lease::{self, Elector, Leadership},
     },
@@ -48,7 +48,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     let renderer = Arc::new(Renderer::new(settings.components.templates_dir.as_deref())?);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     let client = process.clients.operator.clone();
-    client::check_version(&client).await?;
+    connect::check_version(&client).await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
     let cluster = process.start_cluster_stores();
     let serving = AdmissionServer::start(&mut process, &settings.admission)?;
@@ -80,7 +80,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     }
     let context = controllers::ControllerContext {
         client,
-        client_without_retry: client::connect_without_retry(&settings.process.kubeconfig).await?,
+        client_without_retry: connect::connect_without_retry(&settings.process.kubeconfig).await?,
         settings,
         caches,
         cluster,

@@ -1,10 +1,12 @@
-//! Everything that talks to the API server. This module knows nothing about the operator except the names of its objects and Events.
+//! Everything that talks to the API server. It uses no rule of the operator, and takes the names with which the
+//! operator marks its objects and Events from [`crate::api`].
 
 pub mod apply;
 pub mod cache;
 pub mod call;
 pub mod client;
 pub mod collection;
+pub(crate) mod connect;
 pub(crate) mod event_time;
 pub(crate) mod events;
 #[cfg(test)]

@@ -17,8 +17,7 @@ use tracing::{error, info};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     caches::Cache,
-    cli::client,
-    k8s::call::call_within,
+    k8s::{call::call_within, connect::connect},
     observe::health::CheckResult,
 };
 
@@ -37,7 +36,7 @@ pub(crate) async fn follow(
     namespace: String,
     finding: watch::Sender<CheckResult>,
 ) {
-    let new_client = || client::connect(&kubeconfig);
+    let new_client = || connect(&kubeconfig);
     follow_with(&config, new_client, &namespace, finding).await;
 }
 

@@ -10,8 +10,7 @@ use tracing::{info, warn};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     caches::{Caches, ClusterStores, PodStores},
-    cli::client::Clients,
-    k8s::reflectors::Reflectors,
+    k8s::{connect::Clients, reflectors::Reflectors},
     process::{
         supervisor::{self, ShutdownStage, ShutdownTimes, StopSignal, Supervisor},
         telemetry::{self, LevelHandle, Verbosity},
