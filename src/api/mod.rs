@@ -6,6 +6,7 @@
 
 pub mod condition;
 pub mod crd;
+pub(crate) mod event_reason;
 pub mod features;
 pub mod ib_network;
 pub mod network;
@@ -64,6 +65,12 @@ pub const OPERATOR_NAME: &str = "sriov-operator";
 pub const CA_SECRET: &str = "sriov-operator-ca";
 /// The field manager of the upstream operator, which writes whole objects.
 pub const UPSTREAM_FIELD_MANAGER: &str = "sriov-network-operator";
+/// The label that names the manager of an object.
+pub const MANAGED_BY_LABEL: &str = "app.kubernetes.io/managed-by";
+/// The value of [`MANAGED_BY_LABEL`] of all rendered objects.
+pub const MANAGED_BY: &str = "sriov-operator";
+/// The API group of the MachineConfigs of OpenShift.
+pub const MACHINE_CONFIG_GROUP: &str = "machineconfiguration.openshift.io";
 
 #[cfg(test)]
 mod tests;

@@ -30,7 +30,10 @@ use tokio::{sync::mpsc, time::Instant};
 use tracing::warn;
 
 use super::call::{CallError, call_within};
-use crate::base::text::{escape_control, shorten};
+use crate::{
+    api::event_reason::Reason,
+    base::text::{escape_control, shorten},
+};
 
 /// The number of Events that can wait to be sent. Further Events are dropped.
 const QUEUE: usize = 128;
@@ -48,87 +51,6 @@ const REPEAT_AFTER: Duration = Duration::from_secs(50 * 60);
 const MAX_NOTES: usize = 50;
 /// The number of objects that are remembered. If there are more, notes are published again.
 const MAX_OBJECTS: usize = 10_000;
-
-/// Defines [`Reason`] from a table: name, type and `action` of the Event.
-macro_rules! reasons {
-    ($($(#[$doc:meta])* $name:ident: $type:ident $action:ident,)*) => {
-        /// The reasons of all Events.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-        pub enum Reason {
-            $($(#[$doc])* $name,)*
-        }
-
-        impl Reason {
-            /// Returns the reason, the type and the action as the API server stores them.
-            const fn fields(self) -> [&'static str; 3] {
-                match self {
-                    $(Self::$name => [stringify!($name), stringify!($type), stringify!($action)],)*
-                }
-            }
-        }
-    };
-}
-
-reasons! {
-    /// An object has the condition `Ready` for the first time.
-    ReadyAdded: Normal StatusChange,
-    /// The condition `Ready` has another status or message.
-    ReadyChanged: Normal StatusChange,
-    /// A component was enabled.
-    ComponentEnabled: Normal Rollout,
-    /// A component was disabled.
-    ComponentDisabled: Normal Rollout,
-    /// The operator repaired an object that somebody had changed or deleted.
-    DriftRepaired: Warning Repair,
-    /// Another field manager keeps changing an object, so the operator repairs it less often.
-    FieldManagerConflict: Warning Repair,
-    /// A certificate was issued or renewed.
-    CertificateRenewed: Normal Certificate,
-    /// A serving certificate is invalid.
-    InvalidCertificate: Warning Certificate,
-    /// The operator could not call a webhook through its Service.
-    WebhookUnreachable: Warning Register,
-    /// The config sets an unknown feature gate.
-    UnknownFeatureGate: Warning Validate,
-    /// The ConfigMap of the injector has an invalid entry.
-    InvalidSwitches: Warning Validate,
-    /// A policy, or a part of it, has no effect.
-    InvalidPolicy: Warning Validate,
-    /// Policies contradict each other on a node.
-    PolicyConflict: Warning Validate,
-    /// An externally managed NIC has fewer virtual functions than a policy needs.
-    VirtualFunctionsMissing: Warning Configure,
-    /// The node selector of a pool is invalid, so the pool selects no node.
-    InvalidPool: Warning Validate,
-    /// Several pools select a node, so its RDMA mode is not clear.
-    AmbiguousPools: Warning Validate,
-    /// The node selector of the config is invalid.
-    InvalidNodeSelector: Warning Validate,
-    /// The ConfigMap has no room for the device plugin configuration of all nodes.
-    DevicePluginConfigFull: Warning Configure,
-    /// An annotation that limits the time of drains is invalid.
-    InvalidDrainTimeout: Warning Validate,
-    /// The drain of a node begins.
-    DrainStarted: Normal DrainNode,
-    /// A node waits for its drain. Users do not have to do anything.
-    DrainWaiting: Normal DrainNode,
-    /// A node cannot drain until a user does something.
-    DrainBlocked: Warning DrainNode,
-    /// A drain took too long, and the operator tries again later.
-    DrainGivenUp: Warning DrainNode,
-    /// A node is drained, so that its config daemon can continue.
-    DrainCompleted: Normal DrainNode,
-    /// A node is in use again after its drain.
-    DrainEnded: Normal CompleteDrain,
-    /// The hardware offload that a pool asks for cannot be configured.
-    OffloadBlocked: Warning ConfigureOffload,
-    /// The config daemon of a node makes no progress.
-    NodeStalled: Warning ConfigureNode,
-    /// Annotations or an invalid object hold changes of nodes.
-    RolloutHeld: Normal Rollout,
-    /// The held nodes may change.
-    RolloutContinued: Normal Rollout,
-}
 
 /// Publishes Events. Clones share the queue and the published notes.
 #[derive(Clone, Debug)]
@@ -175,7 +97,7 @@ impl Events {
     }
 
     /// Publishes something that has just happened to an object.
-    pub fn publish(&self, object: &ObjectReference, reason: Reason, note: &str) {
+    pub(crate) fn publish(&self, object: &ObjectReference, reason: Reason, note: &str) {
         let _ = self.try_publish(object, reason, note);
     }
 
@@ -215,13 +137,13 @@ impl Events {
     }
 
     /// Publishes a lasting state of an object, unless it is published already.
-    pub fn publish_once(&self, object: &ObjectReference, reason: Reason, note: &str) {
+    pub(crate) fn publish_once(&self, object: &ObjectReference, reason: Reason, note: &str) {
         self.publish_new(object, reason, &[note], false);
     }
 
     /// Publishes those notes that the last call for this object and reason did not have. `notes` are all that apply now, so that
     /// a note that ends and begins again is published again.
-    pub fn publish_current(
+    pub(crate) fn publish_current(
         &self,
         object: &ObjectReference,
         reason: Reason,

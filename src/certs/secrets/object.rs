@@ -9,7 +9,7 @@ use k8s_openapi::{
 use serde_json::{Value, json};
 
 use crate::{
-    api::CA_SECRET,
+    api::{CA_SECRET, MANAGED_BY, MANAGED_BY_LABEL},
     certs::{
         SecretData,
         ca::CA_NAME,
@@ -21,7 +21,6 @@ use crate::{
         apply::{is_controlled_by, is_created},
         cache::Cached,
     },
-    rules::render::{MANAGED_BY, MANAGED_BY_LABEL},
 };
 
 /// The keys of a serving Secret that the operator owns.

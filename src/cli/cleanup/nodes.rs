@@ -14,17 +14,14 @@ use serde_json::{Value, json};
 
 use super::{AT_ONCE, Cleaner};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState},
+    api::{DEVICE_PLUGIN_LABEL, MACHINE_CONFIG_GROUP, SriovNetworkNodeState},
     k8s::{
         apply::Kind,
         call::{CallError, call, found, with_uid},
     },
-    rules::{
-        drain::{
-            CORDONED_BY, STATE,
-            pause::{PAUSED, fields_to_write},
-        },
-        render::machine_config::MACHINE_CONFIG_GROUP,
+    rules::drain::{
+        CORDONED_BY, STATE,
+        pause::{PAUSED, fields_to_write},
     },
 };
 

@@ -11,15 +11,12 @@ use super::{
     webhooks::{WebhookPlan, WebhookPlanner},
 };
 use crate::{
-    api::SriovOperatorConfig,
+    api::{SriovOperatorConfig, event_reason::Reason},
     base::change::ChangeOutcome,
     caches::node_selector,
     certs::published::WebhookConfiguration,
     controllers::ControllerContext,
-    k8s::{
-        apply::{Applier, ApplyOutcome, Error, ObjectRef},
-        events::Reason,
-    },
+    k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef},
     rules::{
         inject,
         model::daemon_nodes::default_daemon_nodes,

@@ -10,9 +10,9 @@ use super::{
     teardown,
 };
 use crate::{
-    api::{SriovOperatorConfig, features::Feature},
+    api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
     controllers::Error,
-    k8s::{apply::FinalizerChange, events::Reason},
+    k8s::apply::FinalizerChange,
     rules::render::Component,
 };
 

@@ -7,10 +7,10 @@ use parking_lot::Mutex;
 use tracing::info;
 
 use crate::{
-    api::{Condition, SriovOperatorConfig, condition::READY},
+    api::{Condition, SriovOperatorConfig, condition::READY, event_reason::Reason},
     k8s::{
         apply::{ObjectRef, RepairReason},
-        events::{Events, Reason},
+        events::Events,
     },
     rules::render::Component,
 };

@@ -16,9 +16,9 @@ use super::{
     report::{ConfigReadiness, KeyReport},
 };
 use crate::{
-    api::{Condition, SriovOperatorConfig, condition::READY},
+    api::{Condition, SriovOperatorConfig, condition::READY, event_reason::Reason},
     controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
-    k8s::{apply::FIELD_MANAGER, call::CallError, events::Reason},
+    k8s::{apply::FIELD_MANAGER, call::CallError},
 };
 
 /// Type of the condition that says if something works but needs attention.

@@ -5,12 +5,13 @@ use tracing::info;
 
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
+    api::event_reason::Reason,
     caches::{Cached, NodeStateSummary},
     controllers::{
         ControllerContext, NodeDelays, Queue,
         calls::{NODE_STATE, ResourceRef},
     },
-    k8s::events::{Events, Reason},
+    k8s::events::Events,
 };
 
 /// Records Events about node states.

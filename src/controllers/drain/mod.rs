@@ -52,9 +52,10 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
+    api::event_reason::Reason,
     base::{text::quote, time::span},
     caches::{Cached, NodeStateSummary, NodeSummary},
-    k8s::{call::CallSlots, events::Reason},
+    k8s::call::CallSlots,
     rules::{
         drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
         model::drain_timeout::TimeoutAction,

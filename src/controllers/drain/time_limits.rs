@@ -6,12 +6,12 @@ use jiff::Timestamp;
 
 use super::{DrainController, key::DrainKey};
 use crate::{
+    api::event_reason::Reason,
     caches::{Cached, NodeStateSummary, NodeSummary},
     controllers::{
         Error, ReconcileOutcome,
         calls::{POOL, ResourceRef},
     },
-    k8s::events::Reason,
     rules::{
         drain::{TimeLimit, protocol},
         model::drain_timeout::TimeoutAction,

@@ -34,13 +34,13 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    api::{Condition, condition::READY},
+    api::{Condition, condition::READY, event_reason::Reason},
     base::fingerprint::fingerprint,
     k8s::{
         apply::{FinalizerChange, RepairReason},
         cache::Cached,
         call::Deletion,
-        events::{Events, Reason},
+        events::Events,
     },
     rules::network::{NetworkRef, NetworkSettings, WantedNad},
 };

@@ -53,16 +53,12 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    api::SriovOperatorConfig,
+    api::{SriovOperatorConfig, event_reason::Reason},
     caches::{
         Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool,
         node_selector,
     },
-    k8s::{
-        apply::LiveObject,
-        call::CallSlots,
-        events::{Events, Reason},
-    },
+    k8s::{apply::LiveObject, call::CallSlots, events::Events},
     rules::{
         model::node_policy::EFFECT_OF_INVALID,
         node_state::{

@@ -9,16 +9,13 @@ use super::{
     plugin_map::PluginEdit, writer::NodeWriteError,
 };
 use crate::{
-    api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec},
+    api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
     caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
     controllers::{
         drift::WriteCause,
         node_delays::{NewSpec, NodeDelay},
     },
-    k8s::{
-        apply::{FieldManagerConflict, RepairReason},
-        events::Reason,
-    },
+    k8s::apply::{FieldManagerConflict, RepairReason},
     rules::{
         drain::protocol::has_drain_request,
         node_state::{NodePlan, hash_spec, placement::SelectedNode},

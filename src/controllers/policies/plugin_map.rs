@@ -12,7 +12,7 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 
 use crate::{
-    api::operator_config::owner_reference,
+    api::{MANAGED_BY, MANAGED_BY_LABEL, operator_config::owner_reference},
     caches::Cached,
     k8s::apply::LiveObject,
     rules::{
@@ -20,7 +20,7 @@ use crate::{
             Resource, is_same_plugin_config,
             plugin::{PluginFormat, format_config},
         },
-        render::{DEVICE_PLUGIN_CONFIG, MANAGED_BY, MANAGED_BY_LABEL},
+        render::DEVICE_PLUGIN_CONFIG,
     },
 };
 

@@ -11,14 +11,13 @@ use super::{
     deleted_states::unknown_state, gate::ChangeRelease, writer::NodeWriteError,
 };
 use crate::{
-    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
     base::time::span,
     caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
     controllers::{
         calls::{POOL, ResourceRef},
         leader::LEADER_SETTLE,
     },
-    k8s::events::Reason,
     rules::{
         drain::protocol::has_drain_request,
         model::{Cluster, pool::Pool},

@@ -27,12 +27,12 @@ use super::{
     queue::ReconcileOutcome,
 };
 use crate::{
-    api::{POOL_FINALIZER, SriovOperatorConfig},
+    api::{POOL_FINALIZER, SriovOperatorConfig, event_reason::Reason},
     caches::{Cache, Cached, Caches, Infrastructure, MachinePool, StoredPool},
     k8s::{
         apply::{FieldManagerConflict, FinalizerChange, LiveObject, RepairReason},
         call::Deletion,
-        events::{Events, Reason},
+        events::Events,
     },
     rules::render::machine_config::{
         ExistingObjects, MachineConfigPlan, OffloadPool, machine_config_name, machine_pool_of, plan,

@@ -1,6 +1,6 @@
 //! The kinds of objects that have no Rust type: their paths, and how the operator watches them.
 
-use crate::rules::render::machine_config::MACHINE_CONFIG_GROUP;
+use crate::api::MACHINE_CONFIG_GROUP;
 use kube::{
     Api, Client, Resource,
     api::{ApiResource, DynamicObject},

@@ -20,13 +20,13 @@ use super::{
     webhook_configuration::LiveWebhookConfiguration,
 };
 use crate::{
+    api::{MANAGED_BY, MANAGED_BY_LABEL},
     base::fingerprint::fingerprint,
     k8s::{
         cache::{Cache, from_json},
         collection::Collection,
         reflectors::Reflectors,
     },
-    rules::render::{MANAGED_BY, MANAGED_BY_LABEL},
 };
 
 /// An object of a kind that the operator deploys. It can belong to others.

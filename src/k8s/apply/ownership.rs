@@ -17,10 +17,7 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::{FIELD_MANAGER, INITIAL_FIELD_MANAGER, INSTALLATION_ANNOTATION, field_set::union};
-use crate::{
-    api::UPSTREAM_FIELD_MANAGER,
-    rules::render::{MANAGED_BY, MANAGED_BY_LABEL},
-};
+use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, UPSTREAM_FIELD_MANAGER};
 
 /// The installation of this operator.
 #[derive(Clone, Debug, Default)]

@@ -8,11 +8,7 @@ use serde_saphyr::{DuplicateKeyPolicy, MergeKeyPolicy};
 
 use super::{Owner, Owners, RenderError};
 use crate::api::operator_config::owner_reference;
-
-/// The label that names the manager of an object.
-pub const MANAGED_BY_LABEL: &str = "app.kubernetes.io/managed-by";
-/// The value of [`MANAGED_BY_LABEL`] of all rendered objects.
-pub const MANAGED_BY: &str = "sriov-operator";
+pub use crate::api::{MANAGED_BY, MANAGED_BY_LABEL};
 
 /// The lists that server-side apply merges by a key, with that key.
 const KEYED_LISTS: &[(&str, &[&str])] = &[

@@ -6,13 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::{
-    api::pool_config::CONTROL_PLANE_POOL,
-    rules::render::objects::{MANAGED_BY, MANAGED_BY_LABEL},
-};
+pub use crate::api::MACHINE_CONFIG_GROUP;
+use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, pool_config::CONTROL_PLANE_POOL};
 
-/// The API group of MachineConfigs and MachineConfigPools.
-pub const MACHINE_CONFIG_GROUP: &str = "machineconfiguration.openshift.io";
 /// The label that assigns a MachineConfig to a MachineConfigPool.
 pub const ROLE: &str = "machineconfiguration.openshift.io/role";
 /// The drop-in of the systemd unit. The directive is the same as that of the upstream operator, because a change reboots the nodes.

@@ -1,0 +1,82 @@
+//! The reasons of the Events that the operator publishes. Programs read them, so a reason is never renamed.
+
+/// Defines [`Reason`] from a table: name, type and `action` of the Event.
+macro_rules! reasons {
+    ($($(#[$doc:meta])* $name:ident: $type:ident $action:ident,)*) => {
+        /// The reasons of all Events.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        pub(crate) enum Reason {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Reason {
+            /// Returns the reason, the type and the action as the API server stores them.
+            pub(crate) const fn fields(self) -> [&'static str; 3] {
+                match self {
+                    $(Self::$name => [stringify!($name), stringify!($type), stringify!($action)],)*
+                }
+            }
+        }
+    };
+}
+
+reasons! {
+    /// An object has the condition `Ready` for the first time.
+    ReadyAdded: Normal StatusChange,
+    /// The condition `Ready` has another status or message.
+    ReadyChanged: Normal StatusChange,
+    /// A component was enabled.
+    ComponentEnabled: Normal Rollout,
+    /// A component was disabled.
+    ComponentDisabled: Normal Rollout,
+    /// The operator repaired an object that somebody had changed or deleted.
+    DriftRepaired: Warning Repair,
+    /// Another field manager keeps changing an object, so the operator repairs it less often.
+    FieldManagerConflict: Warning Repair,
+    /// A certificate was issued or renewed.
+    CertificateRenewed: Normal Certificate,
+    /// A serving certificate is invalid.
+    InvalidCertificate: Warning Certificate,
+    /// The operator could not call a webhook through its Service.
+    WebhookUnreachable: Warning Register,
+    /// The config sets an unknown feature gate.
+    UnknownFeatureGate: Warning Validate,
+    /// The ConfigMap of the injector has an invalid entry.
+    InvalidSwitches: Warning Validate,
+    /// A policy, or a part of it, has no effect.
+    InvalidPolicy: Warning Validate,
+    /// Policies contradict each other on a node.
+    PolicyConflict: Warning Validate,
+    /// An externally managed NIC has fewer virtual functions than a policy needs.
+    VirtualFunctionsMissing: Warning Configure,
+    /// The node selector of a pool is invalid, so the pool selects no node.
+    InvalidPool: Warning Validate,
+    /// Several pools select a node, so its RDMA mode is not clear.
+    AmbiguousPools: Warning Validate,
+    /// The node selector of the config is invalid.
+    InvalidNodeSelector: Warning Validate,
+    /// The ConfigMap has no room for the device plugin configuration of all nodes.
+    DevicePluginConfigFull: Warning Configure,
+    /// An annotation that limits the time of drains is invalid.
+    InvalidDrainTimeout: Warning Validate,
+    /// The drain of a node begins.
+    DrainStarted: Normal DrainNode,
+    /// A node waits for its drain. Users do not have to do anything.
+    DrainWaiting: Normal DrainNode,
+    /// A node cannot drain until a user does something.
+    DrainBlocked: Warning DrainNode,
+    /// A drain took too long, and the operator tries again later.
+    DrainGivenUp: Warning DrainNode,
+    /// A node is drained, so that its config daemon can continue.
+    DrainCompleted: Normal DrainNode,
+    /// A node is in use again after its drain.
+    DrainEnded: Normal CompleteDrain,
+    /// The hardware offload that a pool asks for cannot be configured.
+    OffloadBlocked: Warning ConfigureOffload,
+    /// The config daemon of a node makes no progress.
+    NodeStalled: Warning ConfigureNode,
+    /// Annotations or an invalid object hold changes of nodes.
+    RolloutHeld: Normal Rollout,
+    /// The held nodes may change.
+    RolloutContinued: Normal Rollout,
+}
