@@ -1,6 +1,24 @@
 //! The public paths of release 0.1.0 whose items have moved, as re-exports that the documentation hides. The crate itself does not use
 //! them. `tests/offline/released_paths.rs` lists all paths of the release.
 
+use std::path::Path;
+
+use crate::{
+    process::load_renderer,
+    rules::render::{RenderError, Renderer},
+};
+
+#[doc(hidden)]
+impl Renderer {
+    pub fn new(directory: Option<&Path>) -> Result<Self, RenderError> {
+        load_renderer(directory)
+    }
+
+    pub fn from_dir(directory: &Path) -> Result<Self, RenderError> {
+        load_renderer(Some(directory))
+    }
+}
+
 /// The modules that `lib.rs` re-exports.
 pub(crate) mod top_level {
     pub use crate::{

@@ -21,7 +21,6 @@ use crate::{
         serving::{self, AdmissionServer},
         supervisor::ShutdownStage,
     },
-    rules::render::Renderer,
     server::tls::SharedTlsConfig,
     settings::{ClusterType, Settings},
 };
@@ -45,7 +44,9 @@ impl RunCommand {
 }
 
 async fn run(settings: Arc<Settings>) -> Result<()> {
-    let renderer = Arc::new(Renderer::new(settings.components.templates_dir.as_deref())?);
+    let renderer = Arc::new(process::load_renderer(
+        settings.components.templates_dir.as_deref(),
+    )?);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     let client = process.clients.operator.clone();
     connect::check_version(&client).await?;

@@ -6,5 +6,7 @@ pub(crate) mod serving;
 mod start;
 pub mod supervisor;
 pub mod telemetry;
+mod templates;
 
 pub(crate) use start::{Process, default_control_switches, runtime};
+pub(crate) use templates::load_renderer;

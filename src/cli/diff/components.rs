@@ -12,13 +12,13 @@ use crate::{
     certs::{bundle::Bundle, published::WebhookConfiguration},
     controllers::config::teardown,
     k8s::apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
-    process::default_control_switches,
+    process::{default_control_switches, load_renderer},
     rules::{
         inject::{self, CONFIG_KEY, LoadedControlSwitches},
         model::daemon_nodes::default_daemon_nodes,
         render::{
             self, CONFIG_DAEMON, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners,
-            RenderInput, Renderer, WebhookRegistration,
+            RenderInput, WebhookRegistration,
         },
     },
     settings::{CertificateMode, Settings},
@@ -123,7 +123,7 @@ async fn deployment_steps(
             &LoadedControlSwitches::parse(text, &start_up).control_switches,
         ),
     };
-    let renderer = Renderer::new(settings.components.templates_dir.as_deref())?;
+    let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
     let mut steps = Vec::new();
     for (component, desired) in render::all(&renderer, &input, &owners(cluster, config)) {
         let rendered = match desired {

@@ -22,13 +22,11 @@ use crate::{
     api::DEFAULT_CONFIG_NAME,
     base::text::quote,
     certs::bundle::Bundle,
-    process::default_control_switches,
+    process::{default_control_switches, load_renderer},
     rules::{
         inject,
         model::daemon_nodes::linux_workers,
-        render::{
-            self, Component, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration,
-        },
+        render::{self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration},
     },
     settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
 };
@@ -137,7 +135,7 @@ impl RenderCommand {
             namespace.clone_into(&mut settings.process.namespace);
         }
         let settings = settings.checked()?;
-        let renderer = Renderer::new(settings.components.templates_dir.as_deref())?;
+        let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
         let [operator, injector] = registrations(&settings.certificate_mode());
         let condition =
             inject::match_condition(&default_control_switches(&settings.admission.injector));

@@ -3,7 +3,7 @@
 //! Undefined variables are errors. Each expression is written as JSON, so that any text of a user is one YAML scalar. Templates therefore
 //! put no quotes around an expression, and join text with `~`.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::collections::BTreeMap;
 
 use minijinja::{
     Environment, Output, State, UndefinedBehavior, Value as Variable, syntax::SyntaxConfig,
@@ -12,7 +12,7 @@ use minijinja::{
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{Component, RenderError, objects};
+use super::{RenderError, objects};
 
 /// Renders the templates of all components.
 pub struct Renderer {
@@ -22,11 +22,6 @@ pub struct Renderer {
 }
 
 impl Renderer {
-    /// Uses the templates of the directory, or the built-in templates without one.
-    pub fn new(directory: Option<&Path>) -> Result<Self, RenderError> {
-        directory.map_or_else(Self::embedded, Self::from_dir)
-    }
-
     /// Uses the built-in templates.
     pub fn embedded() -> Result<Self, RenderError> {
         let mut environment = environment()?;
@@ -41,44 +36,15 @@ impl Renderer {
         })
     }
 
-    /// Uses the templates `<component>/NNN-name.yaml` of a directory instead of the built-in templates.
-    ///
-    /// A component without a template is an error. Otherwise, the operator would delete everything if the directory is empty.
-    pub fn from_dir(directory: &Path) -> Result<Self, RenderError> {
+    /// Uses these templates instead of the built-in ones. Each has a name such as `<component>/NNN-name.yaml`, and its text.
+    pub fn from_texts(templates: Vec<(String, String)>) -> Result<Self, RenderError> {
         let mut environment = environment()?;
         let mut names = Vec::new();
-        for component in Component::ALL.map(Component::name) {
-            let path = directory.join(component);
-            let directory_error =
-                |path: &Path, error: &dyn std::fmt::Display| RenderError::Directory {
-                    path: path.to_owned(),
-                    problem: error.to_string(),
-                };
-            let before = names.len();
-            for entry in fs::read_dir(&path).map_err(|error| directory_error(&path, &error))? {
-                let file = entry
-                    .map_err(|error| directory_error(&path, &error))?
-                    .path();
-                let Some(file_name) = file.file_name().and_then(|name| name.to_str()) else {
-                    continue;
-                };
-                let is_template = file
-                    .extension()
-                    .is_some_and(|extension| extension == "yaml");
-                if file_name.starts_with('.') || !is_template {
-                    continue;
-                }
-                let name = format!("{component}/{file_name}");
-                let text =
-                    fs::read_to_string(&file).map_err(|error| directory_error(&file, &error))?;
-                environment
-                    .add_template_owned(name.clone(), text)
-                    .map_err(|error| template_error(&name, &error))?;
-                names.push(name);
-            }
-            if names.len() == before {
-                return Err(directory_error(&path, &"no file named NNN-name.yaml"));
-            }
+        for (name, text) in templates {
+            environment
+                .add_template_owned(name.clone(), text)
+                .map_err(|error| template_error(&name, &error))?;
+            names.push(name);
         }
         Ok(Self {
             environment,

@@ -174,14 +174,14 @@ fn a_directory_of_templates_replaces_the_built_in_templates() {
         std::fs::write(path.join("010-only.yaml"), text).unwrap();
         std::fs::write(path.join("README.md"), "not a template {{").unwrap();
     }
-    let renderer = Renderer::from_dir(directory.path()).unwrap();
+    let renderer = crate::process::load_renderer(Some(directory.path())).unwrap();
     let context = json!({"namespace": "a: b"});
     let objects = renderer.objects("injector", &context).unwrap();
     assert_eq!(objects[0]["metadata"]["namespace"], "a: b");
 
     let file = directory.path().join("injector/010-only.yaml");
     std::fs::write(&file, "a: 1\nb: {{ namespace }}\nc: {{ nobody }}\n").unwrap();
-    let renderer = Renderer::from_dir(directory.path()).unwrap();
+    let renderer = crate::process::load_renderer(Some(directory.path())).unwrap();
     let error = renderer.objects("injector", &context).unwrap_err();
     assert_eq!(
         error.to_string(),
@@ -189,12 +189,12 @@ fn a_directory_of_templates_replaces_the_built_in_templates() {
     );
     let error = |renderer: Result<Renderer, RenderError>| renderer.err().unwrap().to_string();
     std::fs::write(&file, "a: {{ }").unwrap();
-    let invalid = error(Renderer::from_dir(directory.path()));
+    let invalid = error(crate::process::load_renderer(Some(directory.path())));
     assert!(
         invalid.starts_with("template injector/010-only.yaml, line 1"),
         "{invalid}"
     );
     std::fs::remove_file(&file).unwrap();
-    let missing = error(Renderer::from_dir(directory.path()));
+    let missing = error(crate::process::load_renderer(Some(directory.path())));
     assert!(missing.contains("injector"), "{missing}");
 }
