@@ -6,7 +6,7 @@
 use jiff::{
     Span, Timestamp, ToSpan, Zoned,
     civil::{DateTime, Time, Weekday},
-    tz::TimeZone,
+    tz::{TimeZone, TimeZoneDatabase},
 };
 
 /// The form of a valid value.
@@ -115,7 +115,8 @@ impl WeeklyWindow {
             format!("{ALLOWED_VALUES}; the times are two different ones from 00:00 to 24:00")
         })?;
         let zone = words.next().map_or(Ok(TimeZone::UTC), |name| {
-            TimeZone::get(name).map_err(|_| {
+            // With the database of the host, a command and the operator could disagree about a window.
+            TimeZoneDatabase::bundled().get(name).map_err(|_| {
                 format!(
                     "{ALLOWED_VALUES}; the time zone must have a name such as Europe/Berlin or UTC"
                 )
