@@ -3,7 +3,11 @@
 
 use std::path::Path;
 
+use jiff::Timestamp;
+
+use self::top_level::change::ChangeOutcome;
 use crate::{
+    certs::serving::slot::CertificateSlot,
     process::load_renderer,
     rules::render::{RenderError, Renderer},
 };
@@ -19,20 +23,71 @@ impl Renderer {
     }
 }
 
+#[doc(hidden)]
+impl CertificateSlot {
+    pub fn recheck(&mut self, now: Timestamp) -> ChangeOutcome {
+        ChangeOutcome::from_changed(self.choose_again(now))
+    }
+}
+
 /// The modules that `lib.rs` re-exports.
 pub(crate) mod top_level {
     pub use crate::{
-        base::{change, field_error, fingerprint, json_scan, names, quantity, text, time},
+        base::{field_error, fingerprint, json_scan, names, quantity, text, time},
         caches as stores,
         observe::{health, metrics},
         process::{supervisor, telemetry},
         rules::{
-            drain, inject, model as cluster, network as network_definition, node_state, render,
+            inject, model as cluster, network as network_definition, render,
             render::machine_config,
             rollout::{hold as rollout_hold, status as rollout_status},
             validate,
         },
     };
+
+    pub mod change {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum ChangeOutcome {
+            Changed,
+            Unchanged,
+        }
+
+        impl ChangeOutcome {
+            pub fn from_changed(is_changed: bool) -> Self {
+                if is_changed {
+                    Self::Changed
+                } else {
+                    Self::Unchanged
+                }
+            }
+
+            pub fn is_changed(self) -> bool {
+                self == Self::Changed
+            }
+        }
+    }
+
+    pub mod drain {
+        pub use crate::rules::drain::{NodeView as DrainNodeView, *};
+
+        pub mod pods {
+            pub use crate::rules::drain::pods::{should_evict as is_to_evict, *};
+        }
+
+        pub mod protocol {
+            pub use crate::rules::drain::protocol::{NodeView as DrainNodeView, *};
+        }
+    }
+
+    pub mod node_state {
+        pub use crate::rules::node_state::*;
+
+        pub mod placement {
+            pub use crate::rules::node_state::placement::{
+                manages_bridges as has_managed_bridges, *,
+            };
+        }
+    }
 
     pub mod rollout_plan {
         pub use crate::rules::{node::config_daemon::*, rollout::plan::AffectedNodes};

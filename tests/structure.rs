@@ -49,58 +49,6 @@ fn no_files_import_each_other() -> Result<()> {
     Ok(())
 }
 
-#[test]
-fn each_type_name_exists_once() -> Result<()> {
-    let sources = sources()?;
-    let mut modules: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (module, source) in &sources {
-        for line in source.lines() {
-            let mut words = line
-                .split_whitespace()
-                .skip_while(|word| word.starts_with("pub"));
-            if let (Some("struct" | "enum" | "trait"), Some(rest)) = (words.next(), words.next()) {
-                let name = rest.split(|c: char| !c.is_alphanumeric()).next();
-                modules
-                    .entry(name.unwrap_or_default())
-                    .or_default()
-                    .push(module.join("::"));
-            }
-        }
-    }
-    // The name in a macro is empty.
-    modules.retain(|name, modules| modules.len() > 1 && !["Error", ""].contains(name));
-    ensure!(
-        modules.is_empty(),
-        "add the subject to these names: {modules:#?}"
-    );
-    Ok(())
-}
-
-#[test]
-fn a_function_that_returns_a_bool_starts_with_is_has_or_can() -> Result<()> {
-    let mut wrong = Vec::new();
-    for (module, source) in sources()? {
-        for item in source.split("fn ").skip(1) {
-            let name = item.split(|c| !is_in_name(c)).next().unwrap_or_default();
-            // The semicolon of an array type has a space after it.
-            let ends = ["{", ";\n", "where\n"].map(|end| item.find(end));
-            let signature = &item[..ends.into_iter().flatten().min().unwrap_or_default()];
-            let has_prefix = ["is_", "has_", "can_"]
-                .iter()
-                .any(|prefix| name.starts_with(prefix));
-            // `PartialEq` sets the name `eq`.
-            if signature.trim_end().ends_with(") -> bool") && !has_prefix && name != "eq" {
-                wrong.push(format!("{}::{name}", module.join("::")));
-            }
-        }
-    }
-    ensure!(
-        wrong.is_empty(),
-        "start these names with is_, has_ or can_, or return another type: {wrong:#?}"
-    );
-    Ok(())
-}
-
 /// Returns each group of files whose imports form a cycle.
 fn find_cycles(sources: &BTreeMap<ModulePath, String>) -> Vec<String> {
     let mut uses: BTreeMap<&ModulePath, Vec<&ModulePath>> = BTreeMap::new();

@@ -1,6 +1,5 @@
 //! Texts, times, names and other small values. Each job has one place, such as quoting a text or describing a mistake in an object.
 
-pub mod change;
 pub mod field_error;
 pub mod fingerprint;
 pub mod json_scan;

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use crate::{
     base::text::shorten,
-    rules::{drain::DrainNodeView, model::LabelList},
+    rules::{drain::NodeView, model::LabelList},
 };
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
@@ -98,9 +98,9 @@ impl NodeSummary {
     }
 
     /// The node as the rules for drains see it.
-    pub fn view(&self) -> DrainNodeView<'_> {
+    pub fn view(&self) -> NodeView<'_> {
         let cordoned_by = || self.annotations.as_ref()?.cordoned_by.as_deref();
-        DrainNodeView {
+        NodeView {
             wanted: self.drain_request(),
             unschedulable: self.unschedulable,
             cordoned_by_operator: cordoned_by() == Some(CORDONED_BY_OPERATOR),
@@ -128,7 +128,7 @@ mod tests {
             "spec": {"unschedulable": true, "providerID": "p://a"},
         }))
         .unwrap();
-        let expected = DrainNodeView {
+        let expected = NodeView {
             wanted: Some("Drain_Required"),
             unschedulable: true,
             cordoned_by_operator: true,

@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use tokio::{sync::watch, time::Instant};
 
 use super::call::CallError;
-use crate::base::change::ChangeOutcome;
 
 /// The time for which a silent watch counts as fresh: longer than a watch lasts before it is renewed.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(90);
@@ -110,13 +109,13 @@ impl WatchHealth {
         }
     }
 
-    /// Records that a list or a watch has failed, and compares the error with the last one.
-    pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> ChangeOutcome {
+    /// Records that a list or a watch has failed. Returns true if the error differs from the last one.
+    pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> bool {
         self.record_disconnect(now);
         let mut state = self.state.lock();
         let before = state.error.replace(error.clone());
         let is_new = before.is_none_or(|before| before.to_string() != error.to_string());
-        ChangeOutcome::from_changed(is_new)
+        is_new
     }
 
     /// Records that the first list has ended. A kind that the API server does not know is an empty list.

@@ -12,7 +12,6 @@
 use std::collections::HashMap;
 
 use super::object::ObjectKey;
-use crate::base::change::ChangeOutcome;
 
 /// The known versions of one cache.
 #[derive(Debug, Default)]
@@ -76,28 +75,23 @@ impl CacheVersions {
     }
 
     /// Records that the watch shows this version of an object. Returns `Changed` if the cache accepts the version.
-    pub(crate) fn record_change(
-        &mut self,
-        key: &ObjectKey,
-        uid: &str,
-        version: u64,
-    ) -> ChangeOutcome {
+    pub(crate) fn record_change(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         self.shown = version;
         let counts = self.can_accept_listed(key, uid, version);
         if counts {
             self.written.remove(key);
         }
-        ChangeOutcome::from_changed(counts)
+        counts
     }
 
-    /// Records that the watch shows a deletion at this version. Returns `Unchanged` if a newer write has created the object again.
-    pub(crate) fn record_deletion(&mut self, key: &ObjectKey, version: u64) -> ChangeOutcome {
+    /// Records that the watch shows a deletion at this version. Returns false if a newer write has created the object again.
+    pub(crate) fn record_deletion(&mut self, key: &ObjectKey, version: u64) -> bool {
         self.shown = version;
         let counts = self.can_remove_unlisted(key, version);
         if counts {
             self.written.remove(key);
         }
-        ChangeOutcome::from_changed(counts)
+        counts
     }
 
     /// Records that the watch has shown every change up to this version.
@@ -106,12 +100,7 @@ impl CacheVersions {
     }
 
     /// Records the answer to a write of this process. Returns `Changed` if the cache accepts this version of the object.
-    pub(crate) fn record_write(
-        &mut self,
-        key: &ObjectKey,
-        uid: &str,
-        version: u64,
-    ) -> ChangeOutcome {
+    pub(crate) fn record_write(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.written.get(key);
         let is_old = write.is_some_and(|(_, write)| write.is_newer_than(uid, version));
         let counts = version > self.shown && !is_old;
@@ -122,7 +111,7 @@ impl CacheVersions {
             };
             self.written.insert(key.clone(), (self.lists, write));
         }
-        ChangeOutcome::from_changed(counts)
+        counts
     }
 
     /// Records that this process has deleted the object with this uid, which the cache still has in this version.
@@ -251,15 +240,12 @@ mod tests {
             match self.events.pop_front() {
                 Some(SentEvent::Bookmark(version)) => self.versions.bookmark(version),
                 Some(SentEvent::Changed(key, (uid, version)))
-                    if self
-                        .versions
-                        .record_change(&key, &uid.to_string(), version)
-                        .is_changed() =>
+                    if self.versions.record_change(&key, &uid.to_string(), version) =>
                 {
                     self.show(&key, Some((uid, version)));
                 }
                 Some(SentEvent::Deleted(key, version))
-                    if self.versions.record_deletion(&key, version).is_changed() =>
+                    if self.versions.record_deletion(&key, version) =>
                 {
                     self.show(&key, None);
                 }
@@ -277,11 +263,7 @@ mod tests {
                 return;
             };
             if exists {
-                if self
-                    .versions
-                    .record_write(&key, &uid.to_string(), version)
-                    .is_changed()
-                {
+                if self.versions.record_write(&key, &uid.to_string(), version) {
                     self.show(&key, Some((uid, version)));
                 }
             } else if let Some((_, held)) = self.cache.get(&key).filter(|(held, _)| *held == uid) {
@@ -380,15 +362,15 @@ mod tests {
         let mut versions = CacheVersions::default();
         versions.begin_list();
         versions.end_list(10);
-        assert!(versions.record_change(&key(1), "u", 11).is_changed());
-        assert!(versions.record_deletion(&key(1), 12).is_changed());
+        assert!(versions.record_change(&key(1), "u", 11));
+        assert!(versions.record_deletion(&key(1), 12));
         assert!(
-            !versions.record_write(&key(1), "u", 11).is_changed(),
+            !versions.record_write(&key(1), "u", 11),
             "the answer to the write of version 11 is late"
         );
-        assert!(versions.record_write(&key(1), "v", 13).is_changed());
+        assert!(versions.record_write(&key(1), "v", 13));
         assert!(
-            !versions.record_deletion(&key(1), 12).is_changed(),
+            !versions.record_deletion(&key(1), 12),
             "the object exists again"
         );
     }
@@ -398,11 +380,11 @@ mod tests {
         let mut versions = CacheVersions::default();
         versions.begin_list();
         versions.end_list(1000);
-        assert!(versions.record_write(&key(1), "u", 1001).is_changed());
+        assert!(versions.record_write(&key(1), "u", 1001));
         versions.begin_list();
         assert!(versions.can_accept_listed(&key(1), "u", 500));
         versions.end_list(500);
-        assert!(versions.record_change(&key(1), "u", 501).is_changed());
-        assert!(versions.record_write(&key(1), "u", 502).is_changed());
+        assert!(versions.record_change(&key(1), "u", 501));
+        assert!(versions.record_write(&key(1), "u", 502));
     }
 }

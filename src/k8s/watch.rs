@@ -242,10 +242,10 @@ impl Reflector {
     }
 
     fn record_error(&self, error: &CallError) {
-        let recorded = self.cache.health().record_error(Instant::now(), error);
+        let is_new_error = self.cache.health().record_error(Instant::now(), error);
         if error.is_expired() {
             debug!(%error, "the version is too old, listing again");
-        } else if recorded.is_changed() {
+        } else if is_new_error {
             warn!(%error, "the watch is interrupted, trying again");
         } else {
             debug!(%error, "the watch is still interrupted");

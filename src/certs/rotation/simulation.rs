@@ -131,7 +131,7 @@ impl World {
             if index < 2 || !self.second_is_blind {
                 slot.set_live(live);
             }
-            slot.recheck(self.now);
+            slot.choose_again(self.now);
         }
     }
 

@@ -192,7 +192,7 @@ impl SecretReconciler {
         let wanted = object::ca_secret(&self.namespace, input.owner, planned.state.encode());
         match live {
             Some(live) if object::is_as_wanted(live, &wanted, &ALL_KEYS) => return Ok(()),
-            Some(live) if !object::has_immutable_change(live, &wanted) => {
+            Some(live) if !object::must_be_recreated(live, &wanted) => {
                 let patch = Patch::Merge(object::ca_patch(live, &wanted));
                 let params = patch_params();
                 let request = self.api.patch(CA_SECRET, &params, &patch);
@@ -238,7 +238,7 @@ impl SecretReconciler {
         let mut wanted = object::serving_secret(secret, &self.namespace, input.owner, data);
         match live {
             Some(live) if object::is_as_wanted(live, &wanted, &object::SERVING_KEYS) => {}
-            Some(live) if !object::has_immutable_change(live, &wanted) => {
+            Some(live) if !object::must_be_recreated(live, &wanted) => {
                 let version = &live.metadata.resource_version;
                 wanted.metadata.resource_version.clone_from(version);
                 self.apply(&wanted, true).await?;

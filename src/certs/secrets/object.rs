@@ -140,11 +140,11 @@ pub(super) fn is_as_wanted(live: &Secret, wanted: &Secret, keys: &[&str]) -> boo
     let data = keys
         .iter()
         .all(|key| value(live, key) == value(wanted, key));
-    labels && owned && data && !has_immutable_change(live, wanted)
+    labels && owned && data && !must_be_recreated(live, wanted)
 }
 
 /// Returns whether Kubernetes does not allow the change from `live` to `wanted`.
-pub(super) fn has_immutable_change(live: &Secret, wanted: &Secret) -> bool {
+pub(super) fn must_be_recreated(live: &Secret, wanted: &Secret) -> bool {
     live.type_ != wanted.type_ || live.immutable == Some(true)
 }
 

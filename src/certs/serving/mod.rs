@@ -99,7 +99,7 @@ impl ServingStore {
     }
 
     /// Checks the dates again.
-    pub fn recheck(&self, now: Timestamp) {
+    pub fn choose_again(&self, now: Timestamp) {
         self.change(now, |_| {});
     }
 
@@ -152,7 +152,7 @@ impl ServingStore {
         let mut has_changed = false;
         for slot in slots.iter_mut() {
             edit(slot);
-            has_changed |= slot.recheck(now).is_changed();
+            has_changed |= slot.choose_again(now);
         }
         has_changed |= !was_filled && slots.iter().all(CertificateSlot::is_filled);
         if has_changed {

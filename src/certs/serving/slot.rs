@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::{
-    base::{change::ChangeOutcome, time::span},
+    base::time::span,
     certs::{
         SecretData, bundle::Bundle, key::CertificateWithKey, lifetimes::Validity,
         names::TlsEndpoint, serving_certificate::UnusableCertificate,
@@ -113,10 +113,10 @@ impl CertificateSlot {
         self.live = live.filter(|bundle| !bundle.is_empty());
     }
 
-    /// Chooses the certificate again. The outcome is about the certificate in use and the error.
-    pub fn recheck(&mut self, now: Timestamp) -> ChangeOutcome {
+    /// Chooses the certificate again. Returns true if the certificate in use or the error has changed.
+    pub fn choose_again(&mut self, now: Timestamp) -> bool {
         let Some(offered) = &self.offered else {
-            return ChangeOutcome::Unchanged;
+            return false;
         };
         match self.choose(offered, now) {
             Ok(chosen) => {
@@ -127,7 +127,7 @@ impl CertificateSlot {
                 }
                 let was_error = self.unusable().is_some();
                 self.unusable = None;
-                ChangeOutcome::from_changed(is_new || was_error)
+                is_new || was_error
             }
             Err(error) => {
                 let before = self.unusable().cloned();
@@ -146,7 +146,7 @@ impl CertificateSlot {
                     self.reloads.failed += 1;
                 }
                 self.unusable = Some(unusable);
-                ChangeOutcome::from_changed(self.unusable() != before.as_ref())
+                self.unusable() != before.as_ref()
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::{
     cli::{lists::for_each, output::print_to_stderr},
     controllers::drain::pod::{DrainedPod, PodFields},
     k8s::collection::Collection,
-    rules::drain::{DrainRequest, pods::is_to_evict},
+    rules::drain::{DrainRequest, pods::should_evict},
 };
 
 /// The number of budgets that are compared with their pods at the same time.
@@ -100,7 +100,7 @@ async fn pods_of(
     let add = |pod: PodFields| {
         let pod = DrainedPod::new(pod, prefix);
         let request = evictions.get(&*pod.node);
-        if request.is_some_and(|request| is_to_evict(pod.view(pod.daemon_set.is_some()), *request))
+        if request.is_some_and(|request| should_evict(pod.view(pod.daemon_set.is_some()), *request))
         {
             pods.push(ProtectedPod {
                 node: pod.node.into(),

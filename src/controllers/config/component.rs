@@ -12,7 +12,6 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    base::change::ChangeOutcome,
     caches::node_selector,
     certs::published::WebhookConfiguration,
     controllers::ControllerContext,
@@ -55,14 +54,14 @@ impl ComponentDeployer {
         let mut report = KeyReport::default();
         let deployed = match self.render(config, component, &webhook) {
             Ok(DesiredComponent::Off) => {
-                let outcome = self.delete_unrendered(component, &[], &mut report).await;
-                Some((false, outcome))
+                let has_changed = self.delete_unrendered(component, &[], &mut report).await;
+                Some((false, has_changed))
             }
             Ok(DesiredComponent::On(rendered)) => {
-                let outcome = self
+                let has_changed = self
                     .apply_all(config, component, &webhook, rendered, &mut report)
                     .await;
-                Some((true, outcome))
+                Some((true, has_changed))
             }
             Err(ComponentError::Unsupported(reason)) => {
                 report.set_unsupported(reason);
@@ -74,9 +73,9 @@ impl ComponentDeployer {
             }
         };
         // The condition `Ready` says if a component is not finished.
-        if let Some((is_enabled, outcome)) = deployed.filter(|_| report.is_ready()) {
+        if let Some((is_enabled, has_changed)) = deployed.filter(|_| report.is_ready()) {
             self.events
-                .record_component(config, component, is_enabled, outcome.is_changed());
+                .record_component(config, component, is_enabled, has_changed);
         }
         let result = if report.is_ready() {
             "success"
@@ -147,7 +146,7 @@ impl ComponentDeployer {
         webhook: &WebhookPlan,
         rendered: RenderedComponent,
         report: &mut KeyReport,
-    ) -> ChangeOutcome {
+    ) -> bool {
         for warning in &rendered.warnings {
             report.add_warning(warning.to_string());
         }
@@ -188,7 +187,7 @@ impl ComponentDeployer {
         if !has_failed && webhook.can_delete_old_objects() {
             self.delete_unrendered(component, &kept, report).await;
         }
-        ChangeOutcome::from_changed(has_created)
+        has_created
     }
 
     /// Records the result of an apply in the metrics, the Events and the report.
@@ -232,7 +231,7 @@ impl ComponentDeployer {
         component: Component,
         kept: &[ObjectRef],
         report: &mut KeyReport,
-    ) -> ChangeOutcome {
+    ) -> bool {
         let cluster_type = self.context.settings.components.cluster_type;
         let mut others = teardown::objects(component, cluster_type);
         others.retain(|object| !kept.contains(object));
@@ -240,6 +239,6 @@ impl ComponentDeployer {
         for error in removal.errors {
             report.add_error(component, error);
         }
-        ChangeOutcome::from_changed(!removal.removed.is_empty())
+        !removal.removed.is_empty()
     }
 }

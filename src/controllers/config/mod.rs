@@ -216,8 +216,8 @@ impl Controller for ConfigController {
         };
         let outcome = report.outcome();
         if let Some(config) = config {
-            let recorded = self.progress.lock().record_report(*key, config, report);
-            if recorded.is_changed() {
+            let has_changed = self.progress.lock().record_report(*key, config, report);
+            if has_changed {
                 self.queue.add(ConfigKey::Status);
             }
         }

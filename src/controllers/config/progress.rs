@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{ConfigKey, certificates::IssuedCertificates, report::KeyReport};
-use crate::{api::SriovOperatorConfig, base::change::ChangeOutcome};
+use crate::api::SriovOperatorConfig;
 
 /// The uid and the generation of a config.
 type ConfigGeneration = (Option<String>, Option<i64>);
@@ -70,9 +70,9 @@ impl ConfigProgress {
         self.issued = None;
     }
 
-    /// Records that a key has deleted everything.
-    pub(crate) fn record_deletion(&mut self, key: ConfigKey) -> ChangeOutcome {
-        ChangeOutcome::from_changed(self.deleted.insert(key))
+    /// Records that a key has deleted everything. Returns true the first time.
+    pub(crate) fn record_deletion(&mut self, key: ConfigKey) -> bool {
+        self.deleted.insert(key)
     }
 
     /// Returns whether these keys have deleted everything.
@@ -86,10 +86,10 @@ impl ConfigProgress {
         key: ConfigKey,
         config: &SriovOperatorConfig,
         report: KeyReport,
-    ) -> ChangeOutcome {
+    ) -> bool {
         let report = (generation(config), report);
         let before = self.reports.insert(key, report.clone());
-        ChangeOutcome::from_changed(before != Some(report))
+        before != Some(report)
     }
 
     /// Merges the reports about this generation of the config. Also returns the keys that have none yet, and for how long the

@@ -62,7 +62,7 @@ impl ConfigController {
                 return Ok(None);
             }
         };
-        if report.is_ready() && self.progress.lock().record_deletion(key).is_changed() {
+        if report.is_ready() && self.progress.lock().record_deletion(key) {
             self.queue.add(next);
         }
         Ok(Some(report))

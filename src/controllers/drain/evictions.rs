@@ -29,7 +29,7 @@ use crate::{
     rules::{
         drain::{
             DrainRequest,
-            pods::{EvictionRounds, is_to_evict},
+            pods::{EvictionRounds, should_evict},
         },
         model::drain_timeout::TimeoutAction,
     },
@@ -140,12 +140,12 @@ impl Evictions {
         let (mut pods, mut unclear) = (Vec::new(), Vec::new());
         let read_until = Instant::now() + READ_TIME;
         for pod in self.pods.list() {
-            if !is_to_evict(pod.view(false), request) {
+            if !should_evict(pod.view(false), request) {
                 continue;
             }
             match self.has_daemon_set(calls, &pod, read_until).await {
                 Ok(Some(has_daemon_set)) => {
-                    if has_daemon_set && !is_to_evict(pod.view(true), request) {
+                    if has_daemon_set && !should_evict(pod.view(true), request) {
                         continue;
                     }
                 }

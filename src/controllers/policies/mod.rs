@@ -63,7 +63,7 @@ use crate::{
         model::node_policy::EFFECT_OF_INVALID,
         node_state::{
             self,
-            placement::{DaemonPlacement, daemon_selector, find_placement, has_managed_bridges},
+            placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
         },
         render::CONFIG_DAEMON,
         rollout::{
@@ -280,7 +280,7 @@ fn relevant_parts(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
         &config.metadata.uid,
         config.metadata.deletion_timestamp.is_some(),
         &config.spec.config_daemon_node_selector,
-        has_managed_bridges(config),
+        manages_bridges(config),
     )
 }
 
@@ -348,7 +348,7 @@ impl PolicyController {
         let errors = match &stored.parsed {
             Ok(policy) => {
                 let config = self.config();
-                let has_bridges = config.is_some_and(|config| has_managed_bridges(&config));
+                let has_bridges = config.is_some_and(|config| manages_bridges(&config));
                 let errors = node_state::policy_problems(policy, has_bridges);
                 errors.iter().map(ToString::to_string).collect()
             }

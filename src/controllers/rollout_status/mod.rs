@@ -90,7 +90,7 @@ impl Controller for RolloutStatusController {
         inputs.watch(caches.node_states(), {
             let (nodes, selecting) = (Arc::clone(&nodes), selecting.clone());
             move |change, queue| {
-                if nodes.record_state(change).is_changed() {
+                if nodes.record_state(change) {
                     selecting.add_of(&change.key.name, queue);
                 }
                 queue.add_after(StatusKey::NodeState(change.key.name.clone()), BATCH_DELAY);
@@ -100,7 +100,7 @@ impl Controller for RolloutStatusController {
             let (nodes, selecting) = (Arc::clone(&nodes), selecting.clone());
             move |change, queue| {
                 let name = &change.key.name;
-                let is_changed = nodes.refresh(name).is_changed();
+                let is_changed = nodes.refresh(name);
                 if change.before.is_some() && change.has_changed(|node| &node.labels) {
                     // The policies that selected the node before are not known.
                     selecting.add_all(queue);
@@ -172,7 +172,7 @@ impl RolloutStatusController {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         // Time has passed, so that the node can be stalled now.
-        if self.nodes.refresh(name).is_changed() {
+        if self.nodes.refresh(name) {
             self.selecting.add_of(name, &self.queue);
         }
         let hold = delay.hold.as_ref().map(node_hold);

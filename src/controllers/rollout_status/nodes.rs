@@ -8,7 +8,6 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    base::change::ChangeOutcome,
     caches::{Cache, CacheChange, Cached, Caches, NodeStateSummary, NodeSummary},
     k8s::apply::Repairs,
     rules::{
@@ -64,8 +63,8 @@ impl NodeTable {
         }
     }
 
-    /// Records the change of a node state. The outcome is about the readiness of the node.
-    pub(super) fn record_state(&self, change: &CacheChange<'_, NodeStateSummary>) -> ChangeOutcome {
+    /// Records the change of a node state. Returns true if the readiness of the node has changed.
+    pub(super) fn record_state(&self, change: &CacheChange<'_, NodeStateSummary>) -> bool {
         let name = &change.key.name;
         if let (Some(before), Some(after)) = (change.before, change.after) {
             let generations = before.generation.zip(after.generation);
@@ -92,18 +91,18 @@ impl NodeTable {
         conflict.err().map(|conflict| conflict.retry_in)
     }
 
-    /// Computes the readiness of a node, and compares it with the last one.
-    pub(super) fn refresh(&self, name: &str) -> ChangeOutcome {
+    /// Computes the readiness of a node. Returns true if it has changed.
+    pub(super) fn refresh(&self, name: &str) -> bool {
         let readiness = self.get(name).map(|node| node.progress(name).readiness());
         let mut known = self.known.lock();
         if known.get(name) == readiness.as_ref() {
-            return ChangeOutcome::Unchanged;
+            return false;
         }
         match readiness {
             Some(readiness) => known.insert(name.into(), readiness),
             None => known.remove(name),
         };
-        ChangeOutcome::Changed
+        true
     }
 
     /// Returns the readiness of a node. Returns `None` if the node does not run the config daemon.

@@ -157,7 +157,6 @@ impl<T: Send + Sync + 'static> AnyCache for CacheContents<T> {
         if order
             .versions
             .record_change(&object.key, &object.uid, object.version)
-            .is_changed()
         {
             self.take(&mut order, object);
         }
@@ -166,11 +165,7 @@ impl<T: Send + Sync + 'static> AnyCache for CacheContents<T> {
     fn remove(&self, object: &RawObject) {
         let mut order = self.order.lock();
         order.malformed.remove(&object.key);
-        if order
-            .versions
-            .record_deletion(&object.key, object.version)
-            .is_changed()
-        {
+        if order.versions.record_deletion(&object.key, object.version) {
             self.set(&mut order, &object.key, None);
         }
     }

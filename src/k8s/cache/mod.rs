@@ -157,7 +157,6 @@ impl<T: Send + Sync + 'static> Cache<T> {
         if order
             .versions
             .record_write(key, &object.uid, object.version)
-            .is_changed()
         {
             self.0.set(&mut order, key, Some(object));
         }

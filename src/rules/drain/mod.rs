@@ -33,9 +33,7 @@ mod time_limit;
 
 pub use crate::rules::model::pool::Pool;
 pub use budget::{DrainBudget, DrainDenial};
-pub use protocol::{
-    CordonAction, DrainNodeView, DrainRequest, DrainStep, StateView, find_next_step,
-};
+pub use protocol::{CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step};
 pub use time_limit::TimeLimit;
 
 /// Annotation of a Node: the request of its config daemon. Annotation of a MachineConfigPool: whether the operator paused it.

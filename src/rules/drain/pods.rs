@@ -25,7 +25,7 @@ pub struct PodView {
 }
 
 /// Returns whether to evict a pod.
-pub fn is_to_evict(pod: PodView, request: DrainRequest) -> bool {
+pub fn should_evict(pod: PodView, request: DrainRequest) -> bool {
     let leaves = !pod.is_mirror && (pod.is_finished || !pod.has_daemon_set);
     leaves
         && match request {
@@ -105,7 +105,7 @@ mod tests {
                 false,
             ),
         ] {
-            let evicted = |request| is_to_evict(pod, request);
+            let evicted = |request| should_evict(pod, request);
             assert_eq!(
                 (evicted(DrainRequest::Drain), evicted(DrainRequest::Reboot)),
                 (drain, reboot),

@@ -13,7 +13,7 @@ pub enum DrainRequest {
 
 /// The parts of a Node that the protocol uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct DrainNodeView<'a> {
+pub struct NodeView<'a> {
     /// The request of the config daemon.
     pub wanted: Option<&'a str>,
     /// `spec.unschedulable`.
@@ -100,7 +100,7 @@ pub fn is_daemon_next(wanted: Option<&str>, current: Option<&str>) -> bool {
 }
 
 /// Returns the next step for a node. An unknown `current-state` counts as Idle.
-pub fn find_next_step<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>) -> DrainStep<'a> {
+pub fn find_next_step<'a>(node: NodeView<'a>, state: Option<StateView<'a>>) -> DrainStep<'a> {
     let Some(state) = state else {
         // Without a node state, no config daemon can request the end of the drain.
         if !node.cordoned_by_operator {
@@ -150,7 +150,7 @@ pub fn find_next_step<'a>(node: DrainNodeView<'a>, state: Option<StateView<'a>>)
 }
 
 /// Returns what to do about the cordon of a node if the operator gives up the drain.
-pub fn cordon_after_giving_up(node: DrainNodeView<'_>) -> CordonAction {
+pub fn cordon_after_giving_up(node: NodeView<'_>) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else {
@@ -158,7 +158,7 @@ pub fn cordon_after_giving_up(node: DrainNodeView<'_>) -> CordonAction {
     }
 }
 
-fn recorded(node: DrainNodeView<'_>) -> CordonAction {
+fn recorded(node: NodeView<'_>) -> CordonAction {
     if node.unschedulable {
         CordonAction::Lift
     } else {
@@ -166,7 +166,7 @@ fn recorded(node: DrainNodeView<'_>) -> CordonAction {
     }
 }
 
-fn cordon_of(node: DrainNodeView<'_>, state: StateView<'_>, busy: bool) -> CordonAction {
+fn cordon_of(node: NodeView<'_>, state: StateView<'_>, busy: bool) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else if busy && !state.started_by_operator && node.unschedulable {
@@ -180,30 +180,30 @@ fn cordon_of(node: DrainNodeView<'_>, state: StateView<'_>, busy: bool) -> Cordo
 mod tests {
     use super::*;
 
-    fn node(wanted: &str) -> DrainNodeView<'_> {
-        DrainNodeView {
+    fn node(wanted: &str) -> NodeView<'_> {
+        NodeView {
             wanted: Some(wanted),
-            ..DrainNodeView::default()
+            ..NodeView::default()
         }
     }
 
-    fn cordoned_by_operator(wanted: &str) -> DrainNodeView<'_> {
-        DrainNodeView {
+    fn cordoned_by_operator(wanted: &str) -> NodeView<'_> {
+        NodeView {
             unschedulable: true,
             cordoned_by_operator: true,
             ..node(wanted)
         }
     }
 
-    fn cordoned_by_others(wanted: &str) -> DrainNodeView<'_> {
-        DrainNodeView {
+    fn cordoned_by_others(wanted: &str) -> NodeView<'_> {
+        NodeView {
             unschedulable: true,
             ..node(wanted)
         }
     }
 
-    fn lifted(wanted: &str) -> DrainNodeView<'_> {
-        DrainNodeView {
+    fn lifted(wanted: &str) -> NodeView<'_> {
+        NodeView {
             cordoned_by_operator: true,
             ..node(wanted)
         }
@@ -329,7 +329,7 @@ mod tests {
                 desired,
             };
             assert_eq!(
-                find_next_step(DrainNodeView::default(), Some(bare)),
+                find_next_step(NodeView::default(), Some(bare)),
                 step(true, true, true)
             );
             assert_eq!(
@@ -341,7 +341,7 @@ mod tests {
                 ..state(IDLE)
             };
             assert_eq!(
-                find_next_step(DrainNodeView::default(), Some(complete)),
+                find_next_step(NodeView::default(), Some(complete)),
                 step(true, false, false)
             );
             let no_desired = StateView {

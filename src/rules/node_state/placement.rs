@@ -107,7 +107,7 @@ pub fn find_placement<'a>(
         nics: cluster.shared_nics(name),
         policies: cluster.policies_of(node).into_iter().cloned().collect(),
         nic_ids: cluster.nic_ids().clone(),
-        bridges: has_managed_bridges(config),
+        bridges: manages_bridges(config),
         rdma_mode: rdma_mode.map(Box::from),
         label: label.map(Box::from),
         rdma_note,
@@ -133,7 +133,7 @@ pub fn daemon_selector(
 }
 
 /// Returns whether the config daemon manages software bridges.
-pub fn has_managed_bridges(config: &SriovOperatorConfig) -> bool {
+pub fn manages_bridges(config: &SriovOperatorConfig) -> bool {
     config
         .spec
         .features()
