@@ -4,8 +4,8 @@
 
 use std::fmt;
 
-use base64::{Engine, engine::general_purpose::STANDARD};
 use jiff::Timestamp;
+use pem::{EncodeConfig, LineEnding, Pem};
 use rustls::pki_types::CertificateDer;
 use x509_parser::{
     certificate::X509Certificate,
@@ -109,18 +109,8 @@ impl Certificate {
 
     /// One PEM block with a newline at the end.
     pub fn to_pem(&self) -> String {
-        let text = STANDARD.encode(&self.der);
-        let mut pem = String::with_capacity(text.len() + text.len() / 64 + 64);
-        pem.push_str("-----BEGIN CERTIFICATE-----\n");
-        let mut rest = text.as_str();
-        while !rest.is_empty() {
-            let (line, tail) = rest.split_at(rest.len().min(64));
-            pem.push_str(line);
-            pem.push('\n');
-            rest = tail;
-        }
-        pem.push_str("-----END CERTIFICATE-----\n");
-        pem
+        let block = Pem::new("CERTIFICATE", &*self.der);
+        pem::encode_config(&block, EncodeConfig::new().set_line_ending(LineEnding::LF))
     }
 }
 

@@ -15,6 +15,7 @@ use minijinja::{
 };
 use serde::Serialize;
 use serde_json::{Value, json};
+use unicode_width::UnicodeWidthStr;
 
 use crate::base::text::{error_chain, escape_control};
 
@@ -250,13 +251,13 @@ fn align_tables(text: &str) -> String {
     aligned
 }
 
-/// Returns the number of visible characters. A color begins with an escape character and ends with `m`.
+/// Returns the number of columns that a cell takes in a terminal. A color begins with an escape character and ends with `m`.
 fn width(cell: &str) -> usize {
     let mut parts = cell.split('\x1b');
     let first = parts.next().unwrap_or_default();
     let colored = parts.filter_map(|part| part.split_once('m'));
     let texts = colored.map(|(_, text)| text);
-    texts.chain([first]).map(|text| text.chars().count()).sum()
+    texts.chain([first]).map(UnicodeWidthStr::width).sum()
 }
 
 #[cfg(test)]
@@ -267,6 +268,15 @@ mod tests {
     fn a_very_long_cell_does_not_widen_the_other_rows() {
         let aligned = align_tables(&format!("a\tb\n{}\tc", "x".repeat(70_000)));
         assert_eq!(aligned.lines().next().unwrap().len(), MAX_COLUMN + 3);
+    }
+
+    #[test]
+    fn wide_characters_take_two_columns() {
+        let aligned = align_tables("網絡\tx\nabcde\ty");
+        assert_eq!(
+            aligned.lines().collect::<Vec<_>>(),
+            ["網絡   x", "abcde  y"]
+        );
     }
 
     #[test]
