@@ -49,8 +49,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     export SOURCE_DATE_EPOCH=0 CARGO_INCREMENTAL=0; \
     export CFLAGS="-ffile-prefix-map=/usr/local/cargo=/cargo -ffile-prefix-map=/src=."; \
     export RUSTFLAGS="--remap-path-prefix=/usr/local/cargo=/cargo --remap-path-prefix=/src=. -C link-arg=-Wl,--build-id=none"; \
-    cargo auditable build --release --locked --bin sriov-operator --target "$target"; \
-    install -D -m 0755 "target/$target/release/sriov-operator" /out/sriov-operator; \
+    cargo auditable build --profile dist --locked --bin sriov-operator --target "$target"; \
+    install -D -m 0755 "target/$target/dist/sriov-operator" /out/sriov-operator; \
     deploy/licenses.sh "$target" > /out/THIRD-PARTY-LICENSES
 
 # The image is cc and not base, because Rust programs need libgcc_s.

@@ -39,9 +39,9 @@ e2e: ## test an installation on the cluster that KUBECONFIG names; without KUBEC
 
 bench: tools ## measure speed and memory and compare them with the limits (15 minutes); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
 	@$(control_plane); \
-	$(CARGO) bench --bench bench --no-run; \
+	$(CARGO) bench --profile dist --bench bench --no-run; \
 	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/bench}; fi; \
-	exec tests/on-loopback.sh $(CARGO) bench --quiet --bench bench
+	exec tests/on-loopback.sh $(CARGO) bench --profile dist --quiet --bench bench
 
 fuzz: tools ## test every parser with random changes of recorded inputs; FUZZ_CASES=10000 for each
 	FUZZ_CASES=$${FUZZ_CASES:-10000} $(CARGO) test --test fuzz

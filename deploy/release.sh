@@ -47,10 +47,10 @@ binary() {
     aarch64-apple-darwin) platform=darwin-arm64 ;;
     *) fail "$target is not a platform of the releases" ;;
   esac
-  cargo build --release --locked --bin sriov-operator --target "$target"
+  cargo build --profile dist --locked --bin sriov-operator --target "$target"
   folder=sriov-operator-$version-$platform
   mkdir -p "$files" "target/$folder"
-  cp "target/$target/release/sriov-operator" LICENSE "target/$folder/"
+  cp "target/$target/dist/sriov-operator" LICENSE "target/$folder/"
   deploy/licenses.sh "$target" >"target/$folder/THIRD-PARTY-LICENSES"
   # kubectl finds its plugin and the completions of the plugin by these names.
   ln -sf sriov-operator "target/$folder/kubectl-sriov"
