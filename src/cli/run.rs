@@ -87,7 +87,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
         cluster,
         events,
         metrics,
-        delays: NodeDelays::default(),
+        delays: NodeDelays::new(&serving.metrics),
         renderer,
         serving: serving_certificates,
         published,

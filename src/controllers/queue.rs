@@ -6,7 +6,7 @@
 use std::{
     collections::{BTreeSet, HashMap},
     hash::Hash,
-    sync::{Arc, Weak},
+    sync::Arc,
     time::Duration,
 };
 
@@ -32,15 +32,6 @@ pub enum ReconcileOutcome {
 
 /// A queue of keys. Clones are the same queue.
 pub struct Queue<K>(Arc<SharedQueue<K>>);
-
-/// A queue that exists as long as its controller runs.
-pub(crate) struct WeakQueue<K>(Weak<SharedQueue<K>>);
-
-impl<K> WeakQueue<K> {
-    pub(crate) fn upgrade(&self) -> Option<Queue<K>> {
-        self.0.upgrade().map(Queue)
-    }
-}
 
 struct SharedQueue<K> {
     state: Mutex<QueueState<K>>,
@@ -78,10 +69,6 @@ impl<K> Queue<K> {
             longest_retry,
         }))
     }
-
-    pub(crate) fn downgrade(&self) -> WeakQueue<K> {
-        WeakQueue(Arc::downgrade(&self.0))
-    }
 }
 
 impl<K: Clone + Eq + Hash + Ord> Queue<K> {
@@ -93,32 +80,6 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     /// Makes `key` due after a pause, unless it is due earlier.
     pub fn add_after(&self, key: K, pause: Duration) {
         self.add_at(key, Instant::now() + pause);
-    }
-
-    /// Returns true if a reconcile of `key` is due, runs or has failed. A reconcile that is planned for later does not count.
-    pub(crate) fn is_unsettled(&self, key: &K) -> bool {
-        let state = self.0.state.lock();
-        let due = state.due.get(key);
-        state.running.contains_key(key)
-            || state.failures.contains_key(key)
-            || due.is_some_and(|due| *due <= Instant::now())
-    }
-
-    /// Returns true if no reconcile is due, runs or has failed.
-    pub(crate) fn is_settled(&self) -> bool {
-        let state = self.0.state.lock();
-        let first = state.order.first();
-        state.running.is_empty()
-            && state.failures.is_empty()
-            && first.is_none_or(|(due, _)| *due > Instant::now())
-    }
-
-    /// Returns true if more than `count` keys are due. Returns false if `count` or more keys have failed, because such a backlog may
-    /// never end.
-    pub(crate) fn has_backlog(&self, count: usize) -> bool {
-        let state = self.0.state.lock();
-        let last = state.order.iter().nth(count);
-        state.failures.len() < count && last.is_some_and(|(due, _)| *due <= Instant::now())
     }
 
     /// Waits for the next key that is due. The caller reconciles it, and then calls [`Self::done`].
@@ -233,26 +194,6 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_key_is_settled_when_its_reconcile_has_succeeded() {
-        let queue = Queue::new(LONGEST_RETRY);
-        let unsettled = || (queue.is_unsettled(&1), !queue.is_settled());
-        assert_eq!(unsettled(), (false, false));
-        queue.add(1);
-        assert_eq!(unsettled(), (true, true));
-        assert_eq!(now(&queue), Some(1));
-        assert_eq!(unsettled(), (true, true), "it is being worked on");
-        queue.done(1, ReconcileOutcome::Retry);
-        assert_eq!(unsettled(), (true, true), "it has failed");
-        assert_eq!(queue.next().await, 1);
-        queue.done(1, ReconcileOutcome::RequeueAfter(Duration::from_secs(9)));
-        assert_eq!(unsettled(), (false, false), "it is planned for later");
-        let weak = queue.downgrade();
-        assert!(weak.upgrade().is_some());
-        drop(queue);
-        assert!(weak.upgrade().is_none());
-    }
-
-    #[tokio::test(start_paused = true)]
     async fn retries_are_backed_off() {
         let queue = Queue::new(LONGEST_RETRY);
         queue.add(1);
@@ -296,21 +237,5 @@ mod tests {
         queue.done(1, ReconcileOutcome::RequeueAfter(Duration::from_secs(7)));
         assert_eq!(queue.next().await, 1);
         assert_eq!(start.elapsed().as_secs(), 12);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn only_due_keys_without_failures_are_a_backlog() {
-        let queue = Queue::new(FIRST_RETRY);
-        for key in 0..3 {
-            queue.add_after(key, FIRST_RETRY);
-        }
-        assert!(!queue.has_backlog(2));
-        tokio::time::advance(FIRST_RETRY).await;
-        assert!(queue.has_backlog(2) && !queue.has_backlog(3));
-        for _ in 0..3 {
-            queue.done(queue.next().await, ReconcileOutcome::Retry);
-        }
-        tokio::time::advance(FIRST_RETRY).await;
-        assert!(!queue.has_backlog(2));
     }
 }

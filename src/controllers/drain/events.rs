@@ -12,6 +12,7 @@ use crate::{
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::Events,
+    rules::rollout::tracker::RolloutEvent,
 };
 
 /// Records Events about node states.
@@ -24,10 +25,7 @@ pub(crate) struct DrainEvents {
 
 impl DrainEvents {
     pub(crate) fn new(context: &ControllerContext, queue: &Queue<DrainKey>) -> Self {
-        // Forget the blocked drains of an earlier leadership.
-        context
-            .delays
-            .update_all(|delay| delay.blocked_drain = None);
+        context.delays.record(RolloutEvent::DrainsRestarted);
         Self {
             events: context.events.clone(),
             namespace: context.caches.namespace().to_owned(),
@@ -87,10 +85,10 @@ impl DrainEvents {
     }
 
     fn set_blocked(&self, node: &str, reason: Option<&str>) {
-        if self.delays.get(node).blocked_drain.as_deref() != reason {
-            let reason = reason.map(str::to_owned);
-            self.delays
-                .update(node, |delay| delay.blocked_drain = reason);
+        let next = self
+            .delays
+            .record(RolloutEvent::DrainBlocked { node, reason });
+        if !next.outdated_status.is_empty() {
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
         }
     }

@@ -21,6 +21,7 @@ use crate::{
             protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
         },
         model::label_selector::ParsedLabelSelector,
+        rollout::tracker::RolloutTracker,
     },
 };
 
@@ -157,7 +158,7 @@ impl MachinePools {
                 .collect()
         });
         let mut postponed = self.caches.held.lock().clone();
-        postponed.extend(self.delays.blocked_drains().into_keys());
+        postponed.extend(self.delays.read(RolloutTracker::blocked_drains).into_keys());
         self.caches.states.read(|states| {
             let mut states = states.iter().filter(|(_, state)| !state.view().is_stale);
             states.any(|(key, state)| {

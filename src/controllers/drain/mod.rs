@@ -59,6 +59,7 @@ use crate::{
     rules::{
         drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
         model::drain_timeout::TimeoutAction,
+        rollout::tracker::RolloutTracker,
     },
 };
 
@@ -246,7 +247,7 @@ impl DrainController {
                 ReconcileOutcome::RequeueAfter(pause.max(BATCH_DELAY))
             }));
         }
-        if self.delays.get(name).has_outdated_request() {
+        if self.delays.has_outdated_request(name) {
             self.caches.record_held(name);
             let note = "the policies have changed, so the drain waits until the node state has the new settings; see: sriov-operator status";
             self.events
@@ -436,7 +437,7 @@ impl DrainController {
             let mut states = states.values();
             states.any(|state| protocol::is_draining_or_drained(state.drain_progress()))
         });
-        let blocked = self.delays.blocked_drains();
+        let blocked = self.delays.read(RolloutTracker::blocked_drains);
         let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);
         if let Some(conditions) = changed {
             self.writer.write_conditions(&config, &conditions).await?;

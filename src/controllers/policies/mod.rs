@@ -11,16 +11,15 @@
 //! plugin, the controller writes the ConfigMap first and the node state last. The reason is that the config daemon restarts the device plugin
 //! after a change of the node state. Otherwise, the order is the reverse.
 //!
-//! If annotations can hold a node, its change waits in the gate until [`crate::rules::rollout::hold`] allows it.
+//! If annotations can hold a node, its change waits until [`crate::rules::rollout::hold`] allows it.
 //!
 //! If somebody deletes the state of an existing node, the operator creates it again with the former spec. If a held change makes the
 //! former spec unknown, the node has no node state until the hold ends. Meanwhile, its config daemon changes nothing.
 //! A leader that has not seen the deletion does not know the NICs, and treats the node as a new one.
 
 mod deleted_states;
-mod gate;
+mod key;
 mod node;
-mod pending;
 mod plugin_config;
 pub(crate) mod plugin_map;
 mod rollout;
@@ -35,10 +34,11 @@ use kube::Resource;
 use parking_lot::Mutex;
 use tracing::warn;
 
+pub use self::key::PolicyKey;
 pub(crate) use self::node::plugin_label;
 use self::{
     deleted_states::DeletedStates,
-    gate::RolloutGate,
+    key::PolicyQueue,
     plugin_config::PluginConfig,
     plugin_map::PluginMap,
     writer::{NodeWriteError, NodeWriter},
@@ -50,7 +50,7 @@ use super::{
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
-    queue::{Queue, ReconcileOutcome},
+    queue::ReconcileOutcome,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
@@ -69,27 +69,13 @@ use crate::{
         rollout::{
             hold::{HoldReason, rollout_settings},
             status::ProgressTimeout,
+            tracker::{ReconcileStep, RolloutEvent},
         },
     },
 };
 
-/// The time for which the controller collects changes before it decides.
-const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The object whose annotations hold nodes: the name of a pool, or `None` for the config.
 type HoldSource = Option<Arc<str>>;
-
-/// The subject of a reconcile.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum PolicyKey {
-    /// All nodes and policies. The reconcile adds a key for each of them.
-    All,
-    /// A policy. The reconcile records the parts that have no effect.
-    Policy(Box<str>),
-    /// A node, or the node state of a deleted node.
-    Node(Box<str>),
-    /// The nodes whose changes wait. The reconcile decides which of them may change.
-    Rollout,
-}
 
 /// The controller of node policies.
 pub struct PolicyController {
@@ -103,7 +89,6 @@ pub struct PolicyController {
     daemon_sets: Cache<LiveObject>,
     plugin: PluginConfig,
     writer: NodeWriter,
-    gate: RolloutGate,
     new_leader: NewLeader,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
@@ -111,7 +96,7 @@ pub struct PolicyController {
     events: Events,
     /// The hash of the spec of each node state, by node.
     drift: Drift<Box<str>, u64>,
-    queue: Queue<PolicyKey>,
+    queue: PolicyQueue,
     namespace: String,
     stale_after: Duration,
     progress_timeout: ProgressTimeout,
@@ -129,7 +114,9 @@ impl Controller for PolicyController {
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
         let (client, caches) = (&context.client, &context.caches);
         let namespace = caches.namespace();
-        let config = inputs.watch(caches.config(), |change, queue| {
+        let queue = PolicyQueue::new(inputs.queue(), &context.delays);
+        queue.record(RolloutEvent::LeadershipBegan);
+        let config = queue.watch(inputs, caches.config(), |change, queue| {
             if change.has_changed(relevant_parts) {
                 queue.add(PolicyKey::All);
             }
@@ -137,29 +124,29 @@ impl Controller for PolicyController {
                 queue.add(PolicyKey::Rollout);
             }
         });
-        let pools = inputs.watch(caches.pools(), |change, queue| {
+        let pools = queue.watch(inputs, caches.pools(), |change, queue| {
             if change.has_changed(|pool| &pool.nodes) {
                 queue.add(PolicyKey::All);
-                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
+                queue.decide_soon();
             }
         });
-        inputs.watch(caches.supported_nics(), |change, queue| {
+        queue.watch(inputs, caches.supported_nics(), |change, queue| {
             if change.has_changed(|nics| &nics.ids) {
                 queue.add(PolicyKey::All);
             }
         });
-        let nodes = inputs.watch(caches.nodes(), |change, queue| {
+        let nodes = queue.watch(inputs, caches.nodes(), |change, queue| {
             if change.has_changed(|node| (&node.labels, &node.provider_id)) {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             // With other labels, one of the first nodes of a pool can leave the pool.
             if change.has_changed(|node| (&node.labels, node.drain_request(), node.is_down)) {
-                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
+                queue.decide_soon();
             }
         });
         let deleted_states = DeletedStates::default();
         let deleted = deleted_states.clone();
-        let states = inputs.watch(caches.node_states(), move |change, queue| {
+        let states = queue.watch(inputs, caches.node_states(), move |change, queue| {
             deleted.record(change);
             if change.has_changed(|state| (&state.nics, &state.written)) {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
@@ -167,11 +154,11 @@ impl Controller for PolicyController {
             let mut versions = change.before.into_iter().chain(change.after);
             let is_canary = versions.any(|state| state.written.canary.is_some());
             if is_canary || change.has_changed(NodeStateSummary::drain_progress) {
-                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
+                queue.decide_soon();
             }
         });
         let cluster = Arc::clone(&context.cluster);
-        let policies = inputs.watch(caches.policies(), move |change, queue| {
+        let policies = queue.watch(inputs, caches.policies(), move |change, queue| {
             if change.has_changed(|policy| &policy.parsed) {
                 queue.add(PolicyKey::Policy(change.key.name.clone()));
                 for node in nodes_of(&cluster, change.before.into_iter().chain(change.after)) {
@@ -179,10 +166,10 @@ impl Controller for PolicyController {
                 }
             }
             if change.has_changed(|policy| policy.parsed.as_ref().err()) {
-                queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
+                queue.decide_soon();
             }
         });
-        let plugin_map = inputs.watch(caches.plugin_config(), |change, queue| {
+        let plugin_map = queue.watch(inputs, caches.plugin_config(), |change, queue| {
             for node in plugin_map::changed_nodes(
                 PluginMap::from_live(change.before),
                 PluginMap::from_live(change.after),
@@ -194,18 +181,14 @@ impl Controller for PolicyController {
                 queue.add(PolicyKey::All);
             }
         });
-        let daemon_sets = inputs.watch(caches.daemon_sets(), |change, queue| {
+        let daemon_sets = queue.watch(inputs, caches.daemon_sets(), |change, queue| {
             if *change.key.name == *CONFIG_DAEMON
                 && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
             {
                 queue.add(PolicyKey::All);
             }
         });
-        inputs.queue().add(PolicyKey::All);
-        context.delays.set_queue(inputs.queue().downgrade());
-        context
-            .delays
-            .update_all(|delay| delay.has_conflict = false);
+        queue.add(PolicyKey::All);
         let slots = CallSlots::default();
         Self {
             cluster: Arc::clone(&context.cluster),
@@ -219,12 +202,11 @@ impl Controller for PolicyController {
             daemon_sets,
             plugin: PluginConfig::new(client, &slots, namespace, plugin_map),
             writer: NodeWriter::new(client, &slots, namespace),
-            gate: RolloutGate::new(&context.delays, &context.metrics),
             delays: context.delays.clone(),
             holders: Mutex::default(),
             events: context.events.clone(),
             drift: Drift::new("node-states", &context.metrics),
-            queue: inputs.queue().clone(),
+            queue,
             namespace: namespace.to_owned(),
             stale_after: context.settings.components.stale_node_state_cleanup_delay,
             progress_timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
@@ -232,6 +214,7 @@ impl Controller for PolicyController {
     }
 
     async fn reconcile(&self, key: &PolicyKey) -> Result<ReconcileOutcome, Error> {
+        self.queue.record_step(key, ReconcileStep::Began);
         let outcome = match key {
             PolicyKey::All => self.reconcile_all().await,
             PolicyKey::Policy(name) => {
@@ -241,6 +224,11 @@ impl Controller for PolicyController {
             PolicyKey::Node(name) => self.reconcile_node(name).await,
             PolicyKey::Rollout => self.reconcile_rollout().await,
         };
+        let step = match outcome {
+            Ok(_) => ReconcileStep::Succeeded,
+            Err(_) => ReconcileStep::Failed,
+        };
+        self.queue.record_step(key, step);
         match outcome {
             Ok(outcome) => Ok(outcome),
             Err(NodeWriteError::Call(error)) => Err(error),
@@ -253,6 +241,12 @@ impl Controller for PolicyController {
                 Ok(ReconcileOutcome::Retry)
             }
         }
+    }
+}
+
+impl Drop for PolicyController {
+    fn drop(&mut self) {
+        self.queue.record(RolloutEvent::LeadershipLost);
     }
 }
 
@@ -304,7 +298,7 @@ impl PolicyController {
             names.collect::<Vec<_>>()
         }));
         nodes.extend(self.plugin.nodes());
-        self.gate.record_initial_nodes(&nodes);
+        self.queue.record(RolloutEvent::NodesListed(&nodes));
         for node in nodes {
             self.queue.add(PolicyKey::Node(node));
         }
@@ -390,12 +384,7 @@ impl PolicyController {
         });
         let placement = self.placement(name, known.as_ref().map(|state| &state.body));
         if !matches!(placement, DaemonPlacement::Selected(_)) {
-            self.forget_change(name);
-            self.delays.update(name, |delay| {
-                delay.has_conflict = false;
-                delay.new_spec = None;
-            });
-            self.gate.forget_canary(name);
+            self.queue.record(RolloutEvent::Unselected(name));
         }
         match placement {
             DaemonPlacement::InvalidSelector => Ok(ReconcileOutcome::Done),

@@ -4,22 +4,19 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{
-    BATCH_DELAY, PolicyController, PolicyKey, ReconcileOutcome, gate::ChangeRelease,
-    plugin_map::PluginEdit, writer::NodeWriteError,
-};
+use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::{
     api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
     caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
-    controllers::{
-        drift::WriteCause,
-        node_delays::{NewSpec, NodeDelay},
-    },
+    controllers::drift::WriteCause,
     k8s::apply::{FieldManagerConflict, RepairReason},
     rules::{
         drain::protocol::has_drain_request,
         node_state::{NodePlan, hash_spec, placement::SelectedNode},
-        rollout::hold::{CanaryMark, PendingChange},
+        rollout::{
+            hold::{CanaryMark, PendingChange},
+            tracker::{ChangeRelease, RolloutEvent},
+        },
     },
 };
 
@@ -72,8 +69,10 @@ impl PolicyController {
                 Err(retry_in) => (None, Some(retry_in)),
             }
         };
-        self.delays
-            .update(name, |delay| delay.has_conflict = retry_in.is_some());
+        self.queue.record(RolloutEvent::Conflict {
+            node: name,
+            has_conflict: retry_in.is_some(),
+        });
         let has_plugin = label.as_deref() == Some(PLUGIN_ENABLED);
         let stored_key = self.plugin.get(name);
         let is_configured = stored_key.is_some();
@@ -96,7 +95,7 @@ impl PolicyController {
                 None => return self.hold(name, state, selected).await,
             }
         } else {
-            self.forget_change(name);
+            self.queue.record(RolloutEvent::NoChange(name));
             ChangeRelease::Normal
         };
         let wanted_label = plugin_label(&plan);
@@ -125,7 +124,7 @@ impl PolicyController {
             self.record_spec(name, is_new);
             let written = self.writer.write_state(name, state, &plan.spec, written);
             let written = written.await?;
-            self.delays.update(name, NodeDelay::record_written);
+            self.queue.record(RolloutEvent::SpecWritten(name));
             match cause {
                 None => self.drift.record_unchanged(&node, spec_hash),
                 Some(cause) => self.drift.record_write(&node, spec_hash, cause, None),
@@ -160,10 +159,12 @@ impl PolicyController {
         if is_new {
             let node = self.nodes.get("", name);
             let has_request = node.is_some_and(|node| has_drain_request(node.drain_request()));
-            let spec = Some(NewSpec::Unwritten { has_request });
-            self.delays.update(name, |delay| delay.new_spec = spec);
+            self.queue.record(RolloutEvent::SpecFound {
+                node: name,
+                has_request,
+            });
         } else {
-            self.delays.update(name, NodeDelay::record_written);
+            self.queue.record(RolloutEvent::SpecWritten(name));
         }
     }
 
@@ -202,21 +203,15 @@ impl PolicyController {
     /// Returns the permission for a change, or `None` if the change has to wait.
     fn release(&self, name: &str, spec_hash: u64, change: PendingChange) -> Option<ChangeRelease> {
         if !self.can_be_held(name) {
-            self.forget_change(name);
+            self.queue.record(RolloutEvent::NoChange(name));
             return Some(ChangeRelease::Normal);
         }
-        let release = self.gate.request_release(name, spec_hash, change);
-        if release.is_none() {
-            self.queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
-        }
-        release
-    }
-
-    /// Records that no change of a node waits.
-    pub(super) fn forget_change(&self, name: &str) {
-        if self.gate.forget_change(name).is_some() {
-            self.queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
-        }
+        self.queue.record(RolloutEvent::ChangeFound {
+            node: name,
+            spec_hash,
+            change,
+        });
+        self.delays.get(name).release()
     }
 
     /// Keeps the settings of a node, and repairs everything that does not depend on the policies.

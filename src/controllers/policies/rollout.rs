@@ -7,8 +7,8 @@ use kube::{Resource, ResourceExt};
 use tracing::warn;
 
 use super::{
-    BATCH_DELAY, HoldSource, PolicyController, PolicyKey, ReconcileOutcome,
-    deleted_states::unknown_state, gate::ChangeRelease, writer::NodeWriteError,
+    HoldSource, PolicyController, PolicyKey, ReconcileOutcome, deleted_states::unknown_state,
+    key::BATCH_DELAY, writer::NodeWriteError,
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
@@ -30,6 +30,7 @@ use crate::{
                 is_drain_needed, rollout_settings,
             },
             status::DaemonReport,
+            tracker::{ChangeRelease, RolloutEvent, RolloutTracker},
         },
     },
 };
@@ -83,14 +84,14 @@ impl PolicyController {
         let can_hold = config.can_hold() || pools.iter().any(Pool::can_hold);
         let now = Timestamp::now();
         let names = self.relevant_nodes(can_hold);
-        if names.is_empty() && !self.gate.has_nodes() {
+        if names.is_empty() && !self.delays.read(RolloutTracker::has_decisions) {
             return Ok(ReconcileOutcome::Done);
         }
         if let Some(requeue) = self.new_leader.catch_up().await? {
             return Ok(requeue);
         }
         let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
-        let is_complete = self.gate.is_complete();
+        let is_complete = self.delays.read(RolloutTracker::is_complete);
         let decisions = decide(&RolloutState {
             pools: &pools,
             config: &config,
@@ -142,7 +143,7 @@ impl PolicyController {
 
     /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can be held.
     fn relevant_nodes(&self, can_hold: bool) -> Vec<Box<str>> {
-        let mut names = self.gate.waiting();
+        let mut names = self.delays.read(RolloutTracker::waiting);
         self.states.read(|states| {
             let states = states.iter();
             let marked = states.filter(|(_, state)| state.written.canary.is_some());
@@ -172,7 +173,7 @@ impl PolicyController {
                 let node = cluster.nodes().get(name)?;
                 Some(holds.pools_of(|key| node.label(key)))
             })?;
-            let waiting = self.gate.get(name);
+            let waiting = self.delays.get(name).waiting;
             let state = self.last_state(name);
             // A new leader does not know the deleted node state of a node that waits.
             let state = state.or_else(|| waiting.is_some().then(unknown_state));
@@ -196,9 +197,13 @@ impl PolicyController {
             let mut view = state.rollout_node(name, node, self.progress_timeout, now);
             if let Some(mark) = mark {
                 let is_working = matches!(state.report, DaemonReport::InProgress(_));
-                view.progress =
-                    self.gate
-                        .canary_progress(name, mark.since, is_working, view.progress);
+                self.queue.record(RolloutEvent::CanaryReported {
+                    node: name,
+                    since: mark.since,
+                    is_working,
+                    progress: &view.progress,
+                });
+                view.progress = self.delays.get(name).canary_progress(view.progress);
             }
             Some(RolloutNode {
                 pools,
@@ -246,10 +251,14 @@ impl PolicyController {
             self.writer.read_states(None, compare).await?;
         }
         for node in nodes {
-            let waiting = self.gate.get(node);
+            let waiting = self.delays.get(node).waiting;
             if let Some(waiting) = waiting.filter(|waiting| waiting.change.needs_drain.is_none()) {
                 // Assume a drain, because the node has not reported its NICs.
-                self.gate.set_needs_drain(node, waiting.spec_hash, true);
+                self.queue.record(RolloutEvent::Compared {
+                    node,
+                    spec_hash: waiting.spec_hash,
+                    needs_drain: true,
+                });
             }
         }
         Ok(())
@@ -263,29 +272,23 @@ impl PolicyController {
             let (reported, stored) = (ReportedNode::from(status), &read.spec);
             let settings = self.cluster.read(Cluster::daemon_settings);
             let needs_drain = is_drain_needed(&reported, stored, &new, settings);
-            self.gate.set_needs_drain(&name, spec_hash, needs_drain);
+            self.queue.record(RolloutEvent::Compared {
+                node: &name,
+                spec_hash,
+                needs_drain,
+            });
         }
     }
 
     /// Shares the decisions, and reconciles the nodes that may change.
     fn apply(&self, decisions: &RolloutDecisions<'_>) {
-        let mut held: BTreeMap<&str, &Hold> = BTreeMap::new();
+        self.queue.record(RolloutEvent::Decided(&decisions.nodes));
         let mut holders: BTreeMap<HoldSource, (usize, &Hold)> = BTreeMap::new();
-        for (node, decision) in &decisions.nodes {
-            let release = match decision {
-                HoldDecision::Release { is_canary: false } => Some(ChangeRelease::Normal),
-                HoldDecision::Release { is_canary: true } => Some(ChangeRelease::Canary),
-                HoldDecision::Hold { hold, pool } => {
-                    held.insert(node, hold);
-                    holders.entry(pool.clone()).or_insert((0, hold)).0 += 1;
-                    None
-                }
-            };
-            if self.gate.set_release(node, release).is_some() {
-                self.queue.add(PolicyKey::Node((*node).into()));
+        for decision in decisions.nodes.values() {
+            if let HoldDecision::Hold { hold, pool } = decision {
+                holders.entry(pool.clone()).or_insert((0, hold)).0 += 1;
             }
         }
-        self.gate.set_held(&held);
         self.record_holders(&holders);
     }
 

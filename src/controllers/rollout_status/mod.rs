@@ -39,6 +39,7 @@ use crate::{
     rules::rollout::{
         hold::Hold,
         status::{NodeHold, ProgressTimeout, StoredConditions},
+        tracker::RolloutTracker,
     },
 };
 
@@ -183,7 +184,7 @@ impl RolloutStatusController {
         let pause = self.nodes.pause(name);
         if !stored.is_equal_to(&conditions) && pause.is_none() {
             // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
-            if self.delays.has_backlog() {
+            if self.delays.read(RolloutTracker::has_backlog) {
                 return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
             }
             let status = json!({ "conditions": conditions });

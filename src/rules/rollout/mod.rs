@@ -1,5 +1,7 @@
 //! The way of a change to the nodes: [`plan`] sums up its effect, [`hold`] permits it, and [`status`] reports its progress.
+//! `tracker` remembers what waits.
 
 pub mod hold;
 pub mod plan;
 pub mod status;
+pub(crate) mod tracker;

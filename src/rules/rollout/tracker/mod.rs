@@ -1,0 +1,227 @@
+//! The state of a rollout that no object contains: which nodes wait for a reconcile, for a decision or for an administrator.
+//!
+//! [`RolloutTracker`] takes a [`RolloutEvent`] and the time, and returns what the controllers have to do next. It is the only state
+//! that controllers share besides the caches.
+//!
+//! ```text
+//! Queued -> ReconcileBegan -> ChangeFound -> ReconcileEnded -> Decided -+-> held, until another decision
+//!              ^                                                        |
+//!              '------------------- released ---------------------------'   then SpecWritten and NoChange
+//! ```
+//!
+//! | fact | writer | reader |
+//! | --- | --- | --- |
+//! | the node state is not yet compared with the policies | `policies` | `rollout_status` |
+//! | a change waits for a decision, is held, or is released | `policies` | `policies`, `rollout_status` |
+//! | another field manager keeps changing the node state | `policies` | `rollout_status` |
+//! | the drain request can be for an earlier spec | `policies` | `drain` |
+//! | the drain is blocked | `drain` | `drain`, `rollout_status` |
+//!
+//! A new leader finds the facts again when it reconciles the nodes, except for the time of the last spec.
+
+mod event;
+mod node;
+mod reconciles;
+#[cfg(test)]
+mod simulation;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Instant,
+};
+
+use self::reconciles::Reconciles;
+pub(crate) use self::{
+    event::{ReconcileStep, Requeues, RolloutEvent},
+    node::{ChangeRelease, TrackedNode},
+};
+use super::hold::{HoldDecision, HoldReason};
+
+/// The state of the rollout of all nodes.
+#[derive(Debug, Default)]
+pub(crate) struct RolloutTracker {
+    /// A node without facts has no entry.
+    nodes: BTreeMap<Box<str>, TrackedNode>,
+    /// `None` while this replica is not the leader.
+    reconciles: Option<Reconciles>,
+    /// The nodes that were not reconciled since the start of this leadership. `None` before [`RolloutEvent::NodesListed`].
+    unchecked: Option<BTreeSet<Box<str>>>,
+}
+
+impl RolloutTracker {
+    /// Records an event, and returns what the controllers have to do because of it.
+    pub(crate) fn apply(&mut self, event: RolloutEvent<'_>, now: Instant) -> Requeues {
+        let mut next = Requeues::default();
+        match event {
+            RolloutEvent::LeadershipBegan => self.reconciles = Some(Reconciles::new()),
+            RolloutEvent::LeadershipLost => {
+                (self.reconciles, self.unchecked) = (None, None);
+                self.update_all(&mut next, TrackedNode::forget_decisions);
+            }
+            RolloutEvent::DrainsRestarted => {
+                self.update_all(&mut next, |node| node.blocked_drain = None);
+            }
+            RolloutEvent::NodesListed(nodes) => {
+                self.unchecked
+                    .get_or_insert_with(|| nodes.iter().cloned().collect());
+            }
+            RolloutEvent::Reconcile { node, step } => {
+                if let Some(reconciles) = &mut self.reconciles {
+                    reconciles.record(node, step);
+                }
+            }
+            RolloutEvent::ChangeFound {
+                node,
+                spec_hash,
+                change,
+            } => {
+                self.mark_checked(node);
+                let release = self.update(node, &mut next, |node| node.request(spec_hash, change));
+                next.needs_decision = release.is_none();
+            }
+            RolloutEvent::NoChange(node) => {
+                self.mark_checked(node);
+                next.needs_decision =
+                    self.update(node, &mut next, |node| node.waiting.take().is_some());
+            }
+            RolloutEvent::Unselected(node) => {
+                next = self.apply(RolloutEvent::NoChange(node), now);
+                self.update(node, &mut next, TrackedNode::forget_daemon);
+            }
+            RolloutEvent::Compared {
+                node,
+                spec_hash,
+                needs_drain,
+            } => {
+                self.update(node, &mut next, |node| node.compare(spec_hash, needs_drain));
+            }
+            RolloutEvent::Decided(decisions) => self.decide(decisions, &mut next),
+            RolloutEvent::SpecFound { node, has_request } => {
+                self.update(node, &mut next, |node| node.find_spec(has_request));
+            }
+            RolloutEvent::SpecWritten(node) => {
+                self.update(node, &mut next, |node| node.write_spec(now));
+            }
+            RolloutEvent::Conflict { node, has_conflict } => {
+                self.update(node, &mut next, |node| node.has_conflict = has_conflict);
+            }
+            RolloutEvent::CanaryReported {
+                node,
+                since,
+                is_working,
+                progress,
+            } => {
+                self.update(node, &mut next, |node| {
+                    node.record_attempt(since, is_working, progress)
+                });
+            }
+            RolloutEvent::DrainBlocked { node, reason } => {
+                self.update(node, &mut next, |node| {
+                    node.blocked_drain = reason.map(str::to_owned)
+                });
+            }
+        }
+        next
+    }
+
+    /// Returns the facts about a node.
+    pub(crate) fn node(&self, name: &str) -> TrackedNode {
+        self.nodes.get(name).cloned().unwrap_or_default()
+    }
+
+    /// Returns true if the operator may still change the node state without an administrator. Such a node is not ready.
+    pub(crate) fn is_pending(&self, name: &str) -> bool {
+        let node = self.nodes.get(name);
+        let reconciles = self.reconciles.as_ref();
+        reconciles.is_none_or(|reconciles| reconciles.has_node(name))
+            || node.is_some_and(|node| node.is_undecided || node.has_conflict)
+    }
+
+    /// Returns true while many nodes wait for their spec.
+    pub(crate) fn has_backlog(&self) -> bool {
+        self.reconciles
+            .as_ref()
+            .is_some_and(Reconciles::has_backlog)
+    }
+
+    /// Returns true if all nodes were reconciled since the start of this leadership.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.unchecked.as_ref().is_some_and(BTreeSet::is_empty)
+    }
+
+    /// Returns true if a node is held or has a change that waits.
+    pub(crate) fn has_decisions(&self) -> bool {
+        self.nodes.values().any(TrackedNode::has_decision)
+    }
+
+    /// Returns the nodes with a change that is not in their node state yet.
+    pub(crate) fn waiting(&self) -> Vec<Box<str>> {
+        let waiting = self.nodes.iter().filter(|(_, node)| node.waiting.is_some());
+        waiting.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the number of nodes that are held for this reason.
+    pub(crate) fn count_held(&self, reason: HoldReason) -> usize {
+        let holds = self.nodes.values().filter_map(|node| node.hold.as_ref());
+        holds.filter(|hold| hold.reason == reason).count()
+    }
+
+    /// Returns why nodes cannot drain, by node.
+    pub(crate) fn blocked_drains(&self) -> BTreeMap<Box<str>, String> {
+        let nodes = self.nodes.iter();
+        let blocked =
+            nodes.filter_map(|(name, node)| Some((name.clone(), node.blocked_drain.clone()?)));
+        blocked.collect()
+    }
+
+    fn decide(&mut self, decisions: &BTreeMap<&str, HoldDecision>, next: &mut Requeues) {
+        let others = self
+            .nodes
+            .keys()
+            .filter(|name| !decisions.contains_key(&***name));
+        for name in others.cloned().collect::<Vec<_>>() {
+            self.update(&name, next, |node| node.decide(None));
+        }
+        for (&name, decision) in decisions {
+            if self.update(name, next, |node| node.decide(Some(decision))) {
+                // The node is pending from the end of its hold, so that it never counts as ready before its reconcile.
+                if let Some(reconciles) = &mut self.reconciles {
+                    reconciles.record(Some(name), ReconcileStep::Queued);
+                }
+                next.released.push(name.into());
+            }
+        }
+    }
+
+    fn mark_checked(&mut self, name: &str) {
+        if let Some(unchecked) = &mut self.unchecked {
+            unchecked.remove(name);
+        }
+    }
+
+    fn update<T>(
+        &mut self,
+        name: &str,
+        next: &mut Requeues,
+        change: impl FnOnce(&mut TrackedNode) -> T,
+    ) -> T {
+        let mut node = self.nodes.remove(name).unwrap_or_default();
+        let (hold, blocked_drain) = (node.hold.clone(), node.blocked_drain.clone());
+        let result = change(&mut node);
+        if node.hold != hold || node.blocked_drain != blocked_drain {
+            next.outdated_status.push(name.into());
+        }
+        if node != TrackedNode::default() {
+            self.nodes.insert(name.into(), node);
+        }
+        result
+    }
+
+    fn update_all(&mut self, next: &mut Requeues, change: impl Fn(&mut TrackedNode)) {
+        for name in self.nodes.keys().cloned().collect::<Vec<_>>() {
+            self.update(&name, next, &change);
+        }
+    }
+}

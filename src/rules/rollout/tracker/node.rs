@@ -1,0 +1,181 @@
+//! The facts about the rollout of one node.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use crate::rules::rollout::hold::{CanaryProgress, Hold, HoldDecision, PendingChange};
+
+/// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not report which spec it has read. Newer
+/// config daemons keep their request.
+pub(super) const WITHDRAW_WITHIN: Duration = Duration::from_secs(15);
+
+/// The facts about one node.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct TrackedNode {
+    pub(crate) waiting: Option<WaitingChange>,
+    /// The reason why an administrator holds the change or the drain.
+    pub(crate) hold: Option<Hold>,
+    /// The node has a change, and nobody knows yet if it is held.
+    pub(crate) is_undecided: bool,
+    /// The reason why the node cannot drain until a user does something.
+    pub(crate) blocked_drain: Option<String>,
+    /// Another field manager keeps changing the node state, and the next repair has to wait.
+    pub(super) has_conflict: bool,
+    new_spec: Option<NewSpec>,
+    attempts: CanaryAttempts,
+}
+
+/// A change that is not in the node state yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct WaitingChange {
+    /// The hash of the new spec.
+    pub(crate) spec_hash: u64,
+    pub(crate) change: PendingChange,
+    pub(crate) release: Option<ChangeRelease>,
+}
+
+/// The permission to apply a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ChangeRelease {
+    Normal,
+    Canary,
+}
+
+/// A spec that the config daemon may not know yet.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum NewSpec {
+    /// The node state does not have the spec. `has_request` is true if the config daemon requests a drain.
+    Unwritten { has_request: bool },
+    /// The node state got the spec at this time, after the request.
+    Written(Instant),
+}
+
+/// The reports of a canary's config daemon since the node changed.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct CanaryAttempts {
+    /// The time when the node changed.
+    since: Timestamp,
+    has_begun: bool,
+    /// The reason of the first failure.
+    failure: Option<String>,
+}
+
+impl TrackedNode {
+    /// Returns the permission to apply the change, if there is one.
+    pub(crate) fn release(&self) -> Option<ChangeRelease> {
+        self.waiting?.release
+    }
+
+    /// Returns true if a drain request can be for an earlier spec. After a revert of a policy, such a drain would evict pods for
+    /// nothing, or let the node apply the reverted settings.
+    pub(crate) fn has_outdated_request(&self, now: Instant) -> bool {
+        self.new_spec.is_some_and(|spec| match spec {
+            NewSpec::Unwritten { .. } => true,
+            NewSpec::Written(at) => now.duration_since(at) < WITHDRAW_WITHIN,
+        })
+    }
+
+    /// Returns the progress of a canary that reports `progress`. After a failure, its config daemon keeps retrying. Meanwhile the
+    /// canary counts as failed, because the conditions of all nodes that wait for it would change with each attempt.
+    pub(crate) fn canary_progress(&self, progress: CanaryProgress) -> CanaryProgress {
+        let failure = self.attempts.failure.clone();
+        failure.map_or(progress, |reason| CanaryProgress::Failed { reason })
+    }
+
+    pub(super) fn has_decision(&self) -> bool {
+        self.waiting.is_some() || self.hold.is_some() || self.is_undecided
+    }
+
+    /// Records a change. Returns the permission to apply it, if there is one already.
+    pub(super) fn request(
+        &mut self,
+        spec_hash: u64,
+        change: PendingChange,
+    ) -> Option<ChangeRelease> {
+        let is_known = self.waiting.is_some_and(|known| {
+            known.spec_hash == spec_hash && known.change.has_new_spec == change.has_new_spec
+        });
+        if !is_known {
+            self.waiting = Some(WaitingChange {
+                spec_hash,
+                change,
+                release: None,
+            });
+            // Otherwise, the policy would count as applied until the decision.
+            self.is_undecided |= self.hold.is_none();
+        }
+        self.release()
+    }
+
+    pub(super) fn compare(&mut self, spec_hash: u64, needs_drain: bool) {
+        let waiting = self.waiting.as_mut();
+        if let Some(waiting) = waiting.filter(|waiting| waiting.spec_hash == spec_hash) {
+            waiting.change.needs_drain = Some(needs_drain);
+        }
+    }
+
+    /// Records the decision about the node. Returns true if the decision releases its change.
+    pub(super) fn decide(&mut self, decision: Option<&HoldDecision>) -> bool {
+        let (hold, release) = match decision {
+            None => (None, None),
+            Some(HoldDecision::Hold { hold, .. }) => (Some(hold.clone()), None),
+            Some(HoldDecision::Release { is_canary: false }) => (None, Some(ChangeRelease::Normal)),
+            Some(HoldDecision::Release { is_canary: true }) => (None, Some(ChangeRelease::Canary)),
+        };
+        (self.hold, self.is_undecided) = (hold, false);
+        let Some(waiting) = self.waiting.as_mut().filter(|_| decision.is_some()) else {
+            return false;
+        };
+        waiting.release = release;
+        release.is_some()
+    }
+
+    pub(super) fn find_spec(&mut self, has_request: bool) {
+        self.new_spec = Some(NewSpec::Unwritten { has_request });
+    }
+
+    pub(super) fn write_spec(&mut self, now: Instant) {
+        if let Some(NewSpec::Unwritten { has_request }) = self.new_spec {
+            self.new_spec = has_request.then_some(NewSpec::Written(now));
+        }
+    }
+
+    pub(super) fn record_attempt(
+        &mut self,
+        since: Timestamp,
+        is_working: bool,
+        progress: &CanaryProgress,
+    ) {
+        let attempts = &mut self.attempts;
+        if attempts.since != since || *progress == CanaryProgress::Ready {
+            *attempts = CanaryAttempts {
+                since,
+                ..CanaryAttempts::default()
+            };
+        }
+        // Before the first attempt, the config daemon reports the failure of the earlier spec.
+        attempts.has_begun |= is_working;
+        if let CanaryProgress::Failed { reason } = progress
+            && attempts.has_begun
+        {
+            attempts.failure.get_or_insert_with(|| reason.clone());
+        }
+    }
+
+    /// Forgets the facts that need a config daemon on the node.
+    pub(super) fn forget_daemon(&mut self) {
+        self.has_conflict = false;
+        self.new_spec = None;
+        self.attempts = CanaryAttempts::default();
+    }
+
+    /// Forgets the facts that the next controller of policies finds again.
+    pub(super) fn forget_decisions(&mut self) {
+        *self = Self {
+            blocked_drain: self.blocked_drain.take(),
+            new_spec: self.new_spec,
+            ..Self::default()
+        };
+    }
+}
