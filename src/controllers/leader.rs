@@ -15,22 +15,21 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use super::{
-    controller::{Controller, Error},
+    controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    caches::{Cache, Caches, NodeStateSummary, NodeSummary},
+    caches::{Cache, NodeStateSummary, NodeSummary},
     k8s::lease::Leadership,
     observe::metrics::Metrics,
 };
 
-/// A new leader starts no drain and releases no held node for this time, in which the last writes of the previous leader end.
-pub(super) const LEADER_SETTLE: Duration = Duration::from_secs(3);
-
 /// Makes a new leader wait until it knows the drains and canaries that the previous leader has begun.
 pub(super) struct NewLeader {
     since: Instant,
+    /// The time in which the last writes of the previous leader end.
+    settle_time: Duration,
     nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
     /// The time when the lists ended.
@@ -39,11 +38,12 @@ pub(super) struct NewLeader {
 
 impl NewLeader {
     /// Call this when the leadership begins.
-    pub(super) fn new(caches: &Caches) -> Self {
+    pub(super) fn new(context: &ControllerContext) -> Self {
         Self {
             since: Instant::now(),
-            nodes: caches.nodes(),
-            states: caches.node_states(),
+            settle_time: context.settings.leader_settle_time,
+            nodes: context.caches.nodes(),
+            states: context.caches.node_states(),
             listed: OnceCell::new(),
         }
     }
@@ -53,10 +53,15 @@ impl NewLeader {
         Some(time.saturating_sub(self.since.elapsed())).filter(|left| !left.is_zero())
     }
 
+    /// Returns the rest of the wait for the previous leader, prolonged by `margin`, or `None` if it has passed.
+    pub(super) fn settles_in(&self, margin: Duration) -> Option<Duration> {
+        self.time_left(self.settle_time.saturating_add(margin))
+    }
+
     /// Returns when to reconcile again, or `None` if the caller has seen all writes of the previous leader. Lists the objects once,
     /// because a watch that hangs is noticed only after more than a minute.
     pub(super) async fn catch_up(&self) -> Result<Option<ReconcileOutcome>, Error> {
-        if let Some(left) = self.time_left(LEADER_SETTLE) {
+        if let Some(left) = self.settles_in(Duration::ZERO) {
             return Ok(Some(ReconcileOutcome::RequeueAfter(left)));
         }
         if self.listed.initialized() {

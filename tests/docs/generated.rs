@@ -102,7 +102,7 @@ fn the_settings() -> Result<()> {
         text.push_str(
             "| Flag and variable | Default | Description | Commands |\n| --- | --- | --- | --- |\n",
         );
-        let settings = run.get_arguments();
+        let settings = run.get_arguments().filter(|setting| !setting.is_hide_set());
         for setting in settings.filter(|setting| setting.get_help_heading() == Some(heading)) {
             let flag = setting.get_long().context("no flag")?;
             let variable = setting.get_env().context("no variable")?.display();

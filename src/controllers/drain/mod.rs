@@ -47,7 +47,7 @@ use self::{
 use super::{
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
-    leader::{LEADER_SETTLE, NewLeader},
+    leader::NewLeader,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -109,7 +109,7 @@ impl Controller for DrainController {
             stalled_nodes: StalledNodeFinder::new(context, &caches),
             delays: context.delays.clone(),
             evictions: Mutex::default(),
-            new_leader: NewLeader::new(&context.caches),
+            new_leader: NewLeader::new(context),
             caches,
             writer,
         }
@@ -408,7 +408,7 @@ impl DrainController {
     /// Finds stalled nodes, and writes the conditions of the config if they have changed.
     async fn reconcile_conditions(&self) -> Result<ReconcileOutcome, Error> {
         // A new leader needs this time to find the nodes that cannot drain.
-        if let Some(left) = self.new_leader.time_left(LEADER_SETTLE + BATCH_DELAY) {
+        if let Some(left) = self.new_leader.settles_in(BATCH_DELAY) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         // It finds them only after its lists, which take seconds in a large cluster.

@@ -21,7 +21,6 @@ use crate::{
     controllers::{
         ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
-        leader::LEADER_SETTLE,
     },
     k8s::{
         apply::{Kind, patch_params},
@@ -33,8 +32,9 @@ use crate::{
     },
 };
 
-/// The time limit for the API server to write the start of a drain. The next leader starts no drain before this time is over.
-const START_TIMEOUT: Duration = LEADER_SETTLE.saturating_sub(Duration::from_secs(1));
+/// The time limit for the API server to write the start of a drain. It is shorter than the default of `--leader-settle-time`, so
+/// that the next leader sees the drain.
+const START_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The field manager of the conditions. The controller of the config writes its own conditions.
 const CONDITION_MANAGER: &str = "sriov-operator-drain";

@@ -192,7 +192,7 @@ impl Controller for PolicyController {
         let slots = CallSlots::default();
         Self {
             cluster: Arc::clone(&context.cluster),
-            new_leader: NewLeader::new(&context.caches),
+            new_leader: NewLeader::new(context),
             config,
             nodes,
             states,

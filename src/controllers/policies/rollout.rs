@@ -14,10 +14,7 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
     base::time::span,
     caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
-    controllers::{
-        calls::{POOL, ResourceRef},
-        leader::LEADER_SETTLE,
-    },
+    controllers::calls::{POOL, ResourceRef},
     rules::{
         drain::protocol::has_drain_request,
         model::{Cluster, pool::Pool},
@@ -37,6 +34,8 @@ use crate::{
 
 /// The pause after the API server has denied the mark of a canary.
 const MARK_RETRY: Duration = Duration::from_secs(10);
+/// The pause between two decisions while a new leader has not compared all nodes.
+const INCOMPLETE_CHECK: Duration = Duration::from_secs(3);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
 
@@ -110,7 +109,7 @@ impl PolicyController {
         let are_marked = self.change_marks(&decisions, now).await?;
         if !is_complete {
             // The controller removes the marks after it has compared all nodes.
-            return Ok(ReconcileOutcome::RequeueAfter(LEADER_SETTLE));
+            return Ok(ReconcileOutcome::RequeueAfter(INCOMPLETE_CHECK));
         }
         let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
         let retry = (!are_marked).then_some(MARK_RETRY);

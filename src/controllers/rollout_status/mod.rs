@@ -29,7 +29,7 @@ use super::{
     calls::NODE_STATE,
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
-    leader::{LEADER_SETTLE, NewLeader},
+    leader::NewLeader,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
@@ -45,8 +45,9 @@ use crate::{
 
 /// The time for which the controller collects the changes of an object before it writes the status.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// A new leader changes no conditions for this time, because it does not know yet which nodes are held and which drains are blocked.
-const SETTLE: Duration = LEADER_SETTLE.saturating_add(Duration::from_secs(2));
+/// A new leader changes no conditions for this time after `--leader-settle-time`, because it does not know yet which nodes are held
+/// and which drains are blocked.
+const SETTLE_MARGIN: Duration = Duration::from_secs(2);
 
 /// The object whose status a reconcile writes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -136,7 +137,7 @@ impl Controller for RolloutStatusController {
             pending_since: Mutex::default(),
             writer: RolloutStatusWriter::new(context),
             queue: inputs.queue().clone(),
-            new_leader: NewLeader::new(&context.caches),
+            new_leader: NewLeader::new(context),
         }
     }
 
@@ -204,7 +205,7 @@ impl RolloutStatusController {
     /// Returns how long an object keeps its conditions, because this replica is a new leader.
     fn settles_in(&self, stored: &StoredConditions) -> Option<Duration> {
         self.new_leader
-            .time_left(SETTLE)
+            .settles_in(SETTLE_MARGIN)
             .filter(|_| !stored.is_empty())
     }
 
