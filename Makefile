@@ -27,12 +27,12 @@ test: tools ## run the tests, from unit tests to tests against the API server
 	exec tests/on-loopback.sh $(CARGO) test --no-fail-fast
 
 # Older API servers accept fewer CEL expressions, so the default is the tests of the admission policies.
-TESTS ?= chart::installation chart::rights chart::service_addresses networks::rights
+TESTS ?= install::installation install::rights install::service_addresses networks::rights
 test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
 	@KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
 	$(control_plane); tests/helm/build.sh >/dev/null; \
-	$(CARGO) test --test cluster --no-run; \
-	exec tests/on-loopback.sh $(CARGO) test --test cluster -- $(TESTS)
+	$(CARGO) test --test suite --no-run; \
+	exec tests/on-loopback.sh $(CARGO) test --test suite -- $(TESTS)
 
 e2e: ## test an installation on the cluster that KUBECONFIG names; without KUBECONFIG, print how to create one
 	@exec tests/e2e/run.sh
@@ -53,7 +53,7 @@ soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60
 
 long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server
 	@$(control_plane); \
-	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test cluster -- --nocapture no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away
+	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away
 
 lint: tools ## format and clippy, warnings denied
 	$(CARGO) fmt --check
@@ -65,8 +65,8 @@ deny: tools ## check the licenses, sources and advisories of the dependencies
 generate: tools ## write all generated files: the CRDs, the expected objects of the templates, the rights, the manifests and parts of the pages
 	$(CARGO) run --quiet -- crds --directory deploy/crds
 	GENERATE=1 $(CARGO) test --quiet --lib rules::render::tests::golden
-	GENERATE=1 $(CARGO) test --quiet --test cluster -- chart::object_rights chart::documents::the_readme_lists
-	GENERATE=1 $(CARGO) test --quiet --test cluster -- docs::generated docs::examples
+	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
+	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::examples
 	@part=$$(mktemp); trap 'rm -f "$$part"' EXIT; \
 	deploy/install-manifest.sh operator >"$$part"; cat "$$part" >deploy/install.yaml; \
 	deploy/install-manifest.sh namespace-and-crds >"$$part"; cat "$$part" >deploy/namespace-and-crds.yaml

@@ -1,36 +1,5 @@
-//! All tests that need a cluster, in one test binary. Each file tests one capability.
+//! All tests outside of `src`, in one binary, so that the tiers share one build. The Makefile runs each tier by its name.
 
-mod adoption;
-mod argocd;
-mod basics;
-mod certificates;
-mod chart;
-mod cleanup;
-mod conformance;
-mod dedicated;
-mod diff;
-mod docs;
-mod drain;
-mod drift;
-mod failures;
-mod harness;
-mod hold;
-mod image;
-mod injection;
-mod migration;
-mod networks;
-mod nodes;
-mod outages;
-mod plan;
-mod platforms;
-mod pools;
-mod registration;
-mod replicas;
-mod rollout;
-mod rollout_status;
-mod rotation;
-mod settings;
-mod status;
-mod structure;
+mod cluster;
+mod offline;
 mod support;
-mod validation;

@@ -11,6 +11,8 @@
 //! user        -> REST requests of an account
 //! account     -> a ServiceAccount with the rights that a test gives it
 //! manifests   -> the CRDs and roles that an administrator applies
+//! helm        -> the objects that Helm renders
+//! chart       -> the roles of the chart for other values
 //! dockerfile  -> the content of the image
 //! probe       -> requests to the health and metrics ports
 //! caller      -> calls of a webhook without the API server
@@ -31,12 +33,14 @@ pub(crate) mod account;
 pub(crate) mod assets;
 pub(crate) mod audit;
 pub(crate) mod caller;
+pub(crate) mod chart;
 pub(crate) mod cli;
 pub(crate) mod cluster;
 pub(crate) mod config_daemons;
 pub(crate) mod dockerfile;
 pub(crate) mod gateway;
 pub(crate) mod generated;
+pub(crate) mod helm;
 pub(crate) mod issuer;
 pub(crate) mod kinds;
 pub(crate) mod load;

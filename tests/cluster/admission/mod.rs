@@ -1,0 +1,5 @@
+//! The webhooks behind the API server.
+
+pub(crate) mod injection;
+mod registration;
+pub(crate) mod validation;

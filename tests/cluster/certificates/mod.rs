@@ -1,0 +1,4 @@
+//! The issuers of the serving certificates, and their rotation.
+
+pub(crate) mod modes;
+mod rotation;

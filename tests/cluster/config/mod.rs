@@ -1,0 +1,7 @@
+//! The objects that the operator deploys for the config.
+
+pub(crate) mod basics;
+pub(crate) mod components;
+mod dedicated;
+pub(crate) mod drift;
+mod platforms;

@@ -1,0 +1,9 @@
+//! Installations, their permissions, and the move from the upstream operator.
+
+pub(crate) mod adoption;
+mod harness;
+mod installation;
+pub(crate) mod migration;
+mod placement;
+mod rights;
+pub(crate) mod service_addresses;

@@ -1,0 +1,4 @@
+//! The holds and the conditions of a rollout.
+
+mod conditions;
+mod hold;

@@ -1,8 +1,0 @@
-//! Tests of the documentation: generated parts are up to date, commands are valid, and examples have the shown output.
-//! `make generate` updates the generated parts and the outputs.
-
-mod commands;
-mod e2e;
-mod examples;
-mod generated;
-mod pages;

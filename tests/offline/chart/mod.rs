@@ -1,0 +1,8 @@
+//! The objects that the chart renders, and the files that are generated from it.
+
+mod documents;
+mod matrix;
+mod object_rights;
+mod objects;
+mod ports;
+mod rights;
