@@ -3,3 +3,4 @@
 mod cluster;
 mod offline;
 mod support;
+mod timed;

@@ -14,12 +14,11 @@ use super::load::is_answered;
 use super::operator::Operator;
 use super::proxy::{PROBED_OFTEN, PROBED_RARELY, Pod, ServiceProxy};
 use super::user::{DeniedBy, User};
+pub(crate) use super::wait::PATIENCE;
 use super::wait::eventually;
 use super::workload::Workload;
 use super::{manifests, world};
 
-/// The time limit for a reconcile on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 /// The webhook configuration of the injector, in the format of [`Scene::webhooks`].
 pub(crate) const INJECTOR_WEBHOOK: &[&str] =
     &["MutatingWebhookConfiguration network-resources-injector-config"];

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 const PAUSE: Duration = Duration::from_millis(25);
-/// The longest time in [`Delays`].
-const LONGEST_DELAY: Duration = Duration::from_secs(10);
+/// The time limit for a reconcile on a busy machine.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Repeats `attempt` until it succeeds. After `within`, fails with the last error.
 pub(crate) async fn eventually<T>(
@@ -27,7 +27,7 @@ pub(crate) async fn eventually<T>(
     }
 }
 
-/// How long similar changes took to apply. A busy machine delays some of them, so that the fastest one counts.
+/// How long changes took to apply. Only the tests in `tests/timed` compare these times with a limit.
 #[derive(Debug, Default)]
 pub(crate) struct Delays(Vec<(String, Duration)>);
 
@@ -39,18 +39,18 @@ impl Delays {
         attempt: impl AsyncFnMut() -> Result<T>,
     ) -> Result<T> {
         let start = Instant::now();
-        let value = eventually(LONGEST_DELAY, what, attempt).await?;
+        let value = eventually(PATIENCE, what, attempt).await?;
         self.0.push((what.to_owned(), start.elapsed()));
         Ok(value)
     }
 
-    /// Fails if every change took longer than the time limit.
-    pub(crate) fn has_one_within(&self, limit: Duration) -> Result<()> {
-        let mut delays = self.0.iter();
+    /// Fails if a change took longer than the time limit, or if there was none.
+    pub(crate) fn are_within(&self, limit: Duration) -> Result<()> {
+        ensure!(!self.0.is_empty(), "no change was measured");
+        let late: Vec<_> = self.0.iter().filter(|(_, took)| *took > limit).collect();
         ensure!(
-            delays.any(|(_, took)| *took <= limit),
-            "all changes took longer than {limit:?}: {:?}",
-            self.0
+            late.is_empty(),
+            "these changes took longer than {limit:?}: {late:?}"
         );
         Ok(())
     }

@@ -24,8 +24,6 @@ use crate::support::world;
 const CONTROL_SWITCHES: &str = "nri-control-switches";
 const INJECTOR: &str = "network-resources-injector-config";
 const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
-/// The time limit until a change of the ConfigMap applies.
-const IN_FORCE_WITHIN: Duration = Duration::from_secs(2);
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Creates a pod without networks.
@@ -306,7 +304,12 @@ async fn relay(client: TcpStream, server: SocketAddr, slow: Arc<AtomicBool>) {
 }
 
 #[tokio::test]
-async fn changes_of_the_control_switches_apply_within_two_seconds_under_load() -> Result<()> {
+async fn changes_of_the_control_switches_apply_under_load() -> Result<()> {
+    change_control_switches().await.map(drop)
+}
+
+/// Changes the control switches under load, and waits until each change applies.
+pub(crate) async fn change_control_switches() -> Result<Delays> {
     let scene = Scene::registered().await?;
     let admin = scene.admin();
     let load = Load::start(admin);
@@ -372,8 +375,8 @@ async fn changes_of_the_control_switches_apply_within_two_seconds_under_load() -
             .await
     })
     .await?;
-    delays.has_one_within(IN_FORCE_WITHIN)?;
-    load.end().await
+    load.end().await?;
+    Ok(delays)
 }
 
 /// A load of pods that the ConfigMap does not affect.

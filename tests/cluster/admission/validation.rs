@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::process::Command;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt as _, TryStreamExt as _};
@@ -22,8 +21,6 @@ use crate::support::{NAMESPACE, world};
 const ROUNDS: usize = 1_000;
 /// The number of concurrent loops. Each loop uses its own virtual functions.
 const LANES: usize = 8;
-/// The time limit until a change of the supported NICs applies.
-const COUNTS_WITHIN: Duration = Duration::from_secs(1);
 
 /// Returns a policy for these virtual functions of the Intel NIC that both workers have.
 fn policy(name: &str, pf_name: &str) -> Value {
@@ -120,7 +117,12 @@ async fn concurrent_reviews_do_not_affect_each_other() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_new_supported_nic_applies_within_a_second() -> Result<()> {
+async fn a_new_supported_nic_applies() -> Result<()> {
+    change_supported_nics().await.map(drop)
+}
+
+/// Removes and adds a supported NIC, and waits until the webhook knows each change.
+pub(crate) async fn change_supported_nics() -> Result<Delays> {
     let scene = Scene::registered().await?;
     let admin = scene.admin();
     let asked = policy("nics", "ens1f0");
@@ -142,7 +144,7 @@ async fn a_new_supported_nic_applies_within_a_second() -> Result<()> {
             })
             .await?;
     }
-    delays.has_one_within(COUNTS_WITHIN)
+    Ok(delays)
 }
 
 #[tokio::test]

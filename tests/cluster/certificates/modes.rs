@@ -19,8 +19,6 @@ use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, PATIENCE, Scene
 use crate::support::wait::{Delays, eventually, throughout};
 use crate::support::world;
 
-/// The time limit for a repair.
-const AT_ONCE: Duration = Duration::from_secs(2);
 const CA_SECRET: &str = "sriov-operator-ca";
 const CERT_MANAGER: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED";
 const CA_CRT: [&str; 2] = [
@@ -117,6 +115,11 @@ async fn says(scene: &Scene, kind: &str, parts: &[&str]) -> Result<()> {
 
 #[tokio::test]
 async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Result<()> {
+    damage_bundles_and_secrets().await.map(drop)
+}
+
+/// Damages each bundle and each serving Secret, and waits for the repairs.
+pub(crate) async fn damage_bundles_and_secrets() -> Result<Delays> {
     let scene = Scene::registered().await?;
     both_answer(&scene).await?;
     let before = everything(&scene).await?;
@@ -141,10 +144,8 @@ async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Resu
                 .await?;
         }
     }
-    delays.has_one_within(AT_ONCE)?;
 
     let garbage = STANDARD.encode("garbage");
-    let mut delays = Delays::default();
     for (_, name) in ENDPOINTS {
         for data in [
             json!({ "ca.crt": garbage }),
@@ -157,13 +158,13 @@ async fn self_signed_bundles_and_secrets_are_repaired_without_a_new_ca() -> Resu
         scene.admin().delete(SECRET, name).await?;
         has_valid_certificate(&scene, name, &before[0], &mut delays).await?;
     }
-    delays.has_one_within(AT_ONCE)?;
     for (index, (kind, name)) in CONFIGURATIONS.into_iter().enumerate() {
         let now = &scene.admin().must_get(kind, name).await?["webhooks"];
         ensure!(*now == before[index], "{name} has changed to {now}");
     }
     both_answer(&scene).await?;
-    scene.was_allowed_everything()
+    scene.was_allowed_everything()?;
+    Ok(delays)
 }
 
 /// Waits until a serving Secret contains a certificate that the bundle in the webhook configurations verifies.
@@ -192,6 +193,11 @@ async fn has_valid_certificate(
 
 #[tokio::test]
 async fn a_lost_ca_is_replaced_without_a_failed_call() -> Result<()> {
+    lose_the_ca().await.map(drop)
+}
+
+/// Empties and deletes the CA Secret, and waits for the new CAs.
+pub(crate) async fn lose_the_ca() -> Result<Delays> {
     let mut scene = Scene::installed().await?;
     scene.operator.argument("--rotation-settle-time=1s");
     scene.configure(&both_webhooks()).await?;
@@ -226,9 +232,9 @@ async fn a_lost_ca_is_replaced_without_a_failed_call() -> Result<()> {
         })
         .await?;
     }
-    delays.has_one_within(AT_ONCE)?;
     both_answer(&scene).await?;
-    scene.was_allowed_everything()
+    scene.was_allowed_everything()?;
+    Ok(delays)
 }
 
 #[tokio::test]

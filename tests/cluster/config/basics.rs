@@ -18,8 +18,6 @@ use crate::support::wait::{Delays, eventually, throughout};
 use crate::support::{NAMESPACE, world};
 
 const FINALIZER: &str = "operatorconfig.finalizers.sriovnetwork.openshift.io";
-/// The time limit for a repair.
-const AT_ONCE: Duration = Duration::from_secs(2);
 const BOTH: [&[&str]; 2] = [OPERATOR_WEBHOOKS, INJECTOR_WEBHOOK];
 
 /// Returns a policy for eight virtual functions of the Intel NIC that both workers have.
@@ -207,7 +205,12 @@ async fn the_injector_can_be_disabled_and_enabled() -> Result<()> {
 }
 
 #[tokio::test]
-async fn deleted_objects_are_created_again_immediately() -> Result<()> {
+async fn deleted_objects_are_created_again() -> Result<()> {
+    delete_objects().await.map(drop)
+}
+
+/// Deletes objects of the operator, and waits until each exists again.
+pub(crate) async fn delete_objects() -> Result<Delays> {
     let scene = Scene::registered().await?;
     let mut delays = Delays::default();
     for (kind, name) in [
@@ -223,11 +226,16 @@ async fn deleted_objects_are_created_again_immediately() -> Result<()> {
             .measure(&what, async || scene.admin().must_get(kind, name).await)
             .await?;
     }
-    delays.has_one_within(AT_ONCE)
+    Ok(delays)
 }
 
 #[tokio::test]
-async fn changed_objects_are_repaired_immediately() -> Result<()> {
+async fn changed_objects_are_repaired() -> Result<()> {
+    change_webhooks().await.map(drop)
+}
+
+/// Changes a webhook configuration, and waits for each repair.
+pub(crate) async fn change_webhooks() -> Result<Delays> {
     let scene = Scene::registered().await?;
     let name = "network-resources-injector-config";
     let before = scene.admin().must_get(MUTATING, name).await?["webhooks"].clone();
@@ -248,7 +256,7 @@ async fn changed_objects_are_repaired_immediately() -> Result<()> {
             })
             .await?;
     }
-    delays.has_one_within(AT_ONCE)
+    Ok(delays)
 }
 
 #[tokio::test]

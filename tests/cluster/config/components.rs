@@ -1,8 +1,6 @@
 //! The objects that the operator deploys for a config: each field in both directions, any text, and components that cannot be
 //! deployed.
 
-use std::time::{Duration, Instant};
-
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
@@ -10,7 +8,7 @@ use crate::support::kinds::{
     CLUSTER_ROLE_BINDING, CONFIG, CONFIG_MAP, DAEMON_SET, MUTATING, ROLE_BINDING, SERVICE, text,
 };
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
-use crate::support::wait::eventually;
+use crate::support::wait::{Delays, eventually};
 use crate::support::world;
 
 const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
@@ -102,7 +100,7 @@ async fn every_field_of_a_config_can_be_set_and_removed() -> Result<()> {
         ])
         .await?;
 
-    changes_apply_immediately(&scene).await?;
+    toggle_a_field(&scene).await?;
     scene.was_allowed_everything()
 }
 
@@ -173,27 +171,19 @@ async fn one_selector_key_is_removed(scene: &mut Scene) -> Result<()> {
     Ok(())
 }
 
-/// Checks that a change applies within half a second. On a busy machine, the best of many attempts counts.
-async fn changes_apply_immediately(scene: &Scene) -> Result<()> {
-    let (limit, mut fastest) = (Duration::from_millis(500), Duration::MAX);
-    for round in 0..60 {
-        let wanted = round % 2 == 0;
-        if wanted && fastest < limit {
-            break;
-        }
-        let start = Instant::now();
+/// Turns a field of the config on and off, and waits until each change is deployed.
+pub(crate) async fn toggle_a_field(scene: &Scene) -> Result<Delays> {
+    let mut delays = Delays::default();
+    for wanted in [true, false, true, false] {
         scene.reconfigure(&json!({ "useCDI": wanted })).await?;
-        eventually(PATIENCE, "the change to apply", async || {
+        let is_deployed = async || {
             let pod = scene.pod_spec(DEVICE_PLUGIN).await?;
             ensure!(arguments(&pod).contains(&"--use-cdi") == wanted);
             Ok(())
-        })
-        .await?;
-        fastest = fastest.min(start.elapsed());
+        };
+        delays.measure("the change to apply", is_deployed).await?;
     }
-    ensure!(fastest < limit, "the fastest change took {fastest:?}");
-    println!("a change was followed within {fastest:?}");
-    Ok(())
+    Ok(delays)
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Changes of the operator's objects by others: the operator repairs them, records Events, and backs off if the changes continue.
 //! An idle operator sends no requests.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use http::Method;
@@ -17,12 +17,9 @@ use crate::support::kinds::{
 };
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::User;
-use crate::support::wait::{eventually, throughout};
+use crate::support::wait::{Delays, eventually, throughout};
 
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-/// The time limit for a repair. A single repair can take longer on a busy machine, so that the fastest one counts: of each object,
-/// and of each sort of change.
-const REPAIR: Duration = Duration::from_secs(2);
 
 /// Returns the parts of an object that users can see, without counters of the API server.
 fn content(object: &Value) -> Value {
@@ -56,16 +53,21 @@ fn content(object: &Value) -> Value {
     object
 }
 
-async fn repaired(admin: &User, kind: Kind, name: &str, before: &Value) -> Result<Duration> {
-    let start = Instant::now();
+async fn repaired(
+    admin: &User,
+    kind: Kind,
+    name: &str,
+    before: &Value,
+    delays: &mut Delays,
+) -> Result<()> {
     let what = format!("{} {name} to be repaired", kind.name);
-    eventually(PATIENCE, &what, async || {
-        let now = content(&admin.must_get(kind, name).await?);
-        ensure!(now == *before, "it is {now}, and was {before}");
-        Ok(())
-    })
-    .await?;
-    Ok(start.elapsed())
+    delays
+        .measure(&what, async || {
+            let now = content(&admin.must_get(kind, name).await?);
+            ensure!(now == *before, "it is {now}, and was {before}");
+            Ok(())
+        })
+        .await
 }
 
 /// Returns a JSON patch that changes an object of each kind.
@@ -149,14 +151,18 @@ async fn everything() -> Result<Scene> {
 
 #[tokio::test]
 async fn changes_of_each_kind_are_repaired_and_recorded() -> Result<()> {
+    change_each_kind().await.map(drop)
+}
+
+/// Changes and deletes an object of each kind, and waits for the repairs and their Events.
+pub(crate) async fn change_each_kind() -> Result<Delays> {
     let scene = everything().await?;
     scene.is_quiet("with workloads of their own").await?;
-    let mut delays = Vec::new();
+    let mut delays = Delays::default();
     for (kind, name, change) in &patches_by_others() {
         let path = format!("{}/{name}?fieldManager=other-tool", kind.collection(None));
         let before = content(&scene.admin().must_get(*kind, name).await?);
         let label = json!([{ "op": "remove", "path": format!("/metadata/labels/{}", MANAGED_BY.replace('/', "~1")) }]);
-        let mut of_object = Vec::new();
         for patch in [change, &label] {
             scene
                 .admin()
@@ -169,7 +175,7 @@ async fn changes_of_each_kind_are_repaired_and_recorded() -> Result<()> {
                 .await?
                 .object()
                 .with_context(|| format!("{} {name}", kind.name))?;
-            of_object.push(repaired(scene.admin(), *kind, name, &before).await?);
+            repaired(scene.admin(), *kind, name, &before, &mut delays).await?;
             if *kind == SERVICE {
                 // Changes during one repair share an Event, so the next change waits.
                 let note = "Service operator-webhook-service was changed by other-tool";
@@ -177,24 +183,7 @@ async fn changes_of_each_kind_are_repaired_and_recorded() -> Result<()> {
             }
         }
         scene.admin().delete(*kind, name).await?;
-        of_object.push(repaired(scene.admin(), *kind, name, &before).await?);
-        ensure!(
-            of_object.iter().min() <= Some(&REPAIR),
-            "the repairs of {} {name} took {of_object:?}",
-            kind.name
-        );
-        delays.push(of_object);
-    }
-    for (index, change) in ["a change", "the loss of a label", "a deletion"]
-        .iter()
-        .enumerate()
-    {
-        let of_change = delays.iter().map(|of_object| of_object[index]);
-        ensure!(
-            of_change.clone().min() <= Some(REPAIR),
-            "the repairs after {change} took {:?}",
-            of_change.collect::<Vec<_>>()
-        );
+        repaired(scene.admin(), *kind, name, &before, &mut delays).await?;
     }
     scene
         .records_events(&[
@@ -210,7 +199,8 @@ async fn changes_of_each_kind_are_repaired_and_recorded() -> Result<()> {
         .await?;
 
     fields_of_others_stay(&scene).await?;
-    scene.was_allowed_everything()
+    scene.was_allowed_everything()?;
+    Ok(delays)
 }
 
 /// Adds a variable to a container and a label, which the operator does not own.

@@ -21,7 +21,7 @@ use crate::support::kinds::{
 };
 use crate::support::rights::wait_until_denied;
 use crate::support::scene::{OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
-use crate::support::wait::{eventually, throughout};
+use crate::support::wait::{Delays, eventually, throughout};
 use crate::support::{NAMESPACE, is_long, manifests, world};
 
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
@@ -251,7 +251,12 @@ async fn a_slow_reconcile_keeps_the_bundle_that_a_new_issuer_writes() -> Result<
 }
 
 #[tokio::test]
-async fn a_component_that_hangs_delays_the_repair_of_no_other() -> Result<()> {
+async fn a_component_that_hangs_is_named_and_all_objects_are_repaired() -> Result<()> {
+    let_a_component_hang().await.map(drop)
+}
+
+/// Lets the calls of one component hang, and waits for the repairs of the others.
+pub(crate) async fn let_a_component_hang() -> Result<Delays> {
     let mut scene = Scene::registered().await?;
     let webhook = HangingWebhook::start().await?;
     scene.admin().create(&webhook.configuration()).await?;
@@ -263,7 +268,7 @@ async fn a_component_that_hangs_delays_the_repair_of_no_other() -> Result<()> {
         Ok(())
     })
     .await?;
-    let mut repairs = Vec::new();
+    let mut delays = Delays::default();
     for (kind, name) in [
         (VALIDATING, "sriov-operator-webhook-config"),
         (MUTATING, "network-resources-injector-config"),
@@ -271,22 +276,14 @@ async fn a_component_that_hangs_delays_the_repair_of_no_other() -> Result<()> {
         (ACCOUNT, DEVICE_PLUGIN),
     ] {
         scene.admin().delete(kind, name).await?;
-        let deleted = Instant::now();
-        eventually(PATIENCE, name, async || {
-            scene.admin().must_get(kind, name).await
-        })
-        .await?;
-        repairs.push((kind.name, deleted.elapsed()));
+        let exists = async || scene.admin().must_get(kind, name).await;
+        if kind == ACCOUNT {
+            // The ServiceAccount belongs to the component that hangs.
+            eventually(PATIENCE, name, exists).await?;
+        } else {
+            delays.measure(name, exists).await?;
+        }
     }
-    println!("repaired while a component hangs: {repairs:?}");
-    // The ServiceAccount belongs to the component that hangs. The other objects are repaired immediately, or a little later on a
-    // busy machine.
-    let others = repairs.iter().take(3).map(|(_, took)| *took);
-    ensure!(
-        others.clone().all(|took| took < Duration::from_secs(5))
-            && others.min() < Some(Duration::from_secs(2)),
-        "{repairs:?}"
-    );
     scene
         .is_not_ready(
             "OperatorConfigSyncFailed",
@@ -297,7 +294,8 @@ async fn a_component_that_hangs_delays_the_repair_of_no_other() -> Result<()> {
         )
         .await?;
     scene.admin().delete(VALIDATING, "policy-engine").await?;
-    scene.is_ready().await
+    scene.is_ready().await?;
+    Ok(delays)
 }
 
 /// An admission policy denies an object of the operator. The condition contains its message until the policy is deleted.

@@ -1,38 +1,29 @@
-//! Outages and attacks: an API server that is away, slow or denies requests, and untrusted clients at the webhook port.
+//! Outages and attacks: an API server that is away, slow or denies requests, and clients that may not call the webhooks.
 
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustls::CipherSuite;
 use serde_json::{Value, json};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpSocket;
-use tokio::task::JoinSet;
+use tokio::io::AsyncReadExt;
 
 use crate::support::NAMESPACE;
 use crate::support::caller::{Caller, Reply, creation};
 use crate::support::cluster::Cluster;
 use crate::support::gateway::{Trouble, most_repeated};
 use crate::support::issuer::{CONFIGURATIONS, live_bundle};
-use crate::support::kinds::{DAEMON_SET, NAD, POLICY, SERVICE, text};
-use crate::support::load::Load;
+use crate::support::kinds::{NAD, POLICY, SERVICE, text};
 use crate::support::scene::{INJECTOR_WEBHOOK, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
 use crate::support::{is_long, world};
 
-const POLICIES: [&str; 3] = [
+pub(crate) const POLICIES: [&str; 3] = [
     "sriovnetwork.openshift.io",
     "v1",
     "sriovnetworknodepolicies",
 ];
 const PODS: [&str; 3] = ["", "v1", "pods"];
-const VALIDATE: &str = "/validating-custom-resource";
-/// The number of connections of untrusted clients.
-const UNTRUSTED_CLIENTS: u32 = 10_000;
-/// The number of connections without a response that a replica accepts from one address.
-const NEW_CONNECTIONS: usize = 3000;
+pub(crate) const VALIDATE: &str = "/validating-custom-resource";
 
 /// The time during which caches are certainly current. Their last event can be a minute old when the API server stops.
 const FRESH: Duration = Duration::from_secs(25);
@@ -42,22 +33,7 @@ fn outage_duration() -> Duration {
     Duration::from_secs(if is_long() { 150 } else { 6 })
 }
 
-/// Raises the limit of open files, because the test process has the client side of all connections. Only root can exceed the hard
-/// limit.
-fn raise_file_limit(files: u64) -> Result<()> {
-    let limit = getrlimit(Resource::Nofile);
-    let maximum = limit.maximum.map(|most| most.max(files));
-    let raised = Rlimit {
-        current: maximum,
-        maximum,
-    };
-    setrlimit(Resource::Nofile, raised).with_context(|| {
-        let most = limit.maximum;
-        format!("{files} files have to be open at a time, and `ulimit -Hn` allows {most:?}")
-    })
-}
-
-fn policy(vfs: u32) -> Value {
+pub(crate) fn policy(vfs: u32) -> Value {
     let spec = json!({
         "resourceName": "fast_nics",
         "nodeSelector": { "node-role.kubernetes.io/worker": "" },
@@ -84,7 +60,7 @@ fn network(name: &str) -> Value {
 }
 
 /// Calls the operator webhook like the API server.
-async fn caller(scene: &Scene) -> Result<Caller> {
+pub(crate) async fn caller(scene: &Scene) -> Result<Caller> {
     let (kind, name) = CONFIGURATIONS[0];
     let bundle = live_bundle(scene.admin(), kind, name).await?;
     let name = format!("operator-webhook-service.{NAMESPACE}.svc");
@@ -92,7 +68,7 @@ async fn caller(scene: &Scene) -> Result<Caller> {
 }
 
 /// Checks that a pod with this network gets its resource.
-async fn injects(scene: &Scene, name: &str) -> Result<()> {
+pub(crate) async fn injects(scene: &Scene, name: &str) -> Result<()> {
     let pod = world::pod("app", name);
     let pod = scene.admin().ask_create(&pod).await?.object()?;
     let limits = &pod["spec"]["containers"][0]["resources"]["limits"];
@@ -227,96 +203,6 @@ async fn the_operator_waits_for_an_api_server_that_denies_or_does_not_respond() 
         .with_context(|| format!("after {trouble:?}"))?;
     }
     scene.is_ready().await?;
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<()> {
-    raise_file_limit(u64::from(UNTRUSTED_CLIENTS) + 5000)?;
-    let scene = Scene::registered().await?;
-    injects(&scene, "fast").await?;
-    let address = scene.operator.webhook();
-    let open = scene.operator.open_files()?;
-    let load = Load::start(scene.admin(), 20).await?;
-
-    // Most of the ten thousand connections are silent. Some send no TLS, or only the beginning of a handshake.
-    let mut silent = Vec::new();
-    let mut noisy = JoinSet::new();
-    for number in 0..UNTRUSTED_CLIENTS {
-        // A pod has another address than the API server.
-        let socket = TcpSocket::new_v4()?;
-        socket.bind(([127, 0, 0, 2], 0).into())?;
-        let mut stream = socket.connect(address).await?;
-        if number % 20 != 0 {
-            silent.push(stream);
-            continue;
-        }
-        noisy.spawn(async move {
-            let words: &[u8] = match number % 80 {
-                0 => b"GET /mutate HTTP/1.1\r\nHost: x\r\n\r\n",
-                20 => &[0x16, 0x03, 0x01, 0x02, 0x00, 0x01],
-                40 => &[0xff; 600],
-                _ => &[0x15, 0x03, 0x03, 0x00, 0x02, 0x01, 0x00],
-            };
-            // The server can close the connection at any time.
-            let _ = stream.write_all(words).await;
-            let _ = stream.read(&mut [0; 64]).await;
-        });
-    }
-    // These clients complete the handshake, and stop in the header or in the body.
-    let caller = caller(&scene).await?;
-    let mut slow = Vec::new();
-    for words in [
-        "POST /mutate HTTP/1.1\r\nHost: x\r\nContent-",
-        "POST /mutate HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{",
-    ] {
-        for _ in 0..20 {
-            let mut stream = caller.connect().await?;
-            stream.write_all(words.as_bytes()).await?;
-            slow.push(stream);
-        }
-    }
-    // Evicted connections stay open for a short time.
-    eventually(Duration::from_secs(3), "the evictions", async || {
-        let taken = scene.operator.open_files()?;
-        ensure!(
-            (1000..NEW_CONNECTIONS + 300).contains(&taken),
-            "the operator has {taken} open files"
-        );
-        Ok(())
-    })
-    .await?;
-    scene.operator.health().ready().await?;
-    for _ in 0..20 {
-        let reply = caller
-            .review(VALIDATE, &creation(POLICIES, &policy(8)))
-            .await?;
-        ensure!(reply.body["response"]["allowed"] == true, "{reply:?}");
-    }
-    let dropped = "sriov_operator_connections_ended_total{listener=\"webhook\",reason=\"";
-    // The time limits end the connections: 10 s for a handshake and for a header.
-    eventually(
-        Duration::from_secs(25),
-        "the connections of untrusted clients to be closed",
-        async || {
-            let now = scene.operator.open_files()?;
-            ensure!(now < open + 100, "{now} files are open, {open} were before");
-            // The slow clients connected last, and are too few to show in the number of files.
-            let name = format!("{dropped}slow_head\"}}");
-            let count = scene.operator.metric(&name).await?.unwrap_or_default();
-            ensure!(count > 0.0, "no header has reached its time limit");
-            Ok(())
-        },
-    )
-    .await?;
-    load.stop().await.has_no_failures(100)?;
-    drop((silent, slow));
-    noisy.shutdown().await;
-    for reason in ["evicted", "slow_handshake", "slow_head", "handshake_failed"] {
-        let name = format!("{dropped}{reason}\"}}");
-        let count = scene.operator.metric(&name).await?.unwrap_or_default();
-        ensure!(count > 0.0, "none is counted as {reason}");
-    }
     scene.was_allowed_everything()
 }
 

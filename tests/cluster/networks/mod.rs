@@ -5,7 +5,7 @@ mod conflicts;
 mod invalid;
 mod metadata;
 pub(crate) mod migration;
-mod nads;
+pub(crate) mod nads;
 mod namespaces;
 mod restarts;
 mod rights;

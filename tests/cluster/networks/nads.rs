@@ -6,22 +6,25 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    FINALIZER, KINDS, LAST, OWNER, RESOURCE, config, has_nad, has_no_nad, in_operator_namespace,
-    is_deleted, is_provisioned, network, owner, replace, resident, scene, stays,
+    FINALIZER, KINDS, LAST, OWNER, RESOURCE, config, has_nad, has_no_nad, is_deleted,
+    is_provisioned, network, owner, replace, resident, scene, stays,
 };
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{EVENT, IB_NETWORK, NAD, NETWORK, NODE, OVS_NETWORK, text};
 use crate::support::scene::{PATIENCE, Scene};
-use crate::support::wait::{Delays, eventually, throughout};
+use crate::support::wait::{Delays, eventually};
 
-/// The time limit for a repair.
-const AT_ONCE: Duration = Duration::from_secs(2);
 /// An annotation that a NetworkAttachmentDefinition does not get from its network.
 const TOOL: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 #[tokio::test]
 async fn each_kind_has_a_nad_that_follows_the_network() -> Result<()> {
+    change_each_kind().await.map(drop)
+}
+
+/// Creates, changes and deletes a network of each kind, and waits for the repairs of its NAD.
+pub(crate) async fn change_each_kind() -> Result<Delays> {
     let scene = scene(&["team"]).await?;
     let admin = scene.admin();
     let ipam = r#"{"type":"host-local","subnet":"10.0.0.0/24","gateway":"10.0.0.1"}"#;
@@ -110,8 +113,8 @@ async fn each_kind_has_a_nad_that_follows_the_network() -> Result<()> {
         is_deleted(admin, *kind, &name).await?;
         has_no_nad(admin, &there).await?;
     }
-    delays.has_one_within(AT_ONCE)?;
-    scene.was_allowed_everything()
+    scene.was_allowed_everything()?;
+    Ok(delays)
 }
 
 #[tokio::test]
