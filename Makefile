@@ -53,7 +53,7 @@ soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60
 
 long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server
 	@$(control_plane); \
-	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away
+	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away
 
 lint: tools ## format and clippy, warnings denied
 	$(CARGO) fmt --check

@@ -175,8 +175,9 @@ impl Operator {
         })
     }
 
-    /// Adds an argument for the next start.
+    /// Adds an argument for the next start. It replaces an earlier value of the same flag.
     pub(crate) fn argument(&mut self, argument: &str) {
+        self.arguments.retain(|known| flag(known) != flag(argument));
         self.arguments.push(argument.to_owned());
     }
 
@@ -345,6 +346,11 @@ impl Operator {
     pub(crate) fn health(&self) -> Probe {
         Probe::new(self.address, self.ports.health)
     }
+}
+
+/// Returns the flag of an argument such as `--flag=value`.
+fn flag(argument: &str) -> &str {
+    argument.split_once('=').map_or(argument, |(flag, _)| flag)
 }
 
 /// Returns a kubeconfig with the token of a ServiceAccount in the operator's namespace.

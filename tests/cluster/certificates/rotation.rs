@@ -10,40 +10,24 @@ use http::Method;
 use serde_json::{Value, json};
 
 use crate::support::issuer::{CONFIGURATIONS, live_bundle};
-use crate::support::kinds::{SECRET, text};
+use crate::support::kinds::{
+    ADMISSION_POLICY, ADMISSION_POLICY_BINDING, MUTATING, SECRET, VALIDATING, text,
+};
 use crate::support::load::Load;
 use crate::support::operator::Operator;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
+use crate::support::user::User;
 use crate::support::wait::eventually;
-use crate::support::{NAMESPACE, SERVICE_ACCOUNT, is_long};
+use crate::support::{NAMESPACE, SERVICE_ACCOUNT};
 
 const CA_SECRET: &str = "sriov-operator-ca";
+/// The admission policy of [`block_bundles`].
+const BLOCK: &str = "no-new-bundles";
 
-/// The lifetime of the certificates and the duration of the load in seconds.
+/// The lifetimes of the certificates in seconds.
 struct Pace {
     ca: u64,
     certificate: u64,
-    lasts: u64,
-    /// The lowest number of CAs.
-    cas: usize,
-}
-
-/// `LONG=1` (`make long`) takes three minutes, with a CA lifetime of one minute.
-fn pace() -> Pace {
-    if is_long() {
-        return Pace {
-            ca: 60,
-            certificate: 20,
-            lasts: 180,
-            cas: 4,
-        };
-    }
-    Pace {
-        ca: 30,
-        certificate: 15,
-        lasts: 75,
-        cas: 3,
-    }
 }
 
 fn arguments(operator: &mut Operator, pace: &Pace) {
@@ -94,8 +78,12 @@ async fn bound_token(scene: &Scene, name: &str) -> Result<String> {
 }
 
 #[tokio::test]
+#[ignore = "takes three minutes: make long"]
 async fn no_call_fails_during_rotations_and_changes_of_tokens() -> Result<()> {
-    let pace = pace();
+    let pace = Pace {
+        ca: 60,
+        certificate: 20,
+    };
     let mut scene = Scene::installed().await?;
     let mut second = scene.replica(2).await?;
     // The kubelet replaces mounted tokens in time. The operator must read the file again.
@@ -118,7 +106,7 @@ async fn no_call_fails_during_rotations_and_changes_of_tokens() -> Result<()> {
 
     let load = Load::start(scene.admin(), 100).await?;
     let start = Instant::now();
-    let lasts = Duration::from_secs(pace.lasts);
+    let lasts = Duration::from_secs(180);
     let mut seen = first;
     let mut replaced = false;
     let mut revoked = false;
@@ -152,8 +140,8 @@ async fn no_call_fails_during_rotations_and_changes_of_tokens() -> Result<()> {
             ("CertificateRenewed", "for Secret operator-webhook-cert"),
         ])
         .await?;
-    tally.has_no_failures(usize::try_from(pace.lasts)? * 10)?;
-    ensure!(seen.len() >= pace.cas, "only {} CAs", seen.len());
+    tally.has_no_failures(1800)?;
+    ensure!(seen.len() >= 4, "only {} CAs", seen.len());
     ensure!(revoked, "the first token was not revoked");
     // The API server would deny the old token now.
     second.ready().await?;
@@ -181,16 +169,41 @@ fn is_in(phase: Phase, data: &Value) -> bool {
     }
 }
 
+/// Denies all changes of webhook configurations, so that the operator cannot publish a CA.
+async fn block_bundles(admin: &User) -> Result<()> {
+    let rule = json!({
+        "apiGroups": [MUTATING.api_version.trim_end_matches("/v1")], "apiVersions": ["v1"], "operations": ["UPDATE"],
+        "resources": [MUTATING.plural, VALIDATING.plural],
+    });
+    let policy = json!({ "matchConstraints": { "resourceRules": [rule] }, "validations": [{ "expression": "false" }] });
+    let binding = json!({ "policyName": BLOCK, "validationActions": ["Deny"] });
+    for (kind, spec) in [
+        (ADMISSION_POLICY, policy),
+        (ADMISSION_POLICY_BINDING, binding),
+    ] {
+        let object = json!({ "apiVersion": kind.api_version, "kind": kind.name, "metadata": { "name": BLOCK }, "spec": spec });
+        admin.create(&object).await?;
+    }
+    let (kind, name) = CONFIGURATIONS[0];
+    eventually(PATIENCE, "the admission policy to apply", async || {
+        let answer = admin.ask_update(&admin.must_get(kind, name).await?).await?;
+        ensure!(answer.message().contains(BLOCK), "{answer:?}");
+        Ok(())
+    })
+    .await
+}
+
 #[tokio::test]
 async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
+    // The rotation begins after 48 s, and the first CA expires 24 s later.
     let pace = Pace {
-        ca: 24,
-        certificate: 9,
-        lasts: 0,
-        cas: 0,
+        ca: 72,
+        certificate: 72,
     };
     let mut scene = Scene::installed().await?;
     arguments(&mut scene.operator, &pace);
+    // The phase `Settling` lasts until the test shortens this time.
+    scene.operator.argument("--rotation-settle-time=23s");
     // No other replica exists, so that the new process only waits for the end of the old Lease.
     scene.operator.argument("--leader-elect=false");
     scene.configure(&both_webhooks()).await?;
@@ -198,19 +211,27 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
     scene.is_ready().await?;
     let first = ca_data(&scene).await?["ca.crt"].clone();
 
+    block_bundles(scene.admin()).await?;
     let mut successor = Value::Null;
-    let phases = [Phase::Publishing, Phase::Settling, Phase::Retiring];
-    for (index, phase) in phases.into_iter().enumerate() {
-        let rotation = Duration::from_secs(pace.ca);
-        let data = eventually(rotation, &format!("phase {phase:?}"), async || {
-            let data = ca_data(&scene).await?;
-            // The first phases are short, so that the test may only see a later one.
-            let seen = phases[index..].iter().any(|phase| is_in(*phase, &data));
-            ensure!(seen, "the Secret has the keys {:?}", keys(&data));
+    let rotation = Duration::from_secs(pace.ca);
+    for phase in [Phase::Publishing, Phase::Settling, Phase::Retiring] {
+        let has_phase = async |scene: &Scene| {
+            let data = ca_data(scene).await?;
+            ensure!(
+                is_in(phase, &data),
+                "the Secret has the keys {:?}",
+                keys(&data)
+            );
             Ok(data)
+        };
+        eventually(rotation, &format!("phase {phase:?}"), async || {
+            has_phase(&scene).await
         })
         .await?;
         scene.operator.kill();
+        let data = has_phase(&scene)
+            .await
+            .with_context(|| format!("the kill missed the phase {phase:?}"))?;
         let created = data.get("next.crt").unwrap_or(&data["ca.crt"]).clone();
         if successor.is_null() {
             successor = created.clone();
@@ -219,11 +240,21 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
             created == successor,
             "a second rotation began before {phase:?}"
         );
+        match phase {
+            Phase::Publishing => {
+                scene
+                    .admin()
+                    .delete(ADMISSION_POLICY_BINDING, BLOCK)
+                    .await?
+            }
+            Phase::Settling => scene.operator.argument("--rotation-settle-time=2s"),
+            Phase::Retiring => {}
+        }
         scene.operator.start()?;
         scene.operator.ready().await?;
     }
     // The next rotation can retire the successor before the test reads the Secret.
-    let data = eventually(PATIENCE, "the removal of the first CA", async || {
+    let data = eventually(rotation, "the removal of the first CA", async || {
         let data = ca_data(&scene).await?;
         ensure!(
             data["retired.crt"] != first,
@@ -259,8 +290,6 @@ async fn expired_certificates_are_replaced_immediately() -> Result<()> {
     let pace = Pace {
         ca: 15,
         certificate: 10,
-        lasts: 0,
-        cas: 0,
     };
     let mut scene = Scene::installed().await?;
     arguments(&mut scene.operator, &pace);
