@@ -6,7 +6,10 @@
 //! loopback    -> the addresses of a cluster, so that several clusters can run at the same time
 //! pki         -> the CA and the certificates of the cluster
 //! process     -> a child process that ends with its owner
-//! cluster     -> starts the control plane, and provides credentials
+//! control_plane -> etcd and the API server
+//! etcd        -> snapshots of all objects
+//! pool        -> lends control planes to one test after another
+//! cluster     -> the control plane of a test, and its credentials
 //! config_daemons -> a stand-in for the config daemons of all nodes
 //! user        -> REST requests of an account
 //! account     -> a ServiceAccount with the rights that a test gives it
@@ -37,7 +40,9 @@ pub(crate) mod chart;
 pub(crate) mod cli;
 pub(crate) mod cluster;
 pub(crate) mod config_daemons;
+mod control_plane;
 pub(crate) mod dockerfile;
+mod etcd;
 pub(crate) mod gateway;
 pub(crate) mod generated;
 pub(crate) mod helm;
@@ -49,6 +54,7 @@ pub(crate) mod manifests;
 pub(crate) mod old_webhook;
 pub(crate) mod operator;
 pub(crate) mod pki;
+mod pool;
 pub(crate) mod probe;
 pub(crate) mod process;
 pub(crate) mod proxy;

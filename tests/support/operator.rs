@@ -88,6 +88,9 @@ pub(crate) struct Operator {
     log: PathBuf,
     environment: Vec<(String, String)>,
     arguments: Vec<String>,
+    /// See [`Self::skip_waits`].
+    skips_waits: bool,
+    has_run: bool,
     process: Option<Process>,
 }
 
@@ -131,6 +134,8 @@ impl Operator {
             kubeconfig,
             environment,
             arguments: Vec::new(),
+            skips_waits: false,
+            has_run: false,
             process: None,
         })
     }
@@ -181,6 +186,17 @@ impl Operator {
         self.arguments.push(argument.to_owned());
     }
 
+    /// Skips the waits that only other replicas and earlier backends need: the shutdown delay, and at the first start the wait for a
+    /// previous leader.
+    pub(crate) fn skip_waits(&mut self) {
+        self.skips_waits = true;
+    }
+
+    /// Waits as long as in a real cluster.
+    pub(crate) fn keep_waits(&mut self) {
+        self.skips_waits = false;
+    }
+
     /// Returns the pod for the Services.
     pub(crate) fn pod(&self) -> Pod {
         let label = (
@@ -214,6 +230,16 @@ impl Operator {
             ),
         ];
         arguments.extend(self.arguments.iter().cloned());
+        let is_first = !std::mem::replace(&mut self.has_run, true);
+        for (wait, is_needless) in [
+            ("--shutdown-delay=0s", true),
+            ("--leader-settle-time=0s", is_first),
+        ] {
+            let is_set = arguments.iter().any(|known| flag(known) == flag(wait));
+            if self.skips_waits && is_needless && !is_set {
+                arguments.push(wait.to_owned());
+            }
+        }
         self.process = Some(Process::start(Launch {
             name: &self.name,
             program: &binary()?,

@@ -4,7 +4,7 @@
 use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock, mpsc};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
@@ -32,7 +32,7 @@ pub(crate) struct Launch<'a> {
 }
 
 impl Process {
-    /// Starts the process. The calling thread must live as long as the process.
+    /// Starts the process.
     pub(crate) fn start(launch: Launch<'_>) -> Result<Self> {
         let output = open_log(&launch.log)?;
         let mut command = if has_setpriv() {
@@ -44,15 +44,15 @@ impl Process {
         } else {
             Command::new(launch.program)
         };
-        let child = command
+        command
             .args(&launch.arguments)
             .env_clear()
             .env("PATH", std::env::var_os("PATH").unwrap_or_default())
             .envs(launch.environment)
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
-            .stderr(output)
-            .spawn()
+            .stderr(output);
+        let child = spawn(command)
             .with_context(|| format!("failed to start {}", launch.program.display()))?;
         Ok(Self {
             name: launch.name.to_owned(),
@@ -74,7 +74,6 @@ impl Process {
     }
 
     /// The process id.
-    #[allow(dead_code, reason = "only the bench asks for it")]
     pub(crate) fn id(&self) -> u32 {
         self.child.id()
     }
@@ -115,6 +114,25 @@ impl Drop for Process {
     fn drop(&mut self) {
         self.kill();
     }
+}
+
+/// Starts a command from a thread that never ends. The kernel kills a child when the thread of its start ends, and each test has its
+/// own thread.
+fn spawn(command: Command) -> Result<Child> {
+    type Order = (Command, mpsc::Sender<std::io::Result<Child>>);
+    static ORDERS: LazyLock<mpsc::Sender<Order>> = LazyLock::new(|| {
+        let (sender, orders) = mpsc::channel::<Order>();
+        std::thread::spawn(move || {
+            for (mut command, answer) in orders {
+                // The caller waits for the answer.
+                let _ = answer.send(command.spawn());
+            }
+        });
+        sender
+    });
+    let (answer, child) = mpsc::channel();
+    ORDERS.send((command, answer))?;
+    Ok(child.recv()??)
 }
 
 /// Returns the last lines of a file, or the error.

@@ -42,12 +42,23 @@ pub(crate) struct Scene {
 }
 
 impl Scene {
-    /// Installs the operator and creates the nodes. The operator is not started.
+    /// Returns a cluster with the installed operator and some nodes. The operator is not started.
     pub(crate) async fn installed() -> Result<Self> {
-        Self::on(Cluster::boot().await?).await
+        Self::without_waits(Cluster::seeded().await?).await
     }
 
-    /// Does the same on an existing cluster.
+    /// Returns a cluster with the installed operator and nothing else.
+    pub(crate) async fn empty() -> Result<Self> {
+        Self::without_waits(Cluster::installed().await?).await
+    }
+
+    async fn without_waits(cluster: Cluster) -> Result<Self> {
+        let mut scene = Self::beside(cluster).await?;
+        scene.operator.skip_waits();
+        Ok(scene)
+    }
+
+    /// Installs the operator and creates the nodes on a cluster of its own.
     pub(crate) async fn on(cluster: Cluster) -> Result<Self> {
         let scene = Self::bare(cluster).await?;
         world::load(scene.admin(), &world::seeds()?).await?;

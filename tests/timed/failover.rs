@@ -17,6 +17,7 @@ const SLACK: Duration = Duration::from_secs(5);
 /// Starts two replicas behind the Services. The first one is the leader.
 async fn two_replicas() -> Result<(Scene, Operator)> {
     let mut scene = Scene::installed().await?;
+    scene.operator.keep_waits();
     let mut second = scene.replica(2).await?;
     elect(&mut scene.operator);
     elect(&mut second);

@@ -5,7 +5,6 @@ use futures::StreamExt as _;
 use serde_json::Value;
 
 use super::{Outcome, check, compare, data};
-use crate::support::cluster::Cluster;
 use crate::support::kinds::{POD, text};
 use crate::support::scene::{self, PATIENCE, Scene};
 use crate::support::user::{Answer, DeniedBy, User};
@@ -26,7 +25,7 @@ const WIDTH: usize = 8;
 
 #[tokio::test]
 async fn all_recorded_admission_cases_have_the_expected_response() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     load_world(scene.admin()).await?;
     scene.operator.start()?;
     scene.is_ready().await?;

@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::{Outcome, check, compare, data, not_yet};
-use crate::support::cluster::Cluster;
 use crate::support::kinds::{CONFIG_MAP, NAD, NODE, NODE_STATE, POLICY, text};
 use crate::support::scene::Scene;
 use crate::support::user::User;
@@ -21,7 +20,7 @@ const PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 
 #[tokio::test]
 async fn all_recorded_controller_cases_have_the_expected_result() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     let admin = scene.admin();
     let recorded = data("controllers.json")?;
     let mut objects = recorded["world"].as_array().context("no world")?.clone();

@@ -15,7 +15,6 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::NAMESPACE;
-use crate::support::cluster::Cluster;
 use crate::support::config_daemons::{
     COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, REBOOT, STATE, annotation, ask,
 };
@@ -37,7 +36,7 @@ const A_WHILE: Duration = Duration::from_secs(2);
 
 /// Starts an operator that is the leader immediately, on a cluster without nodes.
 async fn scene() -> Result<Scene> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     scene.operator.argument("--leader-elect=false");
     scene.operator.start()?;
     scene.operator.ready().await?;

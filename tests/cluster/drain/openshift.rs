@@ -12,7 +12,7 @@ use crate::support::{SERVICE_ACCOUNT, cli, manifests, world};
 
 /// Creates an operator for OpenShift that is not started, and two workers with their current configuration.
 pub(crate) async fn installed() -> Result<Scene> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     let admin = scene.admin();
     let kinds = [INFRASTRUCTURE, MACHINE_CONFIG, MACHINE_CONFIG_POOL];
     manifests::create_openshift_crds(admin, &kinds).await?;

@@ -96,7 +96,8 @@ async fn twenty_nodes_drain_while_the_operator_is_killed_repeatedly() -> Result<
 /// The operator is killed after each write. The API server has stored the write, but the operator gets no response.
 #[tokio::test]
 async fn a_drain_continues_after_a_kill_at_any_write() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
+    scene.operator.keep_waits();
     let gateway = scene.cluster.gateway(21).await?;
     scene.operator.argument("--leader-elect=false");
     scene.operator.reach(&gateway.url())?;
@@ -131,7 +132,8 @@ async fn a_drain_continues_after_a_kill_at_any_write() -> Result<()> {
 
 #[tokio::test]
 async fn drains_continue_with_another_leader() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
+    scene.operator.keep_waits();
     let mut second = scene.replica(2).await?;
     let admin = scene.admin().clone();
     let mut nodes = fleet(&admin).await?;
@@ -193,7 +195,8 @@ async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
 
 #[tokio::test]
 async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
+    scene.operator.keep_waits();
     let gateway = scene.cluster.gateway(21).await?;
     scene.operator.reach(&gateway.url())?;
     let admin = scene.admin().clone();

@@ -34,7 +34,7 @@ async fn condition_is(admin: &User, status: &str, texts: &[&str]) -> Result<()> 
 
 #[tokio::test]
 async fn a_node_without_progress_is_reported_with_the_nodes_that_wait_for_it() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     scene.operator.argument("--leader-elect=false");
     scene.operator.argument("--node-progress-timeout=4s");
     scene.operator.start()?;

@@ -12,7 +12,6 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, task::JoinHandle};
 
-use crate::support::cluster::Cluster;
 use crate::support::issuer::{Issuer, live_bundle};
 use crate::support::kinds::{
     ACCOUNT, ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CLUSTER_ROLE, CONFIG, CONFIG_MAP,
@@ -512,7 +511,7 @@ fn of_a_user(kind: Kind, name: &str, content: &Value) -> Value {
 
 #[tokio::test]
 async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change() -> Result<()> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     // The cluster has neither Multus nor the Prometheus operator.
     let (networks, others): (Vec<Value>, Vec<Value>) = world::seeds()?
         .into_iter()

@@ -9,9 +9,8 @@ use crate::support::{NAMESPACE, manifests, world};
 
 #[tokio::test]
 async fn the_crds_are_served_and_preserve_explicit_false_and_zero() -> Result<()> {
-    let cluster = Cluster::boot().await?;
+    let cluster = Cluster::installed().await?;
     let admin = cluster.admin();
-    manifests::install(admin).await?;
     world::load(admin, &world::seeds()?).await?;
     let spec = json!({ "enableInjector": false, "logLevel": 0 });
     admin.create(&world::config(&spec)).await?;

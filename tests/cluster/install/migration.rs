@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use crate::cluster::install::adoption::create_like_upstream;
 use crate::cluster::networks::migration::{create_as_upstream, provisioned_nad};
 use crate::support::NAMESPACE;
-use crate::support::cluster::Cluster;
 use crate::support::kinds::{
     CONFIG, CONFIG_MAP, CRD, DAEMON_SET, Kind, NAD, NETWORK, NODE, NODE_STATE, POLICY, POOL, text,
 };
@@ -28,7 +27,7 @@ const DAEMON_SETS: [&str; 2] = ["sriov-network-config-daemon", "sriov-device-plu
 /// Creates the objects of an upstream operator with two nodes, and an operator that is not started. The config daemon configures
 /// the second node after its drain.
 pub(crate) async fn upstream_installation() -> Result<Scene> {
-    let scene = Scene::bare(Cluster::boot().await?).await?;
+    let scene = Scene::empty().await?;
     let admin = scene.admin();
     let crds = world::seeds()?.into_iter();
     let crds: Vec<Value> = crds.filter(|one| one["kind"] == CRD.name).collect();

@@ -13,7 +13,6 @@ use crate::support::chart::{ensure_denied, grant};
 use crate::support::cluster::{Cluster, client};
 use crate::support::helm::{RELEASE, render};
 use crate::support::kinds::{CONFIG_MAP, MUTATING, NODE, NODE_STATE, POD, text};
-use crate::support::manifests;
 use crate::support::operator::pod_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::User;
@@ -164,9 +163,8 @@ async fn ensure_padding_is_denied(user: &User, pod: &str) -> Result<()> {
 
 #[tokio::test]
 async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<()> {
-    let cluster = Cluster::boot().await?;
+    let cluster = Cluster::installed().await?;
     let admin = cluster.admin();
-    manifests::install(admin).await?;
     create_plugin_account(admin).await?;
     for node in ["own", "other"] {
         let object = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": node } });
@@ -340,8 +338,7 @@ async fn kubelet(cluster: &Cluster) -> Result<User> {
 
 #[tokio::test]
 async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Result<()> {
-    let cluster = Cluster::boot().await?;
-    manifests::install(cluster.admin()).await?;
+    let cluster = Cluster::installed().await?;
     let node = kubelet(&cluster).await?;
     let create = async |label: &str, value: &str| {
         let pod = json!({
@@ -373,9 +370,8 @@ async fn a_node_cannot_add_a_mirror_pod_to_the_services_of_the_webhooks() -> Res
 
 #[tokio::test]
 async fn a_node_cannot_make_a_pod_of_the_operator_large_or_keep_it() -> Result<()> {
-    let cluster = Cluster::boot().await?;
+    let cluster = Cluster::installed().await?;
     let admin = cluster.admin();
-    manifests::install(admin).await?;
     let node = kubelet(&cluster).await?;
     let large = "x".repeat(110_000);
     for namespace in [NAMESPACE, "default"] {
@@ -426,9 +422,8 @@ async fn a_node_cannot_make_a_pod_of_the_operator_large_or_keep_it() -> Result<(
 #[tokio::test]
 async fn the_supported_nics_contain_only_pci_ids() -> Result<()> {
     const NAME: &str = "supported-nic-ids";
-    let cluster = Cluster::boot().await?;
+    let cluster = Cluster::installed().await?;
     let admin = cluster.admin();
-    manifests::install(admin).await?;
     let config_map = |name: &str, entry: &str| {
         json!({
             "apiVersion": "v1", "kind": "ConfigMap",

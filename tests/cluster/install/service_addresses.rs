@@ -109,9 +109,8 @@ async fn a_service_cannot_take_the_address_of_a_webhook() -> Result<()> {
 
 #[tokio::test]
 async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() -> Result<()> {
-    let cluster = Cluster::boot().await?;
+    let cluster = Cluster::installed().await?;
     let admin = cluster.admin();
-    manifests::install(admin).await?;
     let account = Account::create(&cluster, "tenant").await?;
     let rules = json!([all_verbs("", &["services"])]);
     account.grant("services", &rules, Some("default")).await?;

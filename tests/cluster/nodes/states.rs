@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::audit::Call;
-use crate::support::cluster::Cluster;
 use crate::support::kinds::{
     CONFIG, CONFIG_MAP, DAEMON_SET, EVENT, NODE, NODE_STATE, POD, POLICY, POOL, text,
 };
@@ -27,7 +26,7 @@ const WORKER: &str = "node-role.kubernetes.io/worker";
 
 /// Creates a cluster with a config and without webhooks. The operator is not started.
 async fn scene() -> Result<Scene> {
-    let scene = Scene::bare(Cluster::boot().await?).await?;
+    let scene = Scene::empty().await?;
     let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
     scene.configure(&without_webhooks).await?;
     Ok(scene)

@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use crate::support::assets;
-use crate::support::cluster::Cluster;
 use crate::support::kinds::{Kind, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
@@ -21,7 +20,7 @@ const NIC: &str = "0000:18:00.0";
 
 /// Starts an operator without webhooks, and joins workers.
 async fn scene(nodes: &[&str], arguments: &[&str]) -> Result<Scene> {
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = Scene::empty().await?;
     let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
     scene.configure(&without_webhooks).await?;
     for argument in arguments {

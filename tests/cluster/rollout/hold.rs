@@ -6,7 +6,6 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::cli;
-use crate::support::cluster::Cluster;
 use crate::support::config_daemons::{
     COMPLETE, CURRENT, ConfigDaemons, DaemonBehavior, annotation, set_ready,
 };
@@ -40,7 +39,7 @@ impl Rollout {
 
     /// Starts a cluster with this number of nodes, and an operator with these arguments.
     async fn with_nodes(count: usize, arguments: &[&str]) -> Result<Self> {
-        let mut scene = Scene::bare(Cluster::boot().await?).await?;
+        let mut scene = Scene::empty().await?;
         let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
         scene.configure(&without_webhooks).await?;
         let admin = scene.admin().clone();

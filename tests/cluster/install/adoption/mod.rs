@@ -160,6 +160,7 @@ async fn count_denials(
 #[tokio::test]
 async fn an_installation_of_the_upstream_operator_is_adopted_without_a_failed_call() -> Result<()> {
     let mut scene = Scene::installed().await?;
+    scene.operator.keep_waits();
     scene.operator.argument("--rotation-settle-time=1s");
     scene.operator.argument("--shutdown-delay=2s");
     let mut spec = both_webhooks();
@@ -330,6 +331,7 @@ fn bundle(configuration: &Value) -> Result<String> {
 #[tokio::test]
 async fn the_workload_of_the_upstream_webhook_is_replaced_pod_by_pod() -> Result<()> {
     let mut scene = Scene::installed().await?;
+    scene.operator.keep_waits();
     chart::grant(scene.admin(), "dedicated").await?;
     scene.operator.set("ADMISSION_SERVING", "dedicated");
     scene
@@ -498,6 +500,7 @@ async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
 #[tokio::test]
 async fn a_second_installation_changes_nothing_and_names_the_first() -> Result<()> {
     let mut scene = Scene::installed().await?;
+    scene.operator.keep_waits();
     let created = |kind: Kind, name: &str, content: &Value| {
         let mut object = content.clone();
         object["apiVersion"] = kind.api_version.into();
