@@ -21,10 +21,8 @@ demo: tools ## show the operator on a real API server; KEEP=1 waits before the e
 	if [[ -n "$${KUBECONFIG_DEMO:-}" ]]; then exec $(CARGO) run --quiet --example demo; fi; \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example demo
 
-test: tools ## run the tests, from unit tests to tests against the API server
-	@$(control_plane); tests/helm/build.sh >/dev/null; \
-	$(CARGO) test --no-run; \
-	exec tests/on-loopback.sh $(CARGO) test --no-fail-fast
+test: tools ## run the tests; TIER=unit, offline, cluster or timed for one tier, SUBJECT=drain for the tests with this text in their name
+	@exec tests/run.sh
 
 # Older API servers accept fewer CEL expressions, so the default is the tests of the admission policies.
 TESTS ?= install::installation install::rights install::service_addresses networks::rights
@@ -32,7 +30,7 @@ test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs
 	@KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
 	$(control_plane); tests/helm/build.sh >/dev/null; \
 	$(CARGO) test --test suite --no-run; \
-	exec tests/on-loopback.sh $(CARGO) test --test suite -- $(TESTS)
+	exec tests/on-loopback.sh $(CARGO) test --test suite -- --test-threads 4 --skip offline:: --skip timed:: $(TESTS)
 
 e2e: ## test an installation on the cluster that KUBECONFIG names; without KUBECONFIG, print how to create one
 	@exec tests/e2e/run.sh
@@ -63,7 +61,8 @@ deny: tools ## check the licenses, sources and advisories of the dependencies
 	@.ci/deny
 
 generate: tools ## write all generated files: the CRDs, the expected objects of the templates, the rights, the manifests and parts of the pages
-	$(CARGO) run --quiet -- crds --directory deploy/crds
+	$(CARGO) test --quiet --no-run --test suite
+	$${CARGO_TARGET_DIR:-target}/debug/sriov-operator crds --directory deploy/crds
 	GENERATE=1 $(CARGO) test --quiet --lib rules::render::tests::golden
 	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
 	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::examples
