@@ -1,5 +1,5 @@
-//! The structure of `src`: a module uses only the modules above it in the table of `src/lib.rs`, and the imports of the files
-//! form no cycle.
+//! The layers of `src`: a module uses only the modules above it in the tables of `src/lib.rs` and `src/rules/mod.rs`, the rules are
+//! pure, the commands are independent, and the imports of the files form no cycle.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,30 +12,136 @@ use anyhow::{Context, Result, ensure};
 /// The path of a module, such as `["k8s", "cache"]`. The crate's root is empty.
 type ModulePath = Vec<String>;
 
+/// The names with which code could wait, reach a cluster, or read a file, a variable or a clock.
+const IMPURE: [&str; 15] = [
+    "tokio",
+    "futures",
+    "Client",
+    "Api",
+    "Mutex",
+    "RwLock",
+    "fs",
+    "File",
+    "env",
+    "SystemTime",
+    "elapsed",
+    "Instant::now",
+    "Timestamp::now",
+    "Zoned::now",
+    "TimeZone::get",
+];
+
 #[test]
 fn a_module_uses_only_the_modules_above_it() -> Result<()> {
-    let layers = layers()?;
-    let position = |module: &str| layers.iter().position(|layer| layer == module);
+    let sources = sources()?;
     let mut wrong = Vec::new();
-    for (module, source) in sources()? {
-        let Some(name) = module.first() else {
-            continue;
+    for (table, parent) in [
+        ("lib.rs", vec![]),
+        ("rules/mod.rs", vec!["rules".to_owned()]),
+    ] {
+        let layers = layers(table)?;
+        let position = |path: &ModulePath| {
+            let name = path.strip_prefix(&*parent)?.first()?;
+            Some(layers.iter().position(|layer| layer == name))
         };
-        let own = position(name)
-            .with_context(|| format!("{name} is missing in the table of src/lib.rs"))?;
-        for import in own_paths(&module, &source, &source) {
-            let used = import.first().and_then(|first| position(first));
-            if used.is_some_and(|used| used > own) {
-                wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
+        for (module, source) in &sources {
+            let Some(own) = position(module) else {
+                continue;
+            };
+            let own =
+                own.with_context(|| format!("{module:?} is missing in the table of src/{table}"))?;
+            for import in own_paths(module, source, source) {
+                // A path that is in no table is one of `compat.rs`.
+                if position(&import).is_some_and(|used| used.is_none_or(|used| used > own)) {
+                    wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
+                }
             }
         }
     }
     ensure!(
         wrong.is_empty(),
-        "a module uses one below it in the table of src/lib.rs:\n{}",
+        "a module uses one that is not above it:\n{}",
         wrong.join("\n")
     );
     Ok(())
+}
+
+#[test]
+fn the_rules_are_pure_and_the_requests_know_no_rule() -> Result<()> {
+    let mut wrong = Vec::new();
+    for (module, source) in sources()? {
+        let found = match module[0].as_str() {
+            "rules" => find_impure(&source),
+            "k8s" => {
+                let mut imports = own_paths(&module, &source, &source).into_iter();
+                imports.any(|path| path[0] == "rules").then_some("rules")
+            }
+            _ => None,
+        };
+        wrong.extend(found.map(|name| format!("{} uses {name}", module.join("::"))));
+    }
+    ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
+    Ok(())
+}
+
+#[test]
+fn a_command_uses_neither_another_command_nor_a_controller() -> Result<()> {
+    let command = |path: &ModulePath| {
+        let names: Vec<&str> = path.iter().map(String::as_str).collect();
+        match names[..] {
+            ["cli", "commands", name, ..] => Some(name.to_owned()),
+            _ => None,
+        }
+    };
+    let sources = sources()?;
+    ensure!(sources.keys().any(|module| command(module).is_some()));
+    let mut wrong = Vec::new();
+    // `cli` and `cli::commands` choose the command, and `run` starts the controllers.
+    for (module, source) in sources
+        .iter()
+        .filter(|(module, _)| module[0] == "cli" && module.len() > 1)
+    {
+        let own = command(module);
+        let may_choose = module[1..] == ["commands"];
+        for import in own_paths(module, source, source) {
+            let is_other = command(&import).is_some_and(|used| Some(used) != own) && !may_choose;
+            if is_other || import[0] == "controllers" && own.as_deref() != Some("run") {
+                wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
+            }
+        }
+    }
+    ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
+    Ok(())
+}
+
+/// Returns the first name of [`IMPURE`] in the code, outside of its texts.
+fn find_impure(source: &str) -> Option<&'static str> {
+    let source = source.replace("\\\"", "").replace("'\"'", "");
+    let code: Vec<&str> = source.split('"').step_by(2).collect();
+    let paths = all_paths(&code.join(" "));
+    IMPURE.into_iter().find(|name| {
+        let name: Vec<&str> = name.split("::").collect();
+        // A variable can have the name of a module.
+        let is_named = |path: &&ModulePath| path.len() > 1 || !["env", "fs"].contains(&name[0]);
+        let mut paths = paths.iter().filter(is_named);
+        paths.any(|path| path.windows(name.len()).any(|part| part == name))
+    })
+}
+
+#[test]
+fn impure_code_is_found() {
+    for (code, expected) in [
+        ("use std::{fmt, fs};", Some("fs")),
+        ("let now = jiff::Timestamp::now();", Some("Timestamp::now")),
+        ("use kube::{Client, Resource};", Some("Client")),
+        ("since.elapsed()", Some("elapsed")),
+        (
+            r#"fn f(now: Timestamp, env: &str) { say("no Client") }"#,
+            None,
+        ),
+    ] {
+        assert_eq!(find_impure(code), expected, "{code}");
+    }
 }
 
 #[test]
@@ -89,9 +195,9 @@ fn find_file<'a>(
     origin.map_or(Some(file), |origin| find_file(sources, &origin))
 }
 
-/// Returns the modules in the order of the table in `src/lib.rs`.
-fn layers() -> Result<Vec<String>> {
-    let text = fs::read_to_string(root().join("lib.rs"))?;
+/// Returns the modules in the order of the table in a file of `src`.
+fn layers(file: &str) -> Result<Vec<String>> {
+    let text = fs::read_to_string(root().join(file))?;
     let rows = text.lines().filter(|line| line.starts_with("//! |"));
     Ok(rows
         .flat_map(|row| row.split("[`").skip(1))
@@ -103,7 +209,7 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
 }
 
-/// Returns the source of each module without comments and tests.
+/// Returns the source of each module without comments, tests, and the hidden re-exports of earlier paths.
 fn sources() -> Result<BTreeMap<ModulePath, String>> {
     let mut sources = BTreeMap::new();
     let mut folders = vec![(root(), ModulePath::new())];
@@ -117,7 +223,7 @@ fn sources() -> Result<BTreeMap<ModulePath, String>> {
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let module = match &*name {
                     "mod" => module.clone(),
-                    "lib" | "main" => continue,
+                    "lib" | "main" | "compat" => continue,
                     name => below(name),
                 };
                 sources.insert(module, without_tests(&fs::read_to_string(&path)?));
@@ -134,7 +240,14 @@ fn sources() -> Result<BTreeMap<ModulePath, String>> {
 
 fn without_tests(source: &str) -> String {
     let code = source.split("#[cfg(test)]\nmod tests {").next();
-    let lines = code.unwrap_or_default().lines();
+    let mut parts = code.unwrap_or_default().split("#[doc(hidden)]\npub use ");
+    let first = parts.next().unwrap_or_default();
+    let rests = parts.filter_map(|part| part.split_once(';'));
+    let code: String = [first]
+        .into_iter()
+        .chain(rests.map(|(_, rest)| rest))
+        .collect();
+    let lines = code.lines();
     lines
         .map(|line| line.split("//").next().unwrap_or_default())
         .collect::<Vec<_>>()

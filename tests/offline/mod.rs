@@ -1,8 +1,9 @@
 //! Tests that need no API server: the chart, the pages, the image, the settings and the layers.
 
 mod argocd;
-mod chart;
+pub(crate) mod chart;
 pub(crate) mod docs;
 mod image;
 mod layers;
+mod released_paths;
 mod settings;
