@@ -26,7 +26,7 @@ examples=(
   src/rules/render/components/metrics_exporter.rs
   src/rules/rollout/status/node.rs
   src/settings/components.rs
-  src/caches/caches.rs
+  src/caches/shared.rs
   src/rules/validate/pool_config.rs
 )
 git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' 'examples/*.yaml' LICENSE deny.toml tests/data/seed.yaml benches/instructions.json "${examples[@]}" |

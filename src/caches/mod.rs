@@ -5,7 +5,6 @@
 //!
 //! To watch another kind: define the part of it that is used, and add a function to [`Caches`].
 
-mod caches;
 mod cluster;
 mod daemon_progress;
 mod index;
@@ -21,6 +20,7 @@ mod policies;
 mod pools;
 mod recent;
 mod reported_status;
+mod shared;
 mod stored_nad;
 
 use std::collections::BTreeMap;
@@ -31,7 +31,6 @@ pub use crate::k8s::{
     cache::{Cache, CacheChange, CacheStatus, Cached},
     object::ObjectKey,
 };
-pub use caches::Caches;
 pub use cluster::{ClusterStores, StoreUnavailable};
 pub use matched_nodes::StoredStatus;
 pub use nad_list::NadListError;
@@ -43,6 +42,7 @@ pub use platform::Platform;
 pub use pods::PodStores;
 pub use policies::{StoredPolicy, SupportedNics};
 pub use pools::StoredPool;
+pub use shared::Caches;
 pub(crate) use stored_nad::NadOwner;
 pub use stored_nad::StoredNad;
 pub(crate) use stored_nad::nad_collection;

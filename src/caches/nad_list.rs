@@ -9,8 +9,8 @@ use kube::Client;
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    caches::Caches,
     index::SharedIndex,
+    shared::Caches,
     stored_nad::{StoredNad, nad_collection},
 };
 use crate::{

@@ -1,6 +1,6 @@
 //! Facts about OpenShift on which the components depend: where the control plane runs, and the TLS profile.
 
-use super::caches::Caches;
+use super::shared::Caches;
 use crate::settings::{
     ClusterType,
     tls::{TlsOptions, TlsWarning},

@@ -114,8 +114,7 @@ impl WatchHealth {
         self.record_disconnect(now);
         let mut state = self.state.lock();
         let before = state.error.replace(error.clone());
-        let is_new = before.is_none_or(|before| before.to_string() != error.to_string());
-        is_new
+        before.is_none_or(|before| before.to_string() != error.to_string())
     }
 
     /// Records that the first list has ended. A kind that the API server does not know is an empty list.

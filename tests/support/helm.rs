@@ -33,7 +33,8 @@ impl Helm {
             Self::Four => "helm4",
         };
         // Helm must not use the configuration of the user.
-        let home = Path::new(env!("CARGO_TARGET_TMPDIR")).join("helm");
+        let home =
+            Path::new(option_env!("CARGO_TARGET_TMPDIR").unwrap_or("target/tmp")).join("helm");
         Command::new(directory()?.join(binary))
             .args(arguments)
             .envs(

@@ -9,13 +9,13 @@ use tokio::time::Instant;
 use tracing::{Instrument as _, debug_span};
 
 use super::{
-    caches::Caches,
     index::SharedIndex,
     node_states::NodeStateSummary,
     nodes::NodeSummary,
     policies::{StoredPolicy, SupportedNics},
     pools::StoredPool,
     recent::RecentPolicies,
+    shared::Caches,
 };
 use crate::{
     api::SriovOperatorConfig,

@@ -7,9 +7,9 @@ use kube::Client;
 use tokio::{sync::watch, time::Instant};
 
 use super::{
-    caches::Caches,
     index::SharedIndex,
     nad_list::{NadListError, NadLister},
+    shared::Caches,
     stored_nad::StoredNad,
 };
 use crate::{

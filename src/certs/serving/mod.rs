@@ -99,7 +99,7 @@ impl ServingStore {
     }
 
     /// Checks the dates again.
-    pub fn choose_again(&self, now: Timestamp) {
+    pub fn recheck(&self, now: Timestamp) {
         self.change(now, |_| {});
     }
 

@@ -69,10 +69,7 @@ impl PolicyController {
                 Err(retry_in) => (None, Some(retry_in)),
             }
         };
-        self.queue.record(RolloutEvent::Conflict {
-            node: name,
-            has_conflict: retry_in.is_some(),
-        });
+        self.record_conflict(name, retry_in.is_some());
         let has_plugin = label.as_deref() == Some(PLUGIN_ENABLED);
         let stored_key = self.plugin.get(name);
         let is_configured = stored_key.is_some();
@@ -152,6 +149,11 @@ impl PolicyController {
         }
         self.restart_plugin(name, owner).await?;
         Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+    }
+
+    fn record_conflict(&self, node: &str, has_conflict: bool) {
+        self.queue
+            .record(RolloutEvent::Conflict { node, has_conflict });
     }
 
     /// Tells the controller of drains if the node has a new spec that is not written yet.

@@ -597,6 +597,7 @@ impl Mode {
 /// Returns the stand-in of the new issuer.
 async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<StandIn>> {
     println!("from {from:?} to {to:?}");
+    scene.operator.keep_waits();
     let issuer = Issuer::new(&format!("{to:?}"))?;
     let bundle = issuer.bundle();
     scene.operator.stop().await?;

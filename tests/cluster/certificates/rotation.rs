@@ -245,7 +245,7 @@ async fn a_rotation_resumes_after_a_kill_in_any_phase() -> Result<()> {
                 scene
                     .admin()
                     .delete(ADMISSION_POLICY_BINDING, BLOCK)
-                    .await?
+                    .await?;
             }
             Phase::Settling => scene.operator.argument("--rotation-settle-time=2s"),
             Phase::Retiring => {}

@@ -1,18 +1,18 @@
 //! Outages and attacks: an API server that is away, slow or denies requests, and clients that may not call the webhooks.
 
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rustls::CipherSuite;
 use serde_json::{Value, json};
-use tokio::io::AsyncReadExt;
 
 use crate::support::NAMESPACE;
 use crate::support::caller::{Caller, Reply, creation};
 use crate::support::cluster::Cluster;
 use crate::support::gateway::{Trouble, most_repeated};
 use crate::support::issuer::{CONFIGURATIONS, live_bundle};
-use crate::support::kinds::{NAD, POLICY, SERVICE, text};
+use crate::support::kinds::{DAEMON_SET, NAD, POLICY, SERVICE, text};
 use crate::support::scene::{INJECTOR_WEBHOOK, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
 use crate::support::{is_long, world};

@@ -8,6 +8,7 @@ use kube::Config;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use serde_json::{Value, json};
 
+use crate::offline::chart::rights::{Right, granted, rules};
 use crate::support::account::Account;
 use crate::support::chart::{ensure_denied, grant};
 use crate::support::cluster::{Cluster, client};

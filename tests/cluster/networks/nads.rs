@@ -6,14 +6,14 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    FINALIZER, KINDS, LAST, OWNER, RESOURCE, config, has_nad, has_no_nad, is_deleted,
-    is_provisioned, network, owner, replace, resident, scene, stays,
+    FINALIZER, KINDS, LAST, OWNER, RESOURCE, config, has_nad, has_no_nad, in_operator_namespace,
+    is_deleted, is_provisioned, network, owner, replace, resident, scene, stays,
 };
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{EVENT, IB_NETWORK, NAD, NETWORK, NODE, OVS_NETWORK, text};
 use crate::support::scene::{PATIENCE, Scene};
-use crate::support::wait::{Delays, eventually};
+use crate::support::wait::{Delays, eventually, throughout};
 
 /// An annotation that a NetworkAttachmentDefinition does not get from its network.
 const TOOL: &str = "kubectl.kubernetes.io/last-applied-configuration";

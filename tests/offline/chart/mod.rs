@@ -5,4 +5,4 @@ mod matrix;
 mod object_rights;
 mod objects;
 mod ports;
-mod rights;
+pub(crate) mod rights;

@@ -10,7 +10,7 @@ use sriov_operator::rules::render::{CONTROL_SWITCHES, Component, ObjectName};
 use std::collections::BTreeSet;
 
 /// API group, resource and name.
-type Right = (String, String, String);
+pub(crate) type Right = (String, String, String);
 
 const SECRETS: [&str; 4] = [
     "sriov-operator-ca",
@@ -246,7 +246,7 @@ fn right(object: ObjectName) -> Right {
 }
 
 /// Returns the rules of the Role and the ClusterRole of the operator.
-fn rules(objects: &Objects) -> Result<Vec<Value>> {
+pub(crate) fn rules(objects: &Objects) -> Result<Vec<Value>> {
     let mut rules = Vec::new();
     for kind in ["Role", "ClusterRole"] {
         rules.extend(
@@ -260,7 +260,7 @@ fn rules(objects: &Objects) -> Result<Vec<Value>> {
 }
 
 /// Returns the objects for which a verb is granted by name.
-fn granted(rules: &[Value], verb: &str) -> BTreeSet<Right> {
+pub(crate) fn granted(rules: &[Value], verb: &str) -> BTreeSet<Right> {
     let mut rights = BTreeSet::new();
     for rule in rules
         .iter()

@@ -1,6 +1,18 @@
 //! Checks the commands in the documentation. The commands of `sriov-operator` must have valid arguments and run without any
 //! variable, and the targets of `make` must exist.
 
+use std::fs::File;
+use std::os::unix::fs::symlink;
+use std::process::Command;
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::{CommandFactory as _, Parser as _};
+use sriov_operator::cli::{Cli, KubectlPlugin};
+
+use super::pages;
+use crate::support::assets;
+use crate::support::manifests::root;
+use crate::support::operator::binary;
 /// Returns the commands of `sriov-operator` and `make` in a shell block, as lists of words.
 fn find_commands(text: &str) -> Vec<Vec<String>> {
     let joined = text.replace("\\\n", " ");

@@ -5,7 +5,9 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     api::SriovNetworkNodeStateStatus,
-    rules::{model::daemon_settings::DaemonSettings, node_state::hash_spec},
+    rules::{
+        model::daemon_settings::DaemonSettings, node_state::hash_spec, rollout::plan::AffectedNodes,
+    },
 };
 
 /// A NIC with four virtual functions in the status of a node state, with the fields of `change`.

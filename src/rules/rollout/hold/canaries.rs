@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use super::{
     canary_mark::MarkChange,
     decision::{CanaryProgress, HoldDecision, RolloutDecisions, RolloutNode, RolloutState},
-    hold::{Hold, HoldReason},
+    reason::{Hold, HoldReason},
 };
 use crate::{
     base::{text::ShortList, time::after},

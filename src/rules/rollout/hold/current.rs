@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::hold::{Hold, HoldReason};
+use super::reason::{Hold, HoldReason};
 use crate::rules::model::{
     maintenance_window::WindowState,
     pool::{Pool, selecting_pools},

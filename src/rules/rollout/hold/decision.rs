@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::{
     canary_mark::{CanaryMark, MarkChange},
-    hold::Hold,
+    reason::Hold,
 };
 use crate::rules::model::{pool::Pool, rollout_settings::RolloutSettings};
 

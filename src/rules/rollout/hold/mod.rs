@@ -28,7 +28,7 @@ mod canary_mark;
 mod current;
 mod decision;
 mod effect;
-mod hold;
+mod reason;
 mod used_policies;
 
 use std::collections::BTreeMap;
@@ -44,7 +44,7 @@ pub use decision::{
     CanaryProgress, HoldDecision, PendingChange, RolloutDecisions, RolloutNode, RolloutState,
 };
 pub use effect::is_drain_needed;
-pub use hold::{Hold, HoldReason};
+pub use reason::{Hold, HoldReason};
 pub use used_policies::UsedPolicies;
 
 /// Returns the annotations of the config that hold all nodes.

@@ -1,7 +1,7 @@
 //! Holds a node whose policy has become invalid. Without the policy, the config daemon would drain the node and delete its virtual
 //! functions. The operator webhook denies such a change, but the webhook is optional.
 
-use super::hold::Hold;
+use super::reason::Hold;
 use crate::{
     api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint, rules::model::Cluster,
 };

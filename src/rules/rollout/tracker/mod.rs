@@ -114,12 +114,12 @@ impl RolloutTracker {
                 progress,
             } => {
                 self.update(node, &mut next, |node| {
-                    node.record_attempt(since, is_working, progress)
+                    node.record_attempt(since, is_working, progress);
                 });
             }
             RolloutEvent::DrainBlocked { node, reason } => {
                 self.update(node, &mut next, |node| {
-                    node.blocked_drain = reason.map(str::to_owned)
+                    node.blocked_drain = reason.map(str::to_owned);
                 });
             }
         }
