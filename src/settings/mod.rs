@@ -63,7 +63,7 @@ pub struct Settings {
     pub leader_election: LeaderElection,
     /// Time for which a new leader starts no drain and releases no held node, so that the last writes of the previous leader can end.
     /// Only tests without a previous leader may shorten it.
-    #[arg(long, hide = true, value_name = "DURATION", default_value = "3s", value_parser = values::duration)]
+    #[arg(long, env, hide = true, value_name = "DURATION", default_value = "3s", value_parser = values::duration)]
     #[arg(help_heading = "Leader election")]
     pub leader_settle_time: std::time::Duration,
     #[command(flatten)]
