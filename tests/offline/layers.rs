@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 type ModulePath = Vec<String>;
 
 /// The names with which code could wait, reach a cluster, or read a file, a variable or a clock.
-const IMPURE: [&str; 15] = [
+const IMPURE: [&str; 14] = [
     "tokio",
     "futures",
     "Client",
@@ -24,7 +24,6 @@ const IMPURE: [&str; 15] = [
     "File",
     "env",
     "SystemTime",
-    "elapsed",
     "Instant::now",
     "Timestamp::now",
     "Zoned::now",
@@ -118,7 +117,7 @@ fn a_command_uses_neither_another_command_nor_a_controller() -> Result<()> {
 fn find_impure(source: &str) -> Option<&'static str> {
     let source = source.replace("\\\"", "").replace("'\"'", "");
     let code: Vec<&str> = source.split('"').step_by(2).collect();
-    let paths = all_paths(&code.join(" "));
+    let paths = all_paths(&code.join(" ").replace(".elapsed(", " Instant::now("));
     IMPURE.into_iter().find(|name| {
         let name: Vec<&str> = name.split("::").collect();
         // A variable can have the name of a module.
@@ -134,7 +133,7 @@ fn impure_code_is_found() {
         ("use std::{fmt, fs};", Some("fs")),
         ("let now = jiff::Timestamp::now();", Some("Timestamp::now")),
         ("use kube::{Client, Resource};", Some("Client")),
-        ("since.elapsed()", Some("elapsed")),
+        ("since.elapsed()", Some("Instant::now")),
         (
             r#"fn f(now: Timestamp, env: &str) { say("no Client") }"#,
             None,

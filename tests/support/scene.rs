@@ -103,12 +103,16 @@ impl Scene {
 
     /// Starts the operator, and waits until the API server calls both webhooks.
     pub(crate) async fn registered() -> Result<Self> {
-        let mut scene = Self::installed().await?;
-        scene.configure(&both_webhooks()).await?;
-        scene.operator.start()?;
-        scene.is_ready().await?;
-        scene.is_called().await?;
-        Ok(scene)
+        Self::installed().await?.register().await
+    }
+
+    /// Does the same for a scene whose operator is not started.
+    pub(crate) async fn register(mut self) -> Result<Self> {
+        self.configure(&both_webhooks()).await?;
+        self.operator.start()?;
+        self.is_ready().await?;
+        self.is_called().await?;
+        Ok(self)
     }
 
     /// Waits until the API server calls all three webhooks. It reads a new configuration later than the operator reports `Ready`.

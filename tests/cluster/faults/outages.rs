@@ -406,7 +406,8 @@ async fn the_operator_continues_after_a_restore_of_etcd() -> Result<()> {
 /// Every pod can fill the priority level that all ServiceAccounts share, with requests whose bodies never end.
 #[tokio::test]
 async fn the_operator_shares_no_priority_level_with_other_pods() -> Result<()> {
-    let scene = Scene::registered().await?;
+    // The metrics of a control plane from the pool also count the requests of earlier tests.
+    let scene = Scene::on(Cluster::boot().await?).await?.register().await?;
     let request = http::Request::get("/metrics").body(Vec::new())?;
     let metrics = scene.admin().client().request_text(request).await?;
     let has_requests = |schema: &str, level: &str| {
