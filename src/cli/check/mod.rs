@@ -59,8 +59,8 @@ pub(crate) struct CheckCommand {
     /// YAML or JSON files with objects or Lists, at most 64 MiB each. - means standard input.
     #[arg(required_unless_present = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Does the same, because users know the flag from kubectl.
-    #[arg(short, long, value_name = "FILE", hide = true)]
+    /// A file to check, as with kubectl. You can repeat the flag.
+    #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Check only what needs no cluster. This is the default without a kubeconfig.
     #[arg(long, conflicts_with = "cluster_state")]

@@ -34,17 +34,20 @@ use crate::process;
 const PROBLEM: u8 = 1;
 /// Exit code if the command cannot read the object.
 const UNREADABLE: u8 = 2;
+/// The help of `--namespace`, which has a second meaning in this command.
+const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise, the namespace of the operator, which the command finds by default";
 
 /// Explain why a node is not configured, or why a pod has no virtual function.
 ///
-/// Each answer names the fields on which it is based, and the next command. The command reads the cluster with your rights and
-/// changes nothing. It names the rights that you lack.
+/// Each answer names the fields on which it is based, and the next command. The command reads the cluster with your permissions and
+/// changes nothing. It names the permissions that you lack.
 ///
 /// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot read the object.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator explain node/worker-1
   sriov-operator explain pod/default/example")]
+#[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct ExplainCommand {
     /// node/NAME, pod/NAMESPACE/NAME, or pod/NAME for a pod in the namespace that --namespace or the kubeconfig names.
     #[arg(value_name = "OBJECT", value_parser = ExplainTarget::parse)]

@@ -1,4 +1,4 @@
-//! `sriov-operator plan`: shows which nodes a change drains or restarts, and why.
+//! `sriov-operator plan`: shows which nodes a change drains or reboots, and why.
 //!
 //! ```text
 //! files, cluster -> check: ClusterState -> rollout_plan -> RolloutReport -> text
@@ -28,10 +28,11 @@ use super::{
 };
 use crate::{process, rules::validate::ResourceKind};
 
-/// Show which nodes a change drains or restarts, and why.
+/// Show which nodes a change drains or reboots, and why.
 ///
-/// With files, the command shows what happens after you apply them. Without a file, it shows what is pending now. It reads the
-/// cluster with your rights and changes nothing.
+/// With files, the command shows what happens if their objects replace the stored objects. `kubectl apply` merges objects instead,
+/// so put all fields into the files. Without a file, the command shows what is pending now. It reads the cluster with your
+/// permissions and changes nothing.
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
 #[derive(Debug, clap::Args)]

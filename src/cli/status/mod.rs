@@ -44,7 +44,7 @@ const WATCH_PERIOD: Duration = Duration::from_secs(2);
 
 /// Show the status of the installation, its problems and how to fix them.
 ///
-/// The command reads the cluster with your rights and changes nothing. It names the parts that you have no right to read. The exit
+/// The command reads the cluster with your permissions and changes nothing. It names the parts that you may not read. The exit
 /// code is 0 if the command can read the cluster, even if there are problems.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:

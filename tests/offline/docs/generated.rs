@@ -2,18 +2,20 @@
 //! of the config daemon.
 
 use std::fmt::Write as _;
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use clap::CommandFactory as _;
 use sriov_operator::api::features::Feature;
-use sriov_operator::cli::Cli;
 use sriov_operator::cli::images::DeployedImage;
+use sriov_operator::cli::{Cli, KubectlPlugin};
 use sriov_operator::observe::metrics::Metrics;
 use sriov_operator::rules::node::config_daemon::known_errors::KNOWN_ERRORS;
 use sriov_operator::settings::{Settings, WebhookSettings};
 
 use super::pages::Page;
 use crate::support::manifests::root;
+use crate::support::operator::binary;
 
 /// The NICs of each driver, as users know them.
 const NICS: [(&str, &str); 10] = [
@@ -37,30 +39,31 @@ const NICS: [(&str, &str); 10] = [
 
 #[test]
 fn the_command_line() -> Result<()> {
-    let mut program = Cli::command().term_width(100);
-    program.build();
+    let (plugin, program) = (KubectlPlugin::command(), Cli::command());
+    // The commands for administrators come first. Only pods run the other commands.
+    let for_administrators = plugin.get_subcommands().map(|it| ("kubectl sriov", it));
+    let for_pods = program
+        .get_subcommands()
+        .filter(|it| plugin.find_subcommand(it.get_name()).is_none())
+        .map(|it| ("sriov-operator", it));
     let mut text = String::new();
     let mut summary = String::from("| Command | Task |\n| --- | --- |\n");
-    for command in program.get_subcommands_mut() {
-        let name = command.get_name().to_owned();
-        if name == "help" {
-            continue;
-        }
-        let about = command.get_about().unwrap_or_default().to_string();
-        writeln!(
-            summary,
-            "| [`sriov-operator {name}`](#sriov-operator-{name}) | {about} |"
-        )?;
-        let help = command
-            .clone()
-            .term_width(100)
-            .render_long_help()
-            .to_string();
-        let help: String = help
+    for (caller, command) in for_administrators.chain(for_pods) {
+        let name = command.get_name();
+        let file = caller.replace(' ', "-");
+        let about = command.get_about().unwrap_or_default();
+        writeln!(summary, "| [`{caller} {name}`](#{file}-{name}) | {about} |")?;
+        // Runs the program, because it adapts the examples to the name by which it is called.
+        let output = Command::new(binary()?.with_file_name(file))
+            .args([name, "--help"])
+            .env_clear()
+            .output()?;
+        ensure!(output.status.success(), "{caller} {name}: {output:?}");
+        let help: String = String::from_utf8(output.stdout)?
             .lines()
             .flat_map(|line| [line.trim_end(), "\n"])
             .collect();
-        write!(text, "\n## `sriov-operator {name}`\n\n```text\n{help}```\n")?;
+        write!(text, "\n## `{caller} {name}`\n\n```text\n{help}```\n")?;
     }
     let mut page = Page::read("docs/cli.md")?;
     page.settle("summary", &summary)?;
