@@ -6,6 +6,9 @@ use anyhow::{Context, Result, bail, ensure};
 
 use crate::{support::generated, support::manifests::root};
 
+/// The limit for a page that users read from top to bottom.
+const MAX_LINES: usize = 300;
+
 /// A page of the documentation.
 pub(crate) struct Page {
     /// The path in the repository.
@@ -161,6 +164,14 @@ impl Page {
         self.save()
     }
 
+    /// Returns the end of a link to this page in `docs/SUMMARY.md`.
+    fn summary_link(&self) -> String {
+        match self.path.strip_prefix("docs") {
+            Ok(path) => format!("]({})", path.display()),
+            Err(_) => format!("](../{})", self.path.display()),
+        }
+    }
+
     fn save(&self) -> Result<()> {
         Ok(std::fs::write(root().join(&self.path), &self.text)?)
     }
@@ -170,15 +181,54 @@ impl Page {
 fn the_site_has_every_page() -> Result<()> {
     let summary = Page::read("docs/SUMMARY.md")?.text;
     for page in all()? {
-        let path = page.path.strip_prefix("docs").map_or_else(
-            |_| format!("../{}", page.path.display()),
-            |path| path.display().to_string(),
-        );
+        let is_unlisted = ["docs/SUMMARY.md", "CODE_OF_CONDUCT.md"]
+            .map(Path::new)
+            .contains(&page.path.as_path());
         ensure!(
-            summary.contains(&format!("]({path})"))
-                || ["SUMMARY.md", "../CODE_OF_CONDUCT.md"].contains(&path.as_str()),
-            "docs/SUMMARY.md has no link to {path}"
+            is_unlisted || summary.contains(&page.summary_link()),
+            "docs/SUMMARY.md has no link to {}",
+            page.path.display()
         );
+    }
+    Ok(())
+}
+
+#[test]
+fn pages_outside_the_reference_are_short() -> Result<()> {
+    let summary = Page::read("docs/SUMMARY.md")?.text;
+    let mut chapters = summary.split("\n# ");
+    let reference = chapters.find(|chapter| chapter.starts_with("Reference\n"));
+    let reference = reference.context("docs/SUMMARY.md has no chapter Reference")?;
+    for page in all()? {
+        let lines = page.text.lines().count();
+        ensure!(
+            lines <= MAX_LINES || reference.contains(&page.summary_link()),
+            "{} has {lines} lines: split it into pages of at most {MAX_LINES} lines",
+            page.path.display()
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn every_alert_has_a_runbook() -> Result<()> {
+    let rules = root().join("deploy/chart/templates/monitoring/prometheusrule.yaml");
+    let rules = std::fs::read_to_string(rules)?;
+    let lines = rules.lines();
+    let alerts: Vec<&str> = lines
+        .filter_map(|line| line.trim().strip_prefix("- alert: "))
+        .collect();
+    let runbooks = Page::read("docs/troubleshooting/alerts.md")?.text;
+    let lines = runbooks.lines();
+    let headings: Vec<&str> = lines.filter_map(|line| line.strip_prefix("## ")).collect();
+    ensure!(
+        !alerts.is_empty() && alerts == headings,
+        "alerts {alerts:?}, runbooks {headings:?}"
+    );
+    let reference = Page::read("docs/metrics.md")?.text;
+    for alert in alerts {
+        let link = format!("[`{alert}`](troubleshooting/alerts.md#{})", slug(alert));
+        ensure!(reference.contains(&link), "docs/metrics.md lacks {link}");
     }
     Ok(())
 }
