@@ -65,7 +65,7 @@ generate: tools ## write all generated files: the CRDs, the expected objects of 
 	$${CARGO_TARGET_DIR:-target}/debug/sriov-operator crds --directory deploy/crds
 	GENERATE=1 $(CARGO) test --quiet --lib rules::render::tests::golden
 	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
-	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::examples
+	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::custom_resources docs::examples
 	@part=$$(mktemp); trap 'rm -f "$$part"' EXIT; \
 	deploy/install-manifest.sh operator >"$$part"; cat "$$part" >deploy/install.yaml; \
 	deploy/install-manifest.sh namespace-and-crds >"$$part"; cat "$$part" >deploy/namespace-and-crds.yaml

@@ -2,7 +2,9 @@
 //! `make generate` updates the generated parts and the outputs.
 
 mod commands;
+mod custom_resources;
 mod e2e;
 mod examples;
 mod generated;
 pub(crate) mod pages;
+mod workloads;

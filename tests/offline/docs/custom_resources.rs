@@ -1,0 +1,113 @@
+//! Generates the reference of the custom resources from the CRDs.
+
+use std::fmt::Write as _;
+
+use anyhow::{Context, Result};
+use serde_json::Value;
+use sriov_operator::api::crd;
+
+use super::pages::Page;
+
+/// The kinds in the order in which an administrator meets them. Other kinds follow.
+const FIRST_KINDS: [&str; 6] = [
+    "SriovNetworkNodePolicy",
+    "SriovNetwork",
+    "SriovIBNetwork",
+    "OVSNetwork",
+    "SriovNetworkPoolConfig",
+    "SriovOperatorConfig",
+];
+
+#[test]
+fn the_reference_has_every_field() -> Result<()> {
+    let mut crds = crd::all();
+    crds.sort_by_key(|crd| {
+        let kind = &crd["spec"]["names"]["kind"];
+        let position = FIRST_KINDS.iter().position(|first| kind == first);
+        position.unwrap_or(FIRST_KINDS.len())
+    });
+    let mut text = String::new();
+    for crd in &crds {
+        let kind = crd["spec"]["names"]["kind"].as_str().context("no kind")?;
+        let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+        write!(text, "\n## {kind}\n\n{}\n", description(schema, kind)?)?;
+        for part in ["spec", "status"] {
+            text.push_str("\n| Field | Type | Description |\n| --- | --- | --- |\n");
+            write_fields(&mut text, part, &schema["properties"][part])?;
+        }
+    }
+    text.push('\n');
+    Page::read("docs/custom-resources.md")?.settle("kinds", &text)
+}
+
+/// Writes a row for each field of an object and of its nested objects.
+fn write_fields(text: &mut String, parent: &str, object: &Value) -> Result<()> {
+    let mut fields: Vec<_> = object["properties"]
+        .as_object()
+        .into_iter()
+        .flatten()
+        .collect();
+    fields.sort_by_key(|(name, _)| *name);
+    for (name, field) in fields {
+        let path = format!("{parent}.{name}");
+        let mut required = object["required"].as_array().into_iter().flatten();
+        let is_required = required.any(|required| required == name);
+        writeln!(
+            text,
+            "| `{path}` | {}{} | {}{} |",
+            type_name(field),
+            if is_required { ", required" } else { "" },
+            description(field, &path)?,
+            constraints(field)?
+        )?;
+        match field.get("items") {
+            // Conditions have the fields that Kubernetes defines, and `docs/conditions.md` lists their values.
+            Some(_) if name == "conditions" => {}
+            Some(item) => write_fields(text, &format!("{path}[]"), item)?,
+            None => write_fields(text, &path, field)?,
+        }
+    }
+    Ok(())
+}
+
+fn type_name(field: &Value) -> String {
+    if let Some(item) = field.get("items") {
+        format!("list of {}s", type_name(item))
+    } else if let Some(value) = field.get("additionalProperties") {
+        format!("map of {}s", type_name(value))
+    } else if field["x-kubernetes-int-or-string"] == true {
+        "integer or string".to_owned()
+    } else {
+        field["type"].as_str().unwrap_or("value").to_owned()
+    }
+}
+
+/// Returns the description as one line of a table.
+fn description(field: &Value, path: &str) -> Result<String> {
+    let text = field["description"].as_str();
+    let text = text.with_context(|| format!("{path} has no description"))?;
+    Ok(text.replace('\n', " ").replace('|', "\\|"))
+}
+
+/// Returns the allowed values and the default as sentences.
+fn constraints(field: &Value) -> Result<String> {
+    let code = |value: &Value| match value.as_str() {
+        Some(text) if !text.is_empty() => format!("`{text}`"),
+        _ => format!("`{value}`"),
+    };
+    let mut text = String::new();
+    if let Some(values) = field.get("items").unwrap_or(field)["enum"].as_array() {
+        let values: Vec<String> = values.iter().map(code).collect();
+        write!(text, " Values: {}.", values.join(", "))?;
+    }
+    for (key, label) in [
+        ("minimum", "Minimum"),
+        ("maximum", "Maximum"),
+        ("default", "Default"),
+    ] {
+        if let Some(value) = field.get(key) {
+            write!(text, " {label}: {}.", code(value))?;
+        }
+    }
+    Ok(text)
+}
