@@ -65,6 +65,8 @@ pub const OPERATOR_NAME: &str = "sriov-operator";
 pub const CA_SECRET: &str = "sriov-operator-ca";
 /// The field manager of the upstream operator, which writes whole objects.
 pub const UPSTREAM_FIELD_MANAGER: &str = "sriov-network-operator";
+/// The field manager of everything that the operator applies.
+pub const FIELD_MANAGER: &str = "sriov-operator";
 /// The label that names the manager of an object.
 pub const MANAGED_BY_LABEL: &str = "app.kubernetes.io/managed-by";
 /// The value of [`MANAGED_BY_LABEL`] of all rendered objects.

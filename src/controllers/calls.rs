@@ -12,8 +12,9 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
+    base::finalizers::{FinalizerChange, Finalizers},
     k8s::{
-        apply::{FinalizerChange, Finalizers, Kind, patch_params},
+        apply::{Kind, patch_params},
         call::{CallError, CallSlots, call, found, patch_as_text},
     },
     rules::network::NetworkRef,

@@ -9,9 +9,6 @@ use crate::base::text::{one_line, shorten};
 /// The longest reason of a pod, in bytes.
 const MAX_REASON_BYTES: usize = 200;
 
-/// The annotation of a pod that a kubelet has created for a static pod.
-pub(crate) const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
-
 /// Returns the pod of a DaemonSet for a node. `app` is the value of the label `app`.
 pub(crate) fn find_pod<'a>(pods: &'a [Pod], app: &str, node: &str) -> Option<&'a Pod> {
     pods.iter().find(|pod| {

@@ -16,10 +16,12 @@ use crate::{
         NETWORK_FINALIZER, OVSNetwork, POOL_FINALIZER, SriovIBNetwork, SriovNetwork,
         SriovNetworkPoolConfig,
     },
-    base::json_scan::member,
+    base::{
+        finalizers::{FinalizerChange, Finalizers},
+        json_scan::member,
+    },
     cli::output,
     k8s::{
-        apply::{FinalizerChange, Finalizers},
         call::{CallError, call, found},
         collection::Collection,
         object::RawObject,

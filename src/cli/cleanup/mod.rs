@@ -40,10 +40,11 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    base::finalizers::FinalizerChange,
     certs::secrets::removal,
     controllers::config::{finalizer, teardown},
     k8s::{
-        apply::{Applier, FinalizerChange, patch_params},
+        apply::{Applier, patch_params},
         call::{CallError, call, found, with_uid},
         lease::{self, Elector, LEASE_NAME, Leadership},
     },

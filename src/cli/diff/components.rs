@@ -8,10 +8,11 @@ use serde_json::Value;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    base::finalizers::FinalizerChange,
     caches::node_selector,
     certs::{bundle::Bundle, published::WebhookConfiguration},
     controllers::config::teardown,
-    k8s::apply::{Applier, Error, FinalizerChange, LiveWebhookConfiguration, ObjectRef, Preview},
+    k8s::apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview},
     process::{default_control_switches, load_renderer},
     rules::{
         inject::{self, CONFIG_KEY, LoadedControlSwitches},

@@ -9,11 +9,12 @@ use serde_json::Value;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
+    base::finalizers::FinalizerChange,
     caches::StoredPool,
     cli::lists::list,
     controllers::pools::to_offload_pool,
     k8s::{
-        apply::{AdoptedFields, FinalizerChange, Kind, Preview, is_managed},
+        apply::{AdoptedFields, Kind, Preview, is_managed},
         collection::Collection,
     },
     rules::{

@@ -19,8 +19,9 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
+    base::object::MIRROR_ANNOTATION,
     cli::{config_daemon::log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
-    k8s::{lease::current_holder, pod::MIRROR_ANNOTATION},
+    k8s::lease::current_holder,
     rules::{model::ParsedPolicy, rollout::hold::rollout_settings},
 };
 

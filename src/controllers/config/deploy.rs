@@ -11,8 +11,8 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
+    base::finalizers::FinalizerChange,
     controllers::Error,
-    k8s::apply::FinalizerChange,
     rules::render::Component,
 };
 

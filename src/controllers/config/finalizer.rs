@@ -4,11 +4,9 @@ use kube::{Client, ResourceExt};
 
 use crate::{
     api::{OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    base::finalizers::{FinalizerChange, Finalizers},
     controllers::calls::ResourceRef,
-    k8s::{
-        apply::{FinalizerChange, Finalizers},
-        call::CallError,
-    },
+    k8s::call::CallError,
 };
 
 /// Returns whether the config has the operator's finalizer.

@@ -6,9 +6,8 @@ use super::{
     ConfigController, ConfigKey, finalizer, owner_of_secrets, report::KeyReport, teardown,
 };
 use crate::{
-    api::SriovOperatorConfig,
-    controllers::Error,
-    k8s::{apply::FinalizerChange, cache::Cached},
+    api::SriovOperatorConfig, base::finalizers::FinalizerChange, controllers::Error,
+    k8s::cache::Cached,
 };
 
 impl ConfigController {

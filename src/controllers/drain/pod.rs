@@ -8,7 +8,8 @@ use k8s_openapi::{
 use serde::{Deserialize, de::IgnoredAny};
 
 use crate::{
-    base::names::check_dns_subdomain, k8s::pod::MIRROR_ANNOTATION, rules::drain::pods::PodView,
+    base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
+    rules::drain::pods::PodView,
 };
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.

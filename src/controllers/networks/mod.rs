@@ -35,13 +35,8 @@ use super::{
 };
 use crate::{
     api::{Condition, condition::READY, event_reason::Reason},
-    base::fingerprint::fingerprint,
-    k8s::{
-        apply::{FinalizerChange, RepairReason},
-        cache::Cached,
-        call::Deletion,
-        events::Events,
-    },
+    base::{finalizers::FinalizerChange, fingerprint::fingerprint},
+    k8s::{apply::RepairReason, cache::Cached, call::Deletion, events::Events},
     rules::network::{NetworkRef, NetworkSettings, WantedNad},
 };
 

@@ -9,16 +9,14 @@ use serde_json::json;
 use super::{objects::StoredNetwork, plan::StaleNad};
 use crate::{
     api::{Condition, NETWORK_FINALIZER},
+    base::finalizers::{FinalizerChange, Finalizers},
     caches::StoredNad,
     controllers::{
         Error,
         calls::{ResourceRef, network_kind, undecodable},
     },
     k8s::{
-        apply::{
-            AdoptedFields, FIELD_MANAGER, FinalizerChange, Finalizers, Kind, adoption,
-            patch_params, post_params,
-        },
+        apply::{AdoptedFields, FIELD_MANAGER, Kind, adoption, patch_params, post_params},
         cache::Cached,
         call::{Deletion, call, delete, found, patch_as_text, with_uid},
     },

@@ -28,9 +28,10 @@ use super::{
 };
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig, event_reason::Reason},
+    base::finalizers::FinalizerChange,
     caches::{Cache, Cached, Caches, Infrastructure, MachinePool, StoredPool},
     k8s::{
-        apply::{FieldManagerConflict, FinalizerChange, LiveObject, RepairReason},
+        apply::{FieldManagerConflict, LiveObject, RepairReason},
         call::Deletion,
         events::Events,
     },

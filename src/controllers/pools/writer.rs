@@ -7,13 +7,14 @@ use kube::{
 
 use crate::{
     api::POOL_FINALIZER,
+    base::finalizers::{FinalizerChange, Finalizers},
     caches::{Cached, StoredPool},
     controllers::{
         Error,
         calls::{POOL, ResourceRef},
     },
     k8s::{
-        apply::{FIELD_MANAGER, FinalizerChange, Finalizers, Kind},
+        apply::{FIELD_MANAGER, Kind},
         call::{Deletion, call, delete, found, with_uid},
     },
     rules::render::machine_config::{

@@ -13,7 +13,6 @@ mod calls;
 mod defaults;
 mod error;
 mod field_set;
-mod finalizers;
 mod kinds;
 mod known;
 mod live;
@@ -28,7 +27,6 @@ mod webhook_configuration;
 
 pub use applier::{Applier, ApplyOutcome, RepairReason};
 pub use error::Error;
-pub use finalizers::{FinalizerChange, Finalizers};
 pub use kinds::{Kind, KindWatch};
 pub use live::LiveObject;
 pub use object::{ObjectRef, UnmanagedKind};
@@ -39,8 +37,10 @@ pub use webhook_configuration::LiveWebhookConfiguration;
 
 use kube::api::{PatchParams, PostParams};
 
-/// The field manager of everything that the operator applies.
-pub const FIELD_MANAGER: &str = "sriov-operator";
+pub use crate::api::FIELD_MANAGER;
+#[doc(hidden)]
+pub use crate::base::finalizers::{FinalizerChange, Finalizers};
+
 /// The annotation that names the operator's namespace on a cluster-scoped object without an owner.
 pub const INSTALLATION_ANNOTATION: &str = "sriovnetwork.openshift.io/operator-namespace";
 /// The field manager of objects that belong to the users after their creation.

@@ -4,9 +4,10 @@ use kube::api::DynamicObject;
 use serde_json::Value;
 
 use super::{
-    AdoptedFields, Applier, Error, FinalizerChange, ObjectRef, applier::metadata_of,
-    defaults::complete, merge::after_apply,
+    AdoptedFields, Applier, Error, ObjectRef, applier::metadata_of, defaults::complete,
+    merge::after_apply,
 };
+use crate::base::finalizers::FinalizerChange;
 
 /// An object before and after a change. `None` if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -2,23 +2,7 @@
 //!
 //! The operator deletes and watches objects by these names, and its roles contain them. A test compares them with the templates.
 
-use serde_json::Value;
-
-/// Kind and name of an object. Objects with a namespace are in the namespace of the operator.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ObjectName {
-    /// `group/version`, or the version alone in the core group.
-    pub api_version: &'static str,
-    pub kind: &'static str,
-    pub name: &'static str,
-}
-
-impl ObjectName {
-    /// Returns whether the object has this kind and name.
-    pub(super) fn is_name_of(&self, object: &Value) -> bool {
-        object["kind"] == self.kind && object["metadata"]["name"] == self.name
-    }
-}
+pub use crate::base::object::ObjectName;
 
 pub(super) const fn object(
     api_version: &'static str,

@@ -4,8 +4,9 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::objects::StoredNetwork;
 use crate::{
+    base::finalizers::FinalizerChange,
     caches::{NadOwner, NamespaceSummary, StoredNad},
-    k8s::{apply::FinalizerChange, cache::Cached},
+    k8s::cache::Cached,
     rules::network::{NetworkRef, NetworkSettings, WantedNad},
 };
 
