@@ -34,7 +34,6 @@ impl CertificateSlot {
 pub(crate) mod top_level {
     pub use crate::{
         base::{field_error, fingerprint, json_scan, names, quantity, text, time},
-        caches as stores,
         observe::{health, metrics},
         process::{supervisor, telemetry},
         rules::{
@@ -87,6 +86,25 @@ pub(crate) mod top_level {
                 manages_bridges as has_managed_bridges, *,
             };
         }
+    }
+
+    pub mod stores {
+        pub use crate::{
+            caches::*,
+            rules::{
+                drain::MachinePool,
+                model::{
+                    CORDONED_BY_OPERATOR, NamespaceSummary, NodeSummary,
+                    platform::{ApiServerConfig, Infrastructure, Platform},
+                    supported_nics::SupportedNics,
+                },
+                network::StoredNad,
+                rollout::stored::{
+                    KEEP_UNTIL, NodeStateSummary, StoredPolicy, StoredPool, StoredStatus,
+                    WrittenState,
+                },
+            },
+        };
     }
 
     pub mod rollout_plan {

@@ -3,25 +3,18 @@
 //! [`Caches`] has a function for each cache that they share. An object is cut down to the fields that somebody uses while it
 //! is decoded. Admission asks [`ClusterStores`] and [`PodStores`], which keep indexes over the caches.
 //!
-//! To watch another kind: define the part of it that is used, and add a function to [`Caches`].
+//! To watch another kind: define the part of it that is used in `rules`, and add a function to [`Caches`].
 
 mod cluster;
-mod daemon_progress;
 mod index;
-mod matched_nodes;
+mod nad_collection;
 mod nad_list;
-mod namespaces;
-mod node_states;
-mod nodes;
-mod openshift;
 mod platform;
 mod pods;
-mod policies;
 mod pools;
 mod recent;
-mod reported_status;
 mod shared;
-mod stored_nad;
+mod shared_nics;
 
 use std::collections::BTreeMap;
 
@@ -32,20 +25,10 @@ pub use crate::k8s::{
     object::ObjectKey,
 };
 pub use cluster::{ClusterStores, StoreUnavailable};
-pub use matched_nodes::StoredStatus;
+pub(crate) use nad_collection::nad_collection;
 pub use nad_list::NadListError;
-pub use namespaces::NamespaceSummary;
-pub use node_states::{KEEP_UNTIL, NodeStateSummary, WrittenState};
-pub use nodes::{CORDONED_BY_OPERATOR, NodeSummary};
-pub use openshift::{ApiServerConfig, Infrastructure, MachinePool};
-pub use platform::Platform;
 pub use pods::PodStores;
-pub use policies::{StoredPolicy, SupportedNics};
-pub use pools::StoredPool;
 pub use shared::Caches;
-pub(crate) use stored_nad::NadOwner;
-pub use stored_nad::StoredNad;
-pub(crate) use stored_nad::nad_collection;
 
 /// Returns the node selector of a `DaemonSet`.
 pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>> {

@@ -8,14 +8,10 @@ use std::{sync::Arc, time::Duration};
 use kube::Client;
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{
-    index::SharedIndex,
-    shared::Caches,
-    stored_nad::{StoredNad, nad_collection},
-};
+use super::{index::SharedIndex, nad_collection::nad_collection, shared::Caches};
 use crate::{
     k8s::{call::limit_time, object::RawObject, shared_call::SharedCall},
-    rules::inject::Nads,
+    rules::{inject::Nads, network::StoredNad},
 };
 
 /// The time limit of a list. A review that arrives during a list waits for two lists.

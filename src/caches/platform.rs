@@ -1,18 +1,18 @@
-//! Facts about OpenShift on which the components depend: where the control plane runs, and the TLS profile.
+//! Reads the facts about OpenShift from the caches.
 
 use super::shared::Caches;
-use crate::settings::{
-    ClusterType,
-    tls::{TlsOptions, TlsWarning},
+use crate::{
+    k8s::cache::Cache,
+    rules::model::platform::{Infrastructure, Platform},
+    settings::ClusterType,
 };
 
-/// The facts about the platform. The default is plain Kubernetes.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Platform {
-    /// The control plane is hosted in another cluster (Hypershift).
-    pub is_hosted: bool,
-    /// The TLS options that replace those of the settings, and the parts of the profile that the operator ignores.
-    pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
+impl Cache<Infrastructure> {
+    /// The control plane is hosted in another cluster, see [`Infrastructure::is_hosted`].
+    pub fn is_hosted(&self) -> bool {
+        let infrastructure = self.get("", "cluster");
+        infrastructure.is_some_and(|infrastructure| infrastructure.body.is_hosted())
+    }
 }
 
 impl Caches {

@@ -5,15 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde::de::DeserializeOwned;
 
-use super::{
-    namespaces::NamespaceSummary,
-    node_states::NodeStateSummary,
-    nodes::NodeSummary,
-    openshift::{ApiServerConfig, Infrastructure, MachinePool},
-    policies::{StoredPolicy, SupportedNics},
-    pools::StoredPool,
-    stored_nad::{self, StoredNad},
-};
+use super::{nad_collection::nad_collection, shared_nics::SharedNics};
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
@@ -26,9 +18,15 @@ use crate::{
         reflectors::Reflectors,
     },
     rules::{
-        model::{nics::SharedNics, supported_nics},
-        network::RESOURCE_ANNOTATION,
+        drain::MachinePool,
+        model::{
+            NamespaceSummary, NodeSummary,
+            platform::{ApiServerConfig, Infrastructure},
+            supported_nics::{self, SupportedNics},
+        },
+        network::{RESOURCE_ANNOTATION, StoredNad},
         render::{CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
     },
 };
 
@@ -104,7 +102,7 @@ impl Caches {
     pub fn node_states(&self) -> Cache<NodeStateSummary> {
         let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace)).required();
         let nics = Arc::clone(&self.nics);
-        let decode = move |text: &str| NodeStateSummary::decode(text, &nics);
+        let decode = move |text: &str| NodeStateSummary::decode(text, |found| nics.share(found));
         self.reflectors.cache_with(states, decode)
     }
 
@@ -128,8 +126,7 @@ impl Caches {
     pub fn nads(&self) -> Cache<StoredNad> {
         let resource_keys = Arc::clone(&self.resource_keys);
         let decode = move |text: &str| StoredNad::decode(text, &resource_keys);
-        self.reflectors
-            .cache_with(stored_nad::nad_collection(), decode)
+        self.reflectors.cache_with(nad_collection(), decode)
     }
 
     /// The `ConfigMap` `nri-control-switches`.

@@ -16,7 +16,6 @@ use crate::{
         DEFAULT_CONFIG_NAME, DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy,
         SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
-    caches::{NodeStateSummary, StoredPool},
     controllers::policies::plugin_map::{PluginEdit, PluginMap},
     rules::{
         model::ParsedPolicy,
@@ -27,6 +26,7 @@ use crate::{
                 RolloutState, decide, is_drain_needed, rollout_settings,
             },
             status::ProgressTimeout,
+            stored::{NodeStateSummary, StoredPool},
         },
         validate::ResourceKind,
     },

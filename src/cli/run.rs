@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{
-    caches::{ApiServerConfig, Caches},
+    caches::Caches,
     certs::serving::ServingStore,
     controllers::{self, NodeDelays},
     k8s::{
@@ -21,6 +21,7 @@ use crate::{
         serving::{self, AdmissionServer},
         supervisor::ShutdownStage,
     },
+    rules::model::platform::ApiServerConfig,
     server::tls::SharedTlsConfig,
     settings::{ClusterType, Settings},
 };

@@ -20,9 +20,10 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    caches::{Cache, NodeStateSummary, NodeSummary},
+    caches::Cache,
     k8s::lease::Leadership,
     observe::metrics::Metrics,
+    rules::{model::NodeSummary, rollout::stored::NodeStateSummary},
 };
 
 /// Makes a new leader wait until it knows the drains and canaries that the previous leader has begun.

@@ -8,8 +8,8 @@
 //! | [`model`] | the cluster as plain data |
 //! | [`node`] | the behavior of the config daemon, the device plugin and the CNI plugins |
 //! | [`node_state`] | the desired state of a node |
-//! | [`network`] | the NetworkAttachmentDefinition of a network |
 //! | [`inject`] | the resources that a pod gets for its networks |
+//! | [`network`] | the NetworkAttachmentDefinition of a network |
 //! | [`drain`] | the order and the steps of drains |
 //! | [`render`] | the objects that the config deploys |
 //! | [`rollout`] | the effect, the holds and the progress of a change |

@@ -8,15 +8,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::{Instrument as _, debug_span};
 
-use super::{
-    index::SharedIndex,
-    node_states::NodeStateSummary,
-    nodes::NodeSummary,
-    policies::{StoredPolicy, SupportedNics},
-    pools::StoredPool,
-    recent::RecentPolicies,
-    shared::Caches,
-};
+use super::{index::SharedIndex, recent::RecentPolicies, shared::Caches};
 use crate::{
     api::SriovOperatorConfig,
     k8s::{
@@ -26,9 +18,12 @@ use crate::{
     },
     rules::{
         model::{
-            Cluster, ClusterView, ParsedPolicy, daemon_settings::DaemonSettings, nics::USABLE_NICS,
-            supported_nics::NicIds,
+            Cluster, ClusterView, NodeSummary, ParsedPolicy,
+            daemon_settings::DaemonSettings,
+            nics::USABLE_NICS,
+            supported_nics::{NicIds, SupportedNics},
         },
+        rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
         validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
     },
 };

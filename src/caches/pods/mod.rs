@@ -10,7 +10,6 @@ use super::{
     index::SharedIndex,
     nad_list::{NadListError, NadLister},
     shared::Caches,
-    stored_nad::StoredNad,
 };
 use crate::{
     base::field_error::join_errors,
@@ -18,7 +17,10 @@ use crate::{
         apply::LiveObject,
         cache::{Cache, Subscription},
     },
-    rules::inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads},
+    rules::{
+        inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads},
+        network::StoredNad,
+    },
 };
 
 /// The networks and settings that the injector uses.

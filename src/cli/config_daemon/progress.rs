@@ -8,11 +8,14 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovNetworkNodeState},
-    caches::NodeStateSummary,
     rules::{
         drain::{DESIRED_STATE, protocol::is_daemon_next},
-        rollout::status::{
-            ConditionKind, DaemonReport, OwnedFields, ProgressTimeout, STATUS_MANAGER, last_change,
+        rollout::{
+            status::{
+                ConditionKind, DaemonReport, OwnedFields, ProgressTimeout, STATUS_MANAGER,
+                last_change,
+            },
+            stored::NodeStateSummary,
         },
     },
 };

@@ -8,14 +8,16 @@ use serde_json::{Value, json};
 
 use crate::{
     api::SriovOperatorConfig,
-    caches::{ApiServerConfig, Infrastructure, Platform},
     cli::{
         check::{checker::Checker, cluster_state::ClusterState, input::Document, live::read_each},
         client::ConnectedCluster,
         lists::{allow_unknown_kind, for_each, list},
     },
     k8s::collection::Collection,
-    rules::validate::ResourceKind,
+    rules::{
+        model::platform::{ApiServerConfig, Infrastructure, Platform},
+        validate::ResourceKind,
+    },
     settings::{ClusterType, Settings},
 };
 

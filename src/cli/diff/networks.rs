@@ -13,14 +13,15 @@ use serde_json::{Value, json};
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::NETWORK_FINALIZER,
-    caches::{Cached, NamespaceSummary, StoredNad},
+    caches::Cached,
     controllers::networks::{
         objects::StoredNetwork,
         plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
     },
     k8s::apply::{AdoptedFields, Preview},
     rules::{
-        network::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings},
+        model::NamespaceSummary,
+        network::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings, StoredNad},
         validate::ResourceKind,
     },
     settings::Settings,

@@ -11,7 +11,6 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::text::ShortList,
-    caches::{NodeStateSummary, WrittenState},
     cli::held_nodes,
     controllers::policies::{
         plugin_label,
@@ -25,6 +24,7 @@ use crate::{
             placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
         },
         render::DEVICE_PLUGIN_CONFIG,
+        rollout::stored::{NodeStateSummary, WrittenState},
     },
 };
 

@@ -10,7 +10,6 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     base::finalizers::FinalizerChange,
-    caches::StoredPool,
     cli::lists::list,
     controllers::pools::to_offload_pool,
     k8s::{
@@ -21,6 +20,7 @@ use crate::{
         render::machine_config::{
             ExistingObjects, is_current, machine_config, machine_config_name, machine_pool_of, plan,
         },
+        rollout::stored::StoredPool,
         validate::ResourceKind,
     },
     settings::{ClusterType, Settings},

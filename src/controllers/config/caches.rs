@@ -10,9 +10,9 @@ use super::{
 };
 use crate::{
     api::{Condition, SriovOperatorConfig},
-    caches::{Cache, Cached, NamespaceSummary},
+    caches::{Cache, Cached},
     controllers::{ControllerContext, ControllerInputs},
-    rules::model::Nodes,
+    rules::model::{NamespaceSummary, Nodes},
     settings::ClusterType,
 };
 

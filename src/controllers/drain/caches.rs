@@ -8,14 +8,15 @@ use parking_lot::Mutex;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::SriovOperatorConfig,
-    caches::{
-        Cache, CacheChange, Caches, Infrastructure, MachinePool, NodeStateSummary, NodeSummary,
-        StoredPool,
-    },
+    caches::{Cache, CacheChange, Caches},
     controllers::{ControllerContext, ControllerInputs, Queue},
     rules::{
-        drain::{DrainBudget, protocol},
-        rollout::hold::{CurrentHolds, Hold, rollout_settings},
+        drain::{DrainBudget, MachinePool, protocol},
+        model::{NodeSummary, platform::Infrastructure},
+        rollout::{
+            hold::{CurrentHolds, Hold, rollout_settings},
+            stored::{NodeStateSummary, StoredPool},
+        },
     },
     settings::ClusterType,
 };

@@ -6,13 +6,13 @@ use tracing::info;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::event_reason::Reason,
-    caches::{Cached, NodeStateSummary},
+    caches::Cached,
     controllers::{
         ControllerContext, NodeDelays, Queue,
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::Events,
-    rules::rollout::tracker::RolloutEvent,
+    rules::rollout::{stored::NodeStateSummary, tracker::RolloutEvent},
 };
 
 /// Records Events about node states.

@@ -12,15 +12,16 @@ use super::{
 };
 use crate::{
     base::{names::check_dns_subdomain, text::quote},
-    caches::{Cached, MachinePool, NodeSummary},
+    caches::Cached,
     controllers::{Error, NodeDelays},
     k8s::call::found,
     rules::{
         drain::{
+            MachinePool,
             pause::{self, PauseStep},
             protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
         },
-        model::label_selector::ParsedLabelSelector,
+        model::{NodeSummary, label_selector::ParsedLabelSelector},
         rollout::tracker::RolloutTracker,
     },
 };

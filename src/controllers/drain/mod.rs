@@ -54,12 +54,12 @@ use super::{
 use crate::{
     api::event_reason::Reason,
     base::{text::quote, time::span},
-    caches::{Cached, NodeStateSummary, NodeSummary},
+    caches::Cached,
     k8s::call::CallSlots,
     rules::{
         drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
-        model::drain_timeout::TimeoutAction,
-        rollout::tracker::RolloutTracker,
+        model::{NodeSummary, drain_timeout::TimeoutAction},
+        rollout::{stored::NodeStateSummary, tracker::RolloutTracker},
     },
 };
 

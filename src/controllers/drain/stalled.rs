@@ -19,7 +19,7 @@ use crate::{
         json_scan::decode_limited,
         text::{ShortList, node_count},
     },
-    caches::{Cached, NodeStateSummary},
+    caches::Cached,
     controllers::{ControllerContext, Error},
     k8s::{
         collection::Collection,
@@ -27,8 +27,9 @@ use crate::{
     },
     observe::metrics::Metrics,
     rules::{
-        drain::protocol::is_draining_or_drained, render::CONFIG_DAEMON,
-        rollout::status::ProgressTimeout,
+        drain::protocol::is_draining_or_drained,
+        render::CONFIG_DAEMON,
+        rollout::{status::ProgressTimeout, stored::NodeStateSummary},
     },
 };
 

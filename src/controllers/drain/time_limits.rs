@@ -7,14 +7,15 @@ use jiff::Timestamp;
 use super::{DrainController, key::DrainKey};
 use crate::{
     api::event_reason::Reason,
-    caches::{Cached, NodeStateSummary, NodeSummary},
+    caches::Cached,
     controllers::{
         Error, ReconcileOutcome,
         calls::{POOL, ResourceRef},
     },
     rules::{
         drain::{TimeLimit, protocol},
-        model::drain_timeout::TimeoutAction,
+        model::{NodeSummary, drain_timeout::TimeoutAction},
+        rollout::stored::NodeStateSummary,
     },
 };
 

@@ -17,7 +17,7 @@ use super::caches::DrainCaches;
 use crate::{
     api::{Condition, SriovNetworkNodeState, SriovOperatorConfig},
     base::time::annotation_text,
-    caches::{CORDONED_BY_OPERATOR, Cached, MachinePool, NodeStateSummary, NodeSummary},
+    caches::Cached,
     controllers::{
         ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
@@ -26,9 +26,13 @@ use crate::{
         apply::{Kind, patch_params},
         call::{CallSlots, patch_as_text},
     },
-    rules::drain::{
-        CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED,
-        DRAINING, IDLE, STATE, pause,
+    rules::{
+        drain::{
+            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP,
+            DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE, pause,
+        },
+        model::{CORDONED_BY_OPERATOR, NodeSummary},
+        rollout::stored::NodeStateSummary,
     },
 };
 

@@ -10,14 +10,17 @@ use parking_lot::Mutex;
 use super::{key::NetworkKey, objects::StoredNetwork};
 use crate::{
     api::{API_VERSION, SriovOperatorConfig},
-    caches::{Caches, NamespaceSummary, StoredNad},
+    caches::Caches,
     controllers::ControllerInputs,
     k8s::{
         cache::{Cache, CacheChange, Cached},
         collection::Collection,
         object::ObjectKey,
     },
-    rules::network::{NetworkKind, NetworkRef},
+    rules::{
+        model::NamespaceSummary,
+        network::{NetworkKind, NetworkRef, StoredNad},
+    },
 };
 
 /// For each network, the namespaces that have a `NetworkAttachmentDefinition` with its name and its owner annotation.

@@ -10,7 +10,6 @@ use super::{objects::StoredNetwork, plan::StaleNad};
 use crate::{
     api::{Condition, NETWORK_FINALIZER},
     base::finalizers::{FinalizerChange, Finalizers},
-    caches::StoredNad,
     controllers::{
         Error,
         calls::{ResourceRef, network_kind, undecodable},
@@ -20,7 +19,7 @@ use crate::{
         cache::Cached,
         call::{Deletion, call, delete, found, patch_as_text, with_uid},
     },
-    rules::network::{LAST_NAMESPACE_ANNOTATION, NetworkRef, WantedNad},
+    rules::network::{LAST_NAMESPACE_ANNOTATION, NetworkRef, StoredNad, WantedNad},
 };
 
 #[derive(Clone)]

@@ -7,7 +7,10 @@ use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 
-use crate::caches::{CacheChange, Cached, NodeStateSummary};
+use crate::{
+    caches::{CacheChange, Cached},
+    rules::rollout::stored::NodeStateSummary,
+};
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
 

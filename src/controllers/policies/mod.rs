@@ -54,13 +54,10 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    caches::{
-        Cache, Cached, ClusterStores, NodeStateSummary, NodeSummary, StoredPolicy, StoredPool,
-        node_selector,
-    },
+    caches::{Cache, Cached, ClusterStores, node_selector},
     k8s::{apply::LiveObject, call::CallSlots, events::Events},
     rules::{
-        model::node_policy::EFFECT_OF_INVALID,
+        model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
         node_state::{
             self,
             placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
@@ -69,6 +66,7 @@ use crate::{
         rollout::{
             hold::{HoldReason, rollout_settings},
             status::ProgressTimeout,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
         },
     },

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::{
     api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
-    caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
+    caches::{Cached, ObjectKey},
     controllers::drift::WriteCause,
     k8s::apply::{FieldManagerConflict, RepairReason},
     rules::{
@@ -15,6 +15,7 @@ use crate::{
         node_state::{NodePlan, hash_spec, placement::SelectedNode},
         rollout::{
             hold::{CanaryMark, PendingChange},
+            stored::{NodeStateSummary, WrittenState},
             tracker::{ChangeRelease, RolloutEvent},
         },
     },

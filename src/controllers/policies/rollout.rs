@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
     base::time::span,
-    caches::{Cached, NodeStateSummary, ObjectKey, WrittenState},
+    caches::{Cached, ObjectKey},
     controllers::calls::{POOL, ResourceRef},
     rules::{
         drain::protocol::has_drain_request,
@@ -27,6 +27,7 @@ use crate::{
                 is_drain_needed, rollout_settings,
             },
             status::DaemonReport,
+            stored::{NodeStateSummary, WrittenState},
             tracker::{ChangeRelease, RolloutEvent, RolloutTracker},
         },
     },

@@ -8,8 +8,9 @@ use jiff::Timestamp;
 use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
 use crate::{
     base::time::{after, span},
-    caches::{Cached, NodeStateSummary},
+    caches::Cached,
     k8s::call::Deletion,
+    rules::rollout::stored::NodeStateSummary,
 };
 
 /// The next step for a stale node state.

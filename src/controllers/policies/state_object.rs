@@ -4,10 +4,12 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
-    caches::{KEEP_UNTIL, WrittenState},
     rules::{
         drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
-        rollout::hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
+        rollout::{
+            hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
+            stored::{KEEP_UNTIL, WrittenState},
+        },
     },
 };
 

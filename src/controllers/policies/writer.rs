@@ -15,7 +15,7 @@ use super::state_object::{new_state, state_patch};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
-    caches::{Cached, KEEP_UNTIL, NodeStateSummary, WrittenState},
+    caches::Cached,
     controllers::{Error, calls::undecodable},
     k8s::{
         apply::{patch_params, post_params},
@@ -24,7 +24,10 @@ use crate::{
         collection::Collection,
         object::RawObject,
     },
-    rules::render::DEVICE_PLUGIN,
+    rules::{
+        render::DEVICE_PLUGIN,
+        rollout::stored::{KEEP_UNTIL, NodeStateSummary, WrittenState},
+    },
 };
 
 /// The reason why the objects of a node could not be written.

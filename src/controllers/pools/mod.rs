@@ -29,14 +29,20 @@ use super::{
 use crate::{
     api::{POOL_FINALIZER, SriovOperatorConfig, event_reason::Reason},
     base::finalizers::FinalizerChange,
-    caches::{Cache, Cached, Caches, Infrastructure, MachinePool, StoredPool},
+    caches::{Cache, Cached, Caches},
     k8s::{
         apply::{FieldManagerConflict, LiveObject, RepairReason},
         call::Deletion,
         events::Events,
     },
-    rules::render::machine_config::{
-        ExistingObjects, MachineConfigPlan, OffloadPool, machine_config_name, machine_pool_of, plan,
+    rules::{
+        drain::MachinePool,
+        model::platform::Infrastructure,
+        render::machine_config::{
+            ExistingObjects, MachineConfigPlan, OffloadPool, machine_config_name, machine_pool_of,
+            plan,
+        },
+        rollout::stored::StoredPool,
     },
     settings::ClusterType,
 };

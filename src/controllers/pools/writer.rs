@@ -8,7 +8,7 @@ use kube::{
 use crate::{
     api::POOL_FINALIZER,
     base::finalizers::{FinalizerChange, Finalizers},
-    caches::{Cached, StoredPool},
+    caches::Cached,
     controllers::{
         Error,
         calls::{POOL, ResourceRef},
@@ -17,8 +17,11 @@ use crate::{
         apply::{FIELD_MANAGER, Kind},
         call::{Deletion, call, delete, found, with_uid},
     },
-    rules::render::machine_config::{
-        is_current, machine_config, machine_config_name, machine_pool_of,
+    rules::{
+        render::machine_config::{
+            is_current, machine_config, machine_config_name, machine_pool_of,
+        },
+        rollout::stored::StoredPool,
     },
 };
 

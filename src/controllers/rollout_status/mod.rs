@@ -35,11 +35,15 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    caches::{Cache, ClusterStores, NodeSummary, ObjectKey, StoredPolicy, StoredPool},
-    rules::rollout::{
-        hold::Hold,
-        status::{NodeHold, ProgressTimeout, StoredConditions},
-        tracker::RolloutTracker,
+    caches::{Cache, ClusterStores, ObjectKey},
+    rules::{
+        model::NodeSummary,
+        rollout::{
+            hold::Hold,
+            status::{NodeHold, ProgressTimeout, StoredConditions},
+            stored::{StoredPolicy, StoredPool},
+            tracker::RolloutTracker,
+        },
     },
 };
 

@@ -8,11 +8,15 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    caches::{Cache, CacheChange, Cached, Caches, NodeStateSummary, NodeSummary},
+    caches::{Cache, CacheChange, Cached, Caches},
     k8s::apply::Repairs,
     rules::{
+        model::NodeSummary,
         node::config_daemon::READ_WITHIN,
-        rollout::status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
+        rollout::{
+            status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
+            stored::NodeStateSummary,
+        },
     },
 };
 

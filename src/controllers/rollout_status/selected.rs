@@ -9,13 +9,16 @@ use tokio::time::Instant;
 use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    caches::{Cached, StoredPolicy, StoredPool, StoredStatus},
+    caches::Cached,
     controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
     rules::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
         node_state::{placement::daemon_selector, waiting_nics},
-        rollout::status::{NodeReadiness, SelectedNodes},
+        rollout::{
+            status::{NodeReadiness, SelectedNodes},
+            stored::{StoredPolicy, StoredPool, StoredStatus},
+        },
     },
 };
 

@@ -23,6 +23,8 @@
 //! operator ends the drains of the upstream operator in the same way.
 
 pub mod budget;
+mod machine_pool;
+mod node;
 pub mod pause;
 pub mod pods;
 pub mod protocol;
@@ -33,6 +35,7 @@ mod time_limit;
 
 pub use crate::rules::model::pool::Pool;
 pub use budget::{DrainBudget, DrainDenial};
+pub use machine_pool::MachinePool;
 pub use protocol::{CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step};
 pub use time_limit::TimeLimit;
 

@@ -12,11 +12,14 @@ pub mod label_selector;
 mod labels;
 pub mod maintenance_window;
 pub mod max_unavailable;
+mod namespace;
 pub mod net_filter;
 pub mod nic_selector;
 pub(crate) mod nics;
 pub mod node_policy;
+mod node_summary;
 mod nodes;
+pub mod platform;
 pub mod pool;
 pub mod rollout_settings;
 pub mod supported_nics;
@@ -37,7 +40,9 @@ use self::{
 pub use self::{
     ignored_object::IgnoredObject,
     labels::LabelList,
+    namespace::NamespaceSummary,
     node_policy::ParsedPolicy,
+    node_summary::{CORDONED_BY_OPERATOR, NodeSummary},
     nodes::{Node, NodeSelection, Nodes},
 };
 use crate::{api::SriovNetworkNodePolicy, base::field_error::FieldError};

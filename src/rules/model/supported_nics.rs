@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Deserialize;
+
 use super::ignored_object::IgnoredObject;
 use crate::base::field_error::{FieldError, entry_path};
 
@@ -132,6 +134,32 @@ pub fn is_pci_id(text: &str) -> bool {
         && text
             .bytes()
             .all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
+}
+
+/// The part of a `ConfigMap` that is used.
+#[derive(Deserialize)]
+struct ConfigMapData {
+    data: Option<BTreeMap<String, String>>,
+}
+
+/// The `ConfigMap` with the supported NICs.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(from = "ConfigMapData")]
+pub struct SupportedNics {
+    pub ids: NicIds,
+    /// The errors of the lines that are ignored.
+    pub ignored: Vec<String>,
+}
+
+impl From<ConfigMapData> for SupportedNics {
+    fn from(ConfigMapData { data }: ConfigMapData) -> Self {
+        let (ids, ignored) = NicIds::parse(&data.unwrap_or_default());
+        let ignored = ignored
+            .into_iter()
+            .map(|line| line.error.to_string())
+            .collect();
+        Self { ids, ignored }
+    }
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ mod config;
 mod json;
 mod nad;
 mod passed_metadata;
+mod stored_nad;
 
 use std::fmt;
 
@@ -19,6 +20,8 @@ pub use nad::{
     check_spec, config_fingerprint,
 };
 pub use passed_metadata::PassedMetadata;
+pub(crate) use stored_nad::NadOwner;
+pub use stored_nad::StoredNad;
 
 use crate::api::GROUP;
 

@@ -4,4 +4,5 @@
 pub mod hold;
 pub mod plan;
 pub mod status;
+pub mod stored;
 pub(crate) mod tracker;

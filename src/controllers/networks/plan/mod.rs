@@ -5,9 +5,11 @@ use std::{collections::BTreeSet, sync::Arc};
 use super::objects::StoredNetwork;
 use crate::{
     base::finalizers::FinalizerChange,
-    caches::{NadOwner, NamespaceSummary, StoredNad},
     k8s::cache::Cached,
-    rules::network::{NetworkRef, NetworkSettings, WantedNad},
+    rules::{
+        model::NamespaceSummary,
+        network::{NadOwner, NetworkRef, NetworkSettings, StoredNad, WantedNad},
+    },
 };
 
 /// The objects on which the plan depends.

@@ -2,9 +2,10 @@
 
 use jiff::Timestamp;
 
-use super::{NodeStateSummary, NodeSummary};
+use super::NodeStateSummary;
 use crate::rules::{
     drain::protocol::{has_drain_request, is_daemon_next, is_draining_or_drained},
+    model::NodeSummary,
     rollout::{
         hold::{CanaryProgress, RolloutNode},
         status::{DaemonReport, ProgressTimeout},

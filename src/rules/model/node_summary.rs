@@ -2,10 +2,8 @@
 
 use serde::Deserialize;
 
-use crate::{
-    base::text::shorten,
-    rules::{drain::NodeView, model::LabelList},
-};
+use super::LabelList;
+use crate::base::text::shorten;
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
@@ -97,14 +95,15 @@ impl NodeSummary {
         self.annotations.as_ref()?.machine_config.as_deref()
     }
 
-    /// The node as the rules for drains see it.
-    pub fn view(&self) -> NodeView<'_> {
+    /// Returns true if the node is cordoned.
+    pub(crate) fn is_cordoned(&self) -> bool {
+        self.unschedulable
+    }
+
+    /// Returns true if the operator has recorded that the cordon is its own.
+    pub(crate) fn is_cordoned_by_operator(&self) -> bool {
         let cordoned_by = || self.annotations.as_ref()?.cordoned_by.as_deref();
-        NodeView {
-            wanted: self.drain_request(),
-            unschedulable: self.unschedulable,
-            cordoned_by_operator: cordoned_by() == Some(CORDONED_BY_OPERATOR),
-        }
+        cordoned_by() == Some(CORDONED_BY_OPERATOR)
     }
 }
 
@@ -113,6 +112,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::rules::drain::NodeView;
 
     #[test]
     fn a_node_is_read_from_labels_and_annotations() {

@@ -1,61 +1,9 @@
-//! Objects of OpenShift as the controllers use them.
+//! The parts of a MachineConfigPool that drains use.
 
-use crate::{
-    api::pool_config::LabelSelector,
-    k8s::cache::Cache,
-    rules::drain::pause::MachinePoolView,
-    settings::{
-        tls::{TlsOptions, TlsWarning},
-        tls_profile::cluster_profile,
-    },
-};
 use serde::Deserialize;
-use serde_json::Value;
 
-/// The `APIServer` named `cluster`.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "Value")]
-pub struct ApiServerConfig {
-    /// The TLS options that the cluster requires, and the parts of its profile that the operator ignores.
-    pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
-}
-
-impl From<Value> for ApiServerConfig {
-    fn from(object: Value) -> Self {
-        Self {
-            tls_profile: cluster_profile(&object),
-        }
-    }
-}
-
-/// The Infrastructure `cluster`.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-pub struct Infrastructure {
-    #[serde(default)]
-    status: InfrastructureStatus,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct InfrastructureStatus {
-    #[serde(default)]
-    control_plane_topology: Option<Box<str>>,
-}
-
-impl Infrastructure {
-    /// The control plane is hosted in another cluster (Hypershift). Then there are no MachineConfigPools.
-    pub fn is_hosted(&self) -> bool {
-        self.status.control_plane_topology.as_deref() == Some("External")
-    }
-}
-
-impl Cache<Infrastructure> {
-    /// The control plane is hosted in another cluster, see [`Infrastructure::is_hosted`].
-    pub fn is_hosted(&self) -> bool {
-        let infrastructure = self.get("", "cluster");
-        infrastructure.is_some_and(|infrastructure| infrastructure.body.is_hosted())
-    }
-}
+use super::pause::MachinePoolView;
+use crate::api::pool_config::LabelSelector;
 
 /// A MachineConfigPool.
 #[derive(Clone, Debug, PartialEq, Deserialize)]

@@ -11,32 +11,24 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, de::IgnoredAny};
 
+use super::{
+    NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION, WantedNad,
+    config_fingerprint,
+};
 use crate::{
-    api::{API_VERSION, UPSTREAM_FIELD_MANAGER},
+    api::{API_VERSION, FIELD_MANAGER, UPSTREAM_FIELD_MANAGER},
     base::{fingerprint::fingerprint, text::shorten},
-    k8s::{apply::FIELD_MANAGER, cache::from_json, collection::Collection},
-    rules::{
-        inject::Nad,
-        network::{
-            NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION, WantedNad,
-            config_fingerprint,
-        },
-    },
+    rules::inject::Nad,
 };
 
 /// The longest text that is kept. All texts that the operator writes are shorter.
 const MAX_TEXT_BYTES: usize = 1024;
 
-/// The NADs of all namespaces. Tenants can create them, with more than a megabyte each.
-pub(crate) fn nad_collection() -> Collection {
-    Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions").in_small_pages()
-}
-
 /// A `NetworkAttachmentDefinition`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StoredNad {
     /// The annotations that the injector needs.
-    pub(super) nad: Nad,
+    pub(crate) nad: Nad,
     /// True if the object is being deleted.
     pub(crate) is_terminating: bool,
     /// The network or other owner that its annotation names.
@@ -100,7 +92,8 @@ pub(crate) enum NadOwner {
 impl StoredNad {
     /// Decodes a `NetworkAttachmentDefinition`. `resource_keys` are the annotations that name resources for the injector.
     pub(crate) fn decode(text: &str, resource_keys: &[String]) -> Result<Self, String> {
-        let NadObject { metadata, spec } = from_json(text)?;
+        let NadObject { metadata, spec } =
+            serde_json::from_str(text).map_err(|error| error.to_string())?;
         let annotations = metadata.annotations.unwrap_or_default();
         let annotation = |key: &str| annotations.get(key).map(String::as_str);
         let short = |text: &str| shorten(text, MAX_TEXT_BYTES).into();

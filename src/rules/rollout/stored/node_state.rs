@@ -18,7 +18,7 @@ use crate::{
         },
         model::{
             nic_selector::Nic,
-            nics::{SharedNics, retain_usable},
+            nics::{retain_usable, sorted},
         },
         node_state::hash_spec,
         rollout::{
@@ -191,7 +191,11 @@ impl NodeStateSummary {
         })
     }
 
-    pub(crate) fn decode(text: &str, nics: &SharedNics) -> Result<Self, String> {
+    /// Decodes a node state. `share` sorts the NICs, and can return a list that other nodes use too.
+    pub(crate) fn decode(
+        text: &str,
+        share: impl FnOnce(Vec<Nic>) -> Arc<[Nic]>,
+    ) -> Result<Self, String> {
         let body: NodeStateBody = serde_json::from_str(text).map_err(|error| error.to_string())?;
         let NodeStateBody { mut metadata, spec } = body;
         let (spec, owner) = (spec.unwrap_or_default(), metadata.owner());
@@ -213,7 +217,7 @@ impl NodeStateSummary {
             generation: metadata.generation,
             conditions: StoredConditions::new(&status.conditions, metadata.applied()),
             report,
-            nics: nics.share(status.interfaces),
+            nics: share(status.interfaces),
             ignored_nics,
             written: WrittenState {
                 keep_until: metadata.annotations.remove(KEEP_UNTIL),
@@ -227,7 +231,7 @@ impl NodeStateSummary {
     /// Decodes a node state that a command has read.
     pub(crate) fn of(object: &impl Serialize) -> Result<Self, String> {
         let text = serde_json::to_string(object).map_err(|error| error.to_string())?;
-        Self::decode(&text, &SharedNics::default())
+        Self::decode(&text, sorted)
     }
 
     /// A state that the operator has just created.
@@ -312,7 +316,7 @@ mod tests {
 
     fn state(metadata: &Value) -> NodeStateSummary {
         let text = json!({ "metadata": metadata }).to_string();
-        NodeStateSummary::decode(&text, &SharedNics::default()).unwrap()
+        NodeStateSummary::decode(&text, sorted).unwrap()
     }
 
     #[test]
@@ -322,7 +326,7 @@ mod tests {
         let mut nics: Vec<Value> = (0..4999).map(nic).collect();
         nics.push(json!({"pciAddress": "a", "name": "x".repeat(1000)}));
         let text = json!({"status": {"interfaces": nics}}).to_string();
-        let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
+        let state = NodeStateSummary::decode(&text, sorted).unwrap();
         assert_eq!((state.nics.len(), state.ignored_nics), (256, 4744));
         assert!(state.nics.iter().all(|nic| nic.alt_names.len() == 16));
     }
@@ -339,7 +343,7 @@ mod tests {
             "netFilter",
         ] {
             let text = json!({"status": {"interfaces": [{field: long}]}}).to_string();
-            let state = NodeStateSummary::decode(&text, &SharedNics::default()).unwrap();
+            let state = NodeStateSummary::decode(&text, sorted).unwrap();
             assert_eq!((state.nics.len(), state.ignored_nics), (0, 1), "{field}");
         }
     }
@@ -393,7 +397,7 @@ mod tests {
                 "metadata": {"managedFields": fields}, "spec": {"interfaces": interfaces},
                 "status": {"syncStatus": status},
             });
-            let state = NodeStateSummary::decode(&state.to_string(), &SharedNics::default());
+            let state = NodeStateSummary::decode(&state.to_string(), sorted);
             state.unwrap().unfinished_since
         };
         let last = "2026-01-01T13:00:00Z".parse().ok();

@@ -1,0 +1,13 @@
+//! Node states, policies and pools as they are stored in the cluster, cut down to the fields that the rules use.
+
+mod daemon_progress;
+mod node_state;
+mod policy;
+mod pool;
+mod reported_status;
+mod status;
+
+pub use node_state::{KEEP_UNTIL, NodeStateSummary, WrittenState};
+pub use policy::StoredPolicy;
+pub use pool::StoredPool;
+pub use status::StoredStatus;

@@ -1,0 +1,47 @@
+//! `SriovNetworkPoolConfig` as the controllers use it: parsed once, when the API server shows it.
+
+use serde::Deserialize;
+
+use super::StoredStatus;
+use crate::{
+    api::SriovNetworkPoolConfig,
+    rules::model::{drain_timeout::DrainTimeoutSettings, pool::Pool},
+};
+
+/// A parsed pool, with the metadata that its finalizer needs.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(from = "SriovNetworkPoolConfig")]
+pub struct StoredPool {
+    /// The pool, if it selects nodes. A pool with OVS hardware offload selects none.
+    pub nodes: Option<Pool>,
+    /// The MachineConfigPool whose nodes get OVS hardware offload.
+    pub offload: Option<Box<str>>,
+    /// `metadata.finalizers`.
+    pub finalizers: Vec<String>,
+    /// True if the pool is being deleted.
+    pub is_terminating: bool,
+    /// The annotations that limit the time of its drains.
+    pub drain_timeout: DrainTimeoutSettings,
+    pub status: StoredStatus,
+}
+
+impl From<SriovNetworkPoolConfig> for StoredPool {
+    fn from(pool: SriovNetworkPoolConfig) -> Self {
+        let drain_timeout = DrainTimeoutSettings::parse(|key| {
+            let annotations = pool.metadata.annotations.as_ref()?;
+            annotations.get(key).map(String::as_str)
+        });
+        let status = StoredStatus::new(&pool.metadata, pool.status.as_ref());
+        let metadata = pool.metadata;
+        let nodes = Pool::new(metadata.name.as_deref().unwrap_or_default(), &pool.spec);
+        Self {
+            nodes: nodes
+                .map(|nodes| nodes.with_annotations(&metadata.annotations.unwrap_or_default())),
+            offload: pool.spec.offload_pool().map(Box::from),
+            finalizers: metadata.finalizers.unwrap_or_default(),
+            is_terminating: metadata.deletion_timestamp.is_some(),
+            drain_timeout,
+            status,
+        }
+    }
+}
