@@ -16,7 +16,6 @@ use crate::{
         DEFAULT_CONFIG_NAME, DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy,
         SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
-    controllers::policies::plugin_map::{PluginEdit, PluginMap},
     rules::{
         model::ParsedPolicy,
         node_state::hash_spec,
@@ -25,6 +24,7 @@ use crate::{
                 CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode,
                 RolloutState, decide, is_drain_needed, rollout_settings,
             },
+            plugin_map::{PluginEdit, PluginMap},
             status::ProgressTimeout,
             stored::{NodeStateSummary, StoredPool},
         },

@@ -14,14 +14,14 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::NETWORK_FINALIZER,
     caches::Cached,
-    controllers::networks::{
-        objects::StoredNetwork,
-        plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
-    },
     k8s::apply::{AdoptedFields, Preview},
     rules::{
         model::NamespaceSummary,
-        network::{LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings, StoredNad},
+        network::{
+            LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings, StoredNad,
+            plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
+            stored_network::StoredNetwork,
+        },
         validate::ResourceKind,
     },
     settings::Settings,

@@ -12,19 +12,19 @@ use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::text::ShortList,
     cli::held_nodes,
-    controllers::policies::{
-        plugin_label,
-        plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
-        state_object::{new_state, state_patch},
-    },
     k8s::apply::Preview,
     rules::{
         node_state::{
             hash_spec,
             placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
+            plugin_label,
         },
         render::DEVICE_PLUGIN_CONFIG,
-        rollout::stored::{NodeStateSummary, WrittenState},
+        rollout::{
+            plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
+            state_object::{new_state, state_patch},
+            stored::{NodeStateSummary, WrittenState},
+        },
     },
 };
 

@@ -11,7 +11,6 @@ use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     base::finalizers::FinalizerChange,
     cli::lists::list,
-    controllers::pools::to_offload_pool,
     k8s::{
         apply::{AdoptedFields, Kind, Preview, is_managed},
         collection::Collection,
@@ -20,7 +19,7 @@ use crate::{
         render::machine_config::{
             ExistingObjects, is_current, machine_config, machine_config_name, machine_pool_of, plan,
         },
-        rollout::stored::StoredPool,
+        rollout::stored::{StoredPool, to_offload_pool},
         validate::ResourceKind,
     },
     settings::{ClusterType, Settings},

@@ -10,9 +10,12 @@ use serde::Serialize;
 
 use crate::{
     cli::{lists::for_each, output::print_to_stderr},
-    controllers::drain::pod::{DrainedPod, PodFields},
     k8s::collection::Collection,
-    rules::drain::{DrainRequest, pods::should_evict},
+    rules::drain::{
+        DrainRequest,
+        drained_pod::{DrainedPod, PodFields},
+        pods::should_evict,
+    },
 };
 
 /// The number of budgets that are compared with their pods at the same time.

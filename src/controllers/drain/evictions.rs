@@ -14,11 +14,7 @@ use kube::Client;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{
-    key::DrainKey,
-    pod::{DrainedPod, PodDeletion},
-    pod_calls::PodCalls,
-};
+use super::{key::DrainKey, pod_calls::PodCalls};
 use crate::{
     base::text::ShortList,
     controllers::{Error, Queue},
@@ -29,6 +25,7 @@ use crate::{
     rules::{
         drain::{
             DrainRequest,
+            drained_pod::{DrainedPod, PodDeletion},
             pods::{EvictionRounds, should_evict},
         },
         model::drain_timeout::TimeoutAction,

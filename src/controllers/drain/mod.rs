@@ -20,7 +20,6 @@ mod events;
 mod evictions;
 mod key;
 mod machine_pools;
-pub(crate) mod pod;
 mod pod_calls;
 mod stalled;
 mod time_limits;

@@ -8,7 +8,6 @@ use kube::{
 };
 use serde_json::{Value, json};
 
-use super::pod::DrainedPod;
 use crate::{
     controllers::Error,
     k8s::{
@@ -16,6 +15,7 @@ use crate::{
         cache::Cached,
         call::{CallError, CallSlots, found, with_uid},
     },
+    rules::drain::drained_pod::DrainedPod,
 };
 
 /// Sends the requests about pods.

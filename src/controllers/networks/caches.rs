@@ -7,7 +7,7 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::{key::NetworkKey, objects::StoredNetwork};
+use super::key::NetworkKey;
 use crate::{
     api::{API_VERSION, SriovOperatorConfig},
     caches::Caches,
@@ -19,7 +19,7 @@ use crate::{
     },
     rules::{
         model::NamespaceSummary,
-        network::{NetworkKind, NetworkRef, StoredNad},
+        network::{NetworkKind, NetworkRef, StoredNad, stored_network::StoredNetwork},
     },
 };
 

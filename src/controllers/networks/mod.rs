@@ -10,22 +10,13 @@
 
 mod caches;
 mod key;
-pub(crate) mod objects;
-pub(crate) mod plan;
 mod turns;
 mod writer;
 
 use jiff::Timestamp;
 use tracing::info;
 
-use self::{
-    caches::NetworkCaches,
-    key::NetworkKey,
-    objects::StoredNetwork,
-    plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView, StaleNad, plan},
-    turns::NamespaceTurns,
-    writer::NetworkWriter,
-};
+use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
     calls::ResourceRef,
     controller::{Controller, ControllerContext, Error},
@@ -37,7 +28,13 @@ use crate::{
     api::{Condition, condition::READY, event_reason::Reason},
     base::{finalizers::FinalizerChange, fingerprint::fingerprint},
     k8s::{apply::RepairReason, cache::Cached, call::Deletion, events::Events},
-    rules::network::{NetworkRef, NetworkSettings, WantedNad},
+    rules::network::{
+        NetworkRef, NetworkSettings, WantedNad,
+        plan::{
+            LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView, StaleNad, plan,
+        },
+        stored_network::StoredNetwork,
+    },
 };
 
 /// The label of the metrics about `NetworkAttachmentDefinition`s.

@@ -6,7 +6,6 @@ use kube::{
 };
 use serde_json::json;
 
-use super::{objects::StoredNetwork, plan::StaleNad};
 use crate::{
     api::{Condition, NETWORK_FINALIZER},
     base::finalizers::{FinalizerChange, Finalizers},
@@ -19,7 +18,10 @@ use crate::{
         cache::Cached,
         call::{Deletion, call, delete, found, patch_as_text, with_uid},
     },
-    rules::network::{LAST_NAMESPACE_ANNOTATION, NetworkRef, StoredNad, WantedNad},
+    rules::network::{
+        LAST_NAMESPACE_ANNOTATION, NetworkRef, StoredNad, WantedNad, plan::StaleNad,
+        stored_network::StoredNetwork,
+    },
 };
 
 #[derive(Clone)]

@@ -21,10 +21,8 @@ mod deleted_states;
 mod key;
 mod node;
 mod plugin_config;
-pub(crate) mod plugin_map;
 mod rollout;
 mod stale;
-pub(crate) mod state_object;
 mod writer;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -35,12 +33,10 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 pub use self::key::PolicyKey;
-pub(crate) use self::node::plugin_label;
 use self::{
     deleted_states::DeletedStates,
     key::PolicyQueue,
-    plugin_config::PluginConfig,
-    plugin_map::PluginMap,
+    plugin_config::{PluginConfig, plugin_map_of},
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
@@ -65,6 +61,7 @@ use crate::{
         render::CONFIG_DAEMON,
         rollout::{
             hold::{HoldReason, rollout_settings},
+            plugin_map,
             status::ProgressTimeout,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
@@ -168,10 +165,9 @@ impl Controller for PolicyController {
             }
         });
         let plugin_map = queue.watch(inputs, caches.plugin_config(), |change, queue| {
-            for node in plugin_map::changed_nodes(
-                PluginMap::from_live(change.before),
-                PluginMap::from_live(change.after),
-            ) {
+            for node in
+                plugin_map::changed_nodes(plugin_map_of(change.before), plugin_map_of(change.after))
+            {
                 queue.add(PolicyKey::Node(node));
             }
             // The config may have been deleted while the operator created the ConfigMap.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
+use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
     api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
     caches::{Cached, ObjectKey},
@@ -12,23 +12,15 @@ use crate::{
     k8s::apply::{FieldManagerConflict, RepairReason},
     rules::{
         drain::protocol::has_drain_request,
-        node_state::{NodePlan, hash_spec, placement::SelectedNode},
+        node_state::{NodePlan, hash_spec, placement::SelectedNode, plugin_label},
         rollout::{
             hold::{CanaryMark, PendingChange},
+            plugin_map::PluginEdit,
             stored::{NodeStateSummary, WrittenState},
             tracker::{ChangeRelease, RolloutEvent},
         },
     },
 };
-
-/// Returns the value of the Node's label that starts or stops the device plugin.
-pub(crate) fn plugin_label(plan: &NodePlan) -> &'static str {
-    if plan.enabled {
-        PLUGIN_ENABLED
-    } else {
-        PLUGIN_DISABLED
-    }
-}
 
 /// Returns whether a spec with this hash can change the node. `known` is the node state, or the deleted one. If there is none, a new
 /// node has no settings, and the settings of a node with a device plugin are unknown.

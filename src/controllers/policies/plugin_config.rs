@@ -17,10 +17,7 @@ use tokio::{
 };
 use tracing::{debug, info};
 
-use super::{
-    plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
-    writer::NodeWriteError,
-};
+use super::writer::NodeWriteError;
 use crate::{
     caches::{Cache, Cached},
     controllers::{Error, calls::undecodable},
@@ -28,7 +25,10 @@ use crate::{
         apply::{LiveObject, patch_params, post_params},
         call::{CallSlots, patch_as_text, with_uid},
     },
-    rules::render::DEVICE_PLUGIN_CONFIG,
+    rules::{
+        render::DEVICE_PLUGIN_CONFIG,
+        rollout::plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
+    },
 };
 
 /// The name of the `ConfigMap`.
@@ -74,21 +74,19 @@ impl PluginConfig {
     /// Returns the configuration of a node.
     pub(crate) fn get(&self, node: &str) -> Option<String> {
         let live = self.current();
-        PluginMap::from_live(live.as_ref())?
-            .get(node)
-            .map(str::to_owned)
+        plugin_map_of(live.as_ref())?.get(node).map(str::to_owned)
     }
 
     /// Returns the nodes that have a key, and those whose device plugin has to restart.
     pub(crate) fn nodes(&self) -> Vec<Box<str>> {
         let live = self.current();
-        changed_nodes(PluginMap::from_live(live.as_ref()), None)
+        changed_nodes(plugin_map_of(live.as_ref()), None)
     }
 
     /// Returns whether the device plugin of the node has to restart.
     pub(crate) fn is_restart_due(&self, node: &str) -> bool {
         let live = self.current();
-        let map = PluginMap::from_live(live.as_ref());
+        let map = plugin_map_of(live.as_ref());
         map.is_some_and(|map| map.restarts().contains(node))
     }
 
@@ -148,7 +146,7 @@ impl PluginConfig {
 
     async fn write_batch(&self, batch: Vec<WaitingEdit>, owner: &str) {
         let live = self.current();
-        let current = PluginMap::from_live(live.as_ref());
+        let current = plugin_map_of(live.as_ref());
         let (edits, answers): (Vec<PluginEdit>, Vec<_>) = batch.into_iter().unzip();
         let patch = PluginPatch::new(current, &edits);
         let outcome = if patch.is_empty() {
@@ -199,6 +197,11 @@ impl PluginConfig {
     fn current(&self) -> Option<Arc<Cached<LiveObject>>> {
         self.cache.get(&self.namespace, NAME)
     }
+}
+
+/// Returns the content of the cached `ConfigMap`.
+pub(super) fn plugin_map_of(live: Option<&Arc<Cached<LiveObject>>>) -> Option<PluginMap<'_>> {
+    live?.as_config_map().map(PluginMap)
 }
 
 #[cfg(test)]

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{PolicyController, ReconcileOutcome, plugin_map::PluginEdit, writer::NodeWriteError};
+use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
     base::time::{after, span},
     caches::Cached,
     k8s::call::Deletion,
-    rules::rollout::stored::NodeStateSummary,
+    rules::rollout::{plugin_map::PluginEdit, stored::NodeStateSummary},
 };
 
 /// The next step for a stale node state.

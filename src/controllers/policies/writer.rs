@@ -11,7 +11,6 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tracing::{debug, info};
 
-use super::state_object::{new_state, state_patch};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
@@ -26,7 +25,10 @@ use crate::{
     },
     rules::{
         render::DEVICE_PLUGIN,
-        rollout::stored::{KEEP_UNTIL, NodeStateSummary, WrittenState},
+        rollout::{
+            state_object::{new_state, state_patch},
+            stored::{KEEP_UNTIL, NodeStateSummary, WrittenState},
+        },
     },
 };
 

@@ -27,7 +27,7 @@ use super::{
     queue::ReconcileOutcome,
 };
 use crate::{
-    api::{POOL_FINALIZER, SriovOperatorConfig, event_reason::Reason},
+    api::{SriovOperatorConfig, event_reason::Reason},
     base::finalizers::FinalizerChange,
     caches::{Cache, Cached, Caches},
     k8s::{
@@ -39,10 +39,9 @@ use crate::{
         drain::MachinePool,
         model::platform::Infrastructure,
         render::machine_config::{
-            ExistingObjects, MachineConfigPlan, OffloadPool, machine_config_name, machine_pool_of,
-            plan,
+            ExistingObjects, MachineConfigPlan, machine_config_name, machine_pool_of, plan,
         },
-        rollout::stored::StoredPool,
+        rollout::stored::{StoredPool, to_offload_pool},
     },
     settings::ClusterType,
 };
@@ -330,15 +329,5 @@ impl PoolController {
     fn reference(&self, name: &str, pool: &Cached<StoredPool>) -> ObjectReference {
         let namespace = self.writer.namespace();
         ResourceRef::new(POOL, namespace, name, &pool.uid).for_events()
-    }
-}
-
-/// Returns the parts of a pool that matter for hardware offload.
-pub(crate) fn to_offload_pool<'a>(name: &'a str, pool: &'a StoredPool) -> OffloadPool<'a> {
-    OffloadPool {
-        name,
-        offload: pool.offload.as_deref(),
-        is_terminating: pool.is_terminating,
-        has_finalizer: pool.finalizers.iter().any(|known| known == POOL_FINALIZER),
     }
 }

@@ -23,6 +23,7 @@
 //! operator ends the drains of the upstream operator in the same way.
 
 pub mod budget;
+pub(crate) mod drained_pod;
 mod machine_pool;
 mod node;
 pub mod pause;

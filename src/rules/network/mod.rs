@@ -10,7 +10,9 @@ mod config;
 mod json;
 mod nad;
 mod passed_metadata;
+pub(crate) mod plan;
 mod stored_nad;
+pub(crate) mod stored_network;
 
 use std::fmt;
 

@@ -46,6 +46,7 @@ use crate::{
     rules::model::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
+pub(crate) use desired_state::plugin_label;
 pub use desired_state::{NodePlan, NodeView};
 pub use merge::PolicyProblem;
 use merge::{MergedNic, MergedVfGroup};

@@ -3,6 +3,8 @@
 
 pub mod hold;
 pub mod plan;
+pub(crate) mod plugin_map;
+pub(crate) mod state_object;
 pub mod status;
 pub mod stored;
 pub(crate) mod tracker;

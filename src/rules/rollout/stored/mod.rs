@@ -10,4 +10,5 @@ mod status;
 pub use node_state::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use policy::StoredPolicy;
 pub use pool::StoredPool;
+pub(crate) use pool::to_offload_pool;
 pub use status::StoredStatus;

@@ -4,8 +4,11 @@ use serde::Deserialize;
 
 use super::StoredStatus;
 use crate::{
-    api::SriovNetworkPoolConfig,
-    rules::model::{drain_timeout::DrainTimeoutSettings, pool::Pool},
+    api::{POOL_FINALIZER, SriovNetworkPoolConfig},
+    rules::{
+        model::{drain_timeout::DrainTimeoutSettings, pool::Pool},
+        render::machine_config::OffloadPool,
+    },
 };
 
 /// A parsed pool, with the metadata that its finalizer needs.
@@ -43,5 +46,15 @@ impl From<SriovNetworkPoolConfig> for StoredPool {
             drain_timeout,
             status,
         }
+    }
+}
+
+/// Returns the parts of a pool that matter for hardware offload.
+pub(crate) fn to_offload_pool<'a>(name: &'a str, pool: &'a StoredPool) -> OffloadPool<'a> {
+    OffloadPool {
+        name,
+        offload: pool.offload.as_deref(),
+        is_terminating: pool.is_terminating,
+        has_finalizer: pool.finalizers.iter().any(|known| known == POOL_FINALIZER),
     }
 }

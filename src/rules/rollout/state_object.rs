@@ -1,16 +1,14 @@
-//! The contents of a node state: the object to create, and the patch for an existing one. Pure.
+//! The contents of a node state: the object to create, and the patch for an existing one.
 
 use serde_json::{Value, json};
 
+use super::{
+    hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
+    stored::{KEEP_UNTIL, WrittenState},
+};
 use crate::{
     api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
-    rules::{
-        drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
-        rollout::{
-            hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
-            stored::{KEEP_UNTIL, WrittenState},
-        },
-    },
+    rules::drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
 };
 
 /// Returns the node state to create.

@@ -1,15 +1,13 @@
-//! Decides what a network needs, from the network and the `NetworkAttachmentDefinition`s of its name. Pure.
+//! Decides what a network needs, from the network and the `NetworkAttachmentDefinition`s of its name.
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use super::objects::StoredNetwork;
+use super::{
+    NadOwner, NetworkRef, NetworkSettings, StoredNad, WantedNad, stored_network::StoredNetwork,
+};
 use crate::{
-    base::finalizers::FinalizerChange,
-    k8s::cache::Cached,
-    rules::{
-        model::NamespaceSummary,
-        network::{NadOwner, NetworkRef, NetworkSettings, StoredNad, WantedNad},
-    },
+    base::{finalizers::FinalizerChange, object::Cached},
+    rules::model::NamespaceSummary,
 };
 
 /// The objects on which the plan depends.

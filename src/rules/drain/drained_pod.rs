@@ -7,10 +7,8 @@ use k8s_openapi::{
 };
 use serde::{Deserialize, de::IgnoredAny};
 
-use crate::{
-    base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::drain::pods::PodView,
-};
+use super::pods::PodView;
+use crate::base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION};
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

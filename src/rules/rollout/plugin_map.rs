@@ -1,11 +1,8 @@
-//! The content of the `ConfigMap` `device-plugin-config`, and the patches that change it. Pure.
+//! The content of the `ConfigMap` `device-plugin-config`, and the patches that change it.
 //!
 //! The `ConfigMap` has one key per node, and an annotation with the nodes whose device plugin has to restart.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
@@ -13,8 +10,6 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{MANAGED_BY, MANAGED_BY_LABEL, operator_config::owner_reference},
-    caches::Cached,
-    k8s::apply::LiveObject,
     rules::{
         node_state::{
             Resource, is_same_plugin_config,
@@ -39,10 +34,6 @@ const TERSE_FROM: usize = 500_000;
 pub(crate) struct PluginMap<'a>(pub(crate) &'a ConfigMap);
 
 impl<'a> PluginMap<'a> {
-    pub(crate) fn from_live(live: Option<&'a Arc<Cached<LiveObject>>>) -> Option<Self> {
-        live?.as_config_map().map(Self)
-    }
-
     fn data(self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let data = self.0.data.iter().flatten();
         data.map(|(key, value)| (key.as_str(), value.as_str()))

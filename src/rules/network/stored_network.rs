@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::{LAST_NAMESPACE_ANNOTATION, PassedMetadata};
 use crate::{
     api::{Condition, NETWORK_FINALIZER, condition::READY},
     base::{
         field_error::FieldError,
         json_scan::{self, decode_limited, member},
     },
-    rules::network::{LAST_NAMESPACE_ANNOTATION, PassedMetadata},
 };
 
 /// A network of any kind.
