@@ -114,7 +114,7 @@ impl Cleaner {
     }
 
     /// Removes the finalizer from one object. Returns false if the object does not have it.
-    async fn remove_from<K: Clone + Debug + DeserializeOwned>(
+    pub(super) async fn remove_from<K: Clone + Debug + DeserializeOwned>(
         &self,
         api: &Api<K>,
         what: &str,

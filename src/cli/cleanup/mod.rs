@@ -40,16 +40,14 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
-    base::finalizers::FinalizerChange,
     certs::secrets::removal,
-    controllers::config::{finalizer, teardown},
     k8s::{
-        apply::{Applier, patch_params},
+        apply::{Applier, ObjectRef, patch_params, teardown},
         call::{CallError, call, found, with_uid},
         lease::{self, Elector, LEASE_NAME, Leadership},
     },
     process,
-    rules::render::Component,
+    rules::render::{Component, inventory},
     settings::{self, ClusterType, ExporterSecret, LeaderElection, SecretNames},
 };
 
@@ -282,7 +280,7 @@ impl Cleaner {
         self.applier.forget();
         let mut problems = Vec::new();
         let removals = Component::ALL.map(|component| {
-            let objects = teardown::all_objects(component, ClusterType::OpenShift);
+            let objects = ObjectRef::all(inventory::all_objects(component, ClusterType::OpenShift));
             teardown::remove(&self.applier, objects)
         });
         let removals = join_all(removals).await;
@@ -319,8 +317,17 @@ impl Cleaner {
         let config = self
             .read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME)
             .await?;
-        if let Some(config) = config.filter(finalizer::is_present) {
-            finalizer::change(&self.client, &config, FinalizerChange::Remove).await?;
+        let Some(config) = config else {
+            return Ok(());
+        };
+        let what = format!("{CONFIG} {}/{DEFAULT_CONFIG_NAME}", self.namespace);
+        let removed = self.remove_from(
+            &self.configs,
+            &what,
+            config.metadata,
+            OPERATOR_CONFIG_FINALIZER,
+        );
+        if removed.await? {
             let step = format!("remove finalizer {OPERATOR_CONFIG_FINALIZER} of {CONFIG} default");
             self.print_step(&step);
         }

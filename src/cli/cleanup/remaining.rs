@@ -8,8 +8,11 @@ use super::{
     problem::{CleanupProblem, RemainingObject},
 };
 use crate::{
-    api::DEFAULT_CONFIG_NAME, certs::secrets::removal, controllers::config::teardown,
-    rules::render::Component, settings::ClusterType,
+    api::DEFAULT_CONFIG_NAME,
+    certs::secrets::removal,
+    k8s::apply::ObjectRef,
+    rules::render::{Component, inventory},
+    settings::ClusterType,
 };
 
 impl Cleaner {
@@ -26,7 +29,9 @@ impl Cleaner {
         }
         let objects = Component::ALL
             .into_iter()
-            .flat_map(|component| teardown::all_objects(component, ClusterType::OpenShift))
+            .flat_map(|component| {
+                ObjectRef::all(inventory::all_objects(component, ClusterType::OpenShift))
+            })
             .map(|object| async move { (self.applier.get_managed(&object).await, object) });
         let mut objects = stream::iter(objects).buffered(AT_ONCE);
         while let Some((live, object)) = objects.next().await {

@@ -11,7 +11,6 @@ use crate::{
     base::finalizers::FinalizerChange,
     caches::node_selector,
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    controllers::config::teardown,
     k8s::apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview},
     process::{default_control_switches, load_renderer},
     rules::{
@@ -19,7 +18,7 @@ use crate::{
         model::daemon_nodes::default_daemon_nodes,
         render::{
             self, CONFIG_DAEMON, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners,
-            RenderInput, WebhookRegistration,
+            RenderInput, WebhookRegistration, inventory,
         },
     },
     settings::{CertificateMode, Settings},
@@ -66,7 +65,10 @@ pub(super) async fn compare(
             cluster.connected.namespace
         ));
         let objects = Component::ALL.into_iter().flat_map(|component| {
-            teardown::all_objects(component, settings.components.cluster_type)
+            ObjectRef::all(inventory::all_objects(
+                component,
+                settings.components.cluster_type,
+            ))
         });
         objects.map(ObjectAction::Remove).collect()
     };
@@ -148,7 +150,10 @@ async fn deployment_steps(
                 .map(ObjectAction::CreateOnce),
         );
         steps.extend(rendered.objects.into_iter().map(ObjectAction::Apply));
-        let mut others = teardown::objects(component, settings.components.cluster_type);
+        let mut others = ObjectRef::all(inventory::objects(
+            component,
+            settings.components.cluster_type,
+        ));
         others.retain(|object| !kept.contains(object));
         steps.extend(others.into_iter().map(ObjectAction::Remove));
     }

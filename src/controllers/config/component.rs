@@ -7,7 +7,6 @@ use super::{
     certificates::IssuedCertificates,
     events::ConfigEvents,
     report::KeyReport,
-    teardown,
     webhooks::{WebhookPlan, WebhookPlanner},
 };
 use crate::{
@@ -15,13 +14,13 @@ use crate::{
     caches::node_selector,
     certs::published::WebhookConfiguration,
     controllers::ControllerContext,
-    k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef},
+    k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef, teardown},
     rules::{
         inject,
         model::daemon_nodes::default_daemon_nodes,
         render::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
-            RenderedComponent,
+            RenderedComponent, inventory,
         },
     },
 };
@@ -233,7 +232,7 @@ impl ComponentDeployer {
         report: &mut KeyReport,
     ) -> bool {
         let cluster_type = self.context.settings.components.cluster_type;
-        let mut others = teardown::objects(component, cluster_type);
+        let mut others = ObjectRef::all(inventory::objects(component, cluster_type));
         others.retain(|object| !kept.contains(object));
         let removal = teardown::remove(&self.applier, others).await;
         for error in removal.errors {

@@ -7,13 +7,13 @@ use tracing::{Instrument, info_span};
 
 use super::{
     ConfigController, ConfigKey, finalizer, key::add_all, owner_of_secrets, report::KeyReport,
-    teardown,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
     base::finalizers::FinalizerChange,
     controllers::Error,
-    rules::render::Component,
+    k8s::apply::ObjectRef,
+    rules::render::{Component, inventory},
 };
 
 /// The time for which the operator waits for the first lists before the condition `Ready` names those that are missing.
@@ -90,7 +90,7 @@ impl ConfigController {
         let cluster_type = self.context.settings.components.cluster_type;
         for object in Component::ALL
             .into_iter()
-            .flat_map(|component| teardown::objects(component, cluster_type))
+            .flat_map(|component| ObjectRef::all(inventory::objects(component, cluster_type)))
             // The watch of an object shows when the other installation is deleted.
             .filter(|object| !object.kind.namespaced && object.kind.is_watched())
         {

@@ -19,7 +19,7 @@ mod certificates;
 mod component;
 mod deploy;
 mod events;
-pub(crate) mod finalizer;
+mod finalizer;
 mod key;
 mod pod_health;
 mod pods;
@@ -27,7 +27,6 @@ mod progress;
 mod remove;
 mod report;
 mod status;
-pub(crate) mod teardown;
 mod webhooks;
 
 use std::{sync::Arc, time::Duration};
@@ -57,7 +56,7 @@ use super::{
 use crate::{
     api::SriovOperatorConfig,
     k8s::apply::{Applier, ObjectRef},
-    rules::render::Component,
+    rules::render::{Component, inventory},
     settings::{ComponentSettings, Settings},
 };
 
@@ -241,7 +240,7 @@ fn watched_objects(settings: &Settings) -> Vec<ObjectRef> {
     } = &settings.components;
     let objects = Component::ALL
         .into_iter()
-        .flat_map(|component| teardown::watched_objects(component, *cluster_type));
+        .flat_map(|component| ObjectRef::all(inventory::watched_objects(component, *cluster_type)));
     // Without the Prometheus operator, the operator creates no objects of its kinds.
     let has_prometheus_operator = metrics_exporter.prometheus_operator;
     objects

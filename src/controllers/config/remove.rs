@@ -2,12 +2,16 @@
 
 use tracing::{info, warn};
 
-use super::{
-    ConfigController, ConfigKey, finalizer, owner_of_secrets, report::KeyReport, teardown,
-};
+use super::{ConfigController, ConfigKey, finalizer, owner_of_secrets, report::KeyReport};
 use crate::{
-    api::SriovOperatorConfig, base::finalizers::FinalizerChange, controllers::Error,
-    k8s::cache::Cached,
+    api::SriovOperatorConfig,
+    base::finalizers::FinalizerChange,
+    controllers::Error,
+    k8s::{
+        apply::{ObjectRef, teardown},
+        cache::Cached,
+    },
+    rules::render::inventory,
 };
 
 impl ConfigController {
@@ -28,7 +32,7 @@ impl ConfigController {
             ConfigKey::Component(component) => {
                 self.deployer.webhooks.forget(component);
                 let cluster_type = self.context.settings.components.cluster_type;
-                let objects = teardown::all_objects(component, cluster_type);
+                let objects = ObjectRef::all(inventory::all_objects(component, cluster_type));
                 for error in teardown::remove(&self.applier, objects).await.errors {
                     warn!(%component, %error, "failed to delete an object");
                     report.add_error(component, error);

@@ -21,6 +21,7 @@ mod object;
 mod ownership;
 mod preview;
 mod repairs;
+pub(crate) mod teardown;
 #[cfg(test)]
 mod tests;
 mod webhook_configuration;

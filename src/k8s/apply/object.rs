@@ -5,6 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::Kind;
+use crate::base::object::ObjectName;
 
 /// Kind and name of an object. If its kind has a namespace, the object is in the namespace of the operator.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -28,6 +29,12 @@ impl ObjectRef {
         let kind = Kind::find(api_version, kind)?;
         let name = name.to_owned();
         Some(Self { kind, name })
+    }
+
+    /// Returns the references of the objects whose kinds a component can have.
+    pub(crate) fn all(names: Vec<ObjectName>) -> Vec<Self> {
+        let find = |name: ObjectName| Self::find(name.api_version, name.kind, name.name);
+        names.into_iter().filter_map(find).collect()
     }
 
     /// Reads kind and name of a rendered object.

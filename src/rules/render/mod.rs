@@ -13,6 +13,7 @@ mod conditions;
 mod context;
 mod definition;
 mod error;
+pub(crate) mod inventory;
 pub mod machine_config;
 pub mod objects;
 mod renderer;

@@ -6,11 +6,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::{
-    k8s::apply::{Applier, Error, ObjectRef},
-    rules::render::{CONTROL_SWITCHES, Component, DEVICE_PLUGIN_CONFIG, ObjectName},
-    settings::ClusterType,
-};
+use super::{Applier, Error, ObjectRef};
 
 /// The time for which a webhook backend outlives its configuration. An API server calls the webhook until its watch shows the
 /// deletion, and a call without a backend fails.
@@ -59,52 +55,17 @@ pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> Te
     removal
 }
 
-/// Returns every object that a component can have, in the order in which they are applied. The first ones are those that
-/// earlier versions created, so that they are deleted last.
-pub(crate) fn objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectRef> {
-    let former = component.former_objects().iter().filter_map(reference);
-    former.chain(created(component, cluster_type)).collect()
-}
-
-/// Returns the [`objects`] of a component, and those that stay while the component is disabled. The operator deletes them with the config.
-pub(crate) fn all_objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectRef> {
-    let mut objects = objects(component, cluster_type);
-    objects.extend(kept(component));
-    objects
-}
-
-/// Returns the objects that this version creates. The operator watches them to repair changes.
-pub(crate) fn watched_objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectRef> {
-    let created = created(component, cluster_type);
-    created.chain(kept(component)).collect()
-}
-
-fn created(component: Component, cluster_type: ClusterType) -> impl Iterator<Item = ObjectRef> {
-    // Only OpenShift has MachineConfigs. Elsewhere, the operator may lack the right to look for them.
-    let exists = component != Component::MachineConfig || cluster_type == ClusterType::OpenShift;
-    let objects = component.objects().iter().filter(move |_| exists);
-    objects.filter_map(reference)
-}
-
-fn kept(component: Component) -> Option<ObjectRef> {
-    match component {
-        Component::Injector => reference(&CONTROL_SWITCHES),
-        Component::DevicePlugin => reference(&DEVICE_PLUGIN_CONFIG),
-        _ => None,
-    }
-}
-
-fn reference(name: &ObjectName) -> Option<ObjectRef> {
-    ObjectRef::find(name.api_version, name.kind, name.name)
-}
-
 #[cfg(test)]
 mod tests {
     use http::StatusCode;
     use serde_json::json;
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::{
+        k8s::fake_api::FakeApi,
+        rules::render::{Component, inventory},
+        settings::ClusterType,
+    };
 
     const CONFIGURATIONS: &str =
         "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations";
@@ -123,7 +84,12 @@ mod tests {
             api.put(path, json!({"metadata": metadata}));
         }
         let applier = Applier::new(api.client(), "sriov");
-        let objects = || objects(Component::Injector, ClusterType::Kubernetes);
+        let objects = || {
+            ObjectRef::all(inventory::objects(
+                Component::Injector,
+                ClusterType::Kubernetes,
+            ))
+        };
         api.fail("DELETE", Some(StatusCode::FORBIDDEN));
         let removal = remove(&applier, objects()).await;
         assert!(removal.removed.is_empty() && removal.errors.len() == 1);
