@@ -17,9 +17,9 @@ examples=(
   src/api/features.rs
   src/api/pool_config.rs
   src/rules/node/config_daemon/known_errors.rs
-  src/cli/explain/node/hardware.rs
-  src/cli/images.rs
-  src/cli/status/mod.rs
+  src/cli/commands/explain/node/hardware.rs
+  src/cli/snapshot/images.rs
+  src/cli/commands/status/mod.rs
   src/controllers/drain/conditions.rs
   src/controllers/leader.rs
   src/controllers/pools/mod.rs

@@ -1,39 +1,24 @@
-//! The command line: one file for each command. `process`, `serving`, `readiness` and `liveness` are the running process of the commands
-//! `run` and `webhook`.
-//!
-//! A command starts the runtime with `process::runtime`, and gets a `ConnectedCluster` from `ClusterArgs`. This type reads the objects in
-//! the namespace of the operator, and `lists` reads other collections. `readable` turns an error into a line of a report.
+//! The command line. `commands` has one file or folder for each command, `snapshot` reads their input, and `output` prints their results.
 //!
 //! The program looks at the name by which it is called. As `sriov-operator`, it has all commands. As `kubectl-sriov`, it is a plugin of
 //! kubectl with the commands for administrators, and as `kubectl_complete-sriov`, it completes them.
 
-pub mod check;
-mod cleanup;
-mod client;
-mod completion;
-pub mod config_daemon;
-mod crds;
-mod diff;
-mod explain;
-mod file;
-mod held_nodes;
-pub mod images;
-mod lists;
-mod man;
+mod commands;
 mod output;
-mod plan;
-mod readable;
-mod render;
-mod run;
-mod status;
-mod webhook;
+mod snapshot;
 
 use std::{env, ffi::OsString, path::Path, process::ExitCode};
 
 use anyhow::Result;
 use clap::{CommandFactory, Parser, Subcommand};
 
-use self::output::print_error;
+use self::{
+    commands::{
+        check::CheckCommand, cleanup, completion, crds, diff, explain, images::ImagesCommand, man,
+        plan, render, run, status, webhook,
+    },
+    output::print_error,
+};
 use crate::settings;
 
 /// SR-IOV network operator for Kubernetes and OpenShift.
@@ -65,12 +50,12 @@ enum Command {
 enum AdminCommand {
     Status(status::StatusCommand),
     Explain(explain::ExplainCommand),
-    Check(check::CheckCommand),
+    Check(CheckCommand),
     Plan(plan::PlanCommand),
     Diff(Box<diff::DiffCommand>),
     Cleanup(cleanup::CleanupCommand),
     Render(Box<render::RenderCommand>),
-    Images(images::ImagesCommand),
+    Images(ImagesCommand),
     Crds(crds::CrdsCommand),
     #[command(alias = "completions")]
     Completion(completion::CompletionCommand),
@@ -186,4 +171,22 @@ fn complete(arguments: &[OsString]) -> Result<ExitCode> {
     let completions = completion::complete(&command::<KubectlPlugin>(), &words);
     output::print(&mut std::io::stdout().lock(), &completions)?;
     Ok(ExitCode::SUCCESS)
+}
+
+// The public paths of release 0.1.0.
+#[doc(hidden)]
+pub mod check {
+    pub mod schema {
+        pub use crate::cli::snapshot::schema::Schema;
+    }
+}
+
+#[doc(hidden)]
+pub mod config_daemon {
+    pub use crate::rules::node::config_daemon::known_errors;
+}
+
+#[doc(hidden)]
+pub mod images {
+    pub use crate::cli::snapshot::images::DeployedImage;
 }

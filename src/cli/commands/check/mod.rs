@@ -1,0 +1,116 @@
+//! `sriov-operator check`: the rules of admission on a laptop or in CI, before you apply anything.
+//!
+//! ```text
+//! files, stdin -> input -> documents ------+
+//! dump | API server | none -> ClusterState +-> Checker, node_states -> CheckReport
+//! ```
+//!
+//! [`Checker`] calls the functions that answer the API server. Like the API server, it first sets the defaults and validates the
+//! schema. The command changes nothing.
+
+mod node_states;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::{io::stdout, path::PathBuf, process::ExitCode};
+
+use anyhow::{Context, Result, bail};
+
+use self::report::CheckReport;
+use crate::{
+    cli::{
+        output::{self, ColorArgs, ReportFormat, print_error},
+        snapshot::{
+            checker::Checker,
+            cluster_state::ClusterState,
+            file::FileLimit,
+            input::{self, Document},
+            live,
+            source::{SourceArgs, kinds},
+        },
+    },
+    process,
+};
+
+/// Exit code if an object is denied.
+const DENIED: u8 = 1;
+/// Exit code if the input is not usable.
+const UNUSABLE: u8 = 2;
+
+/// Check objects with the rules of admission, without applying them.
+///
+/// The command prints the errors and warnings of SR-IOV custom resources and pods. It also prints the virtual functions that a policy
+/// uses, the NetworkAttachmentDefinition of a network, what the injector adds to a pod, and the node states that change.
+///
+/// Valid objects count for the objects after them. Nodes, node states, NetworkAttachmentDefinitions and ConfigMaps in the files
+/// count as part of the cluster.
+///
+/// The exit code is 0 if all objects are valid, 1 if an object is denied, and 2 if the input is not usable.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  sriov-operator check policy.yaml
+  sriov-operator check --offline policy.yaml")]
+pub(crate) struct CheckCommand {
+    /// YAML or JSON files with objects or Lists, at most 64 MiB each. - means standard input.
+    #[arg(required_unless_present = "filename", value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// A file to check, as with kubectl. You can repeat the flag.
+    #[arg(short, long, value_name = "FILE")]
+    filename: Vec<PathBuf>,
+    /// Check only what needs no cluster. This is the default without a kubeconfig.
+    #[arg(long, conflicts_with = "cluster_state")]
+    offline: bool,
+    /// Format of the report.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+    #[command(flatten)]
+    source: SourceArgs,
+}
+
+impl CheckCommand {
+    /// Runs the command. Prints an error about the input.
+    pub(crate) fn run(&self) -> ExitCode {
+        match self.check() {
+            Ok(true) => ExitCode::SUCCESS,
+            Ok(false) => ExitCode::from(DENIED),
+            Err(error) => {
+                print_error(&error);
+                ExitCode::from(UNUSABLE)
+            }
+        }
+    }
+
+    /// Prints the report. Returns whether all objects are valid.
+    fn check(&self) -> Result<bool> {
+        let documents = input::read(&[&*self.files, &self.filename].concat(), FileLimit::Objects)?;
+        let mut checker = Checker::new(self.cluster_state(&documents)?);
+        let report = CheckReport::new(&mut checker, &documents);
+        if report.objects.is_empty() {
+            bail!("the files contain no SR-IOV custom resource and no pod");
+        }
+        let text = || Ok(report.text(self.color.is_enabled())?);
+        output::report(&mut stdout().lock(), self.output, &report, text)?;
+        Ok(report.allowed)
+    }
+
+    fn cluster_state(&self, documents: &[Document]) -> Result<ClusterState> {
+        if let Some(state) = self.source.read_dump()? {
+            return Ok(state);
+        }
+        let cluster = &self.source.cluster;
+        if self.offline || !cluster.is_configured() {
+            let settings = self.source.offline_settings()?;
+            return Ok(ClusterState::unknown(settings, documents));
+        }
+        let read = async {
+            let cluster = cluster.connect().await?;
+            live::read(&cluster, &self.source.given_settings(), &kinds(documents)).await
+        };
+        process::runtime()?.block_on(read).context(
+            "failed to read the cluster. Use --offline to check without a cluster, or --cluster-state to check against a dump",
+        )
+    }
+}

@@ -1,0 +1,117 @@
+//! Tests how the objects of the files change the cluster.
+
+use super::*;
+use crate::api::API_VERSION;
+
+fn pool(annotations: &Value) -> Value {
+    json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetworkPoolConfig",
+        "metadata": {"name": "all", "namespace": NAMESPACE, "annotations": annotations},
+    })
+}
+
+#[test]
+fn a_pod_can_use_the_networks_of_the_files() {
+    let network = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetwork", "metadata": {"name": "new"},
+        "spec": {"resourceName": "fast", "networkNamespace": "default"},
+    });
+    let plain = json!({"kind": "NetworkAttachmentDefinition", "metadata": {"name": "plain"}});
+    let pod = json!({
+        "apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "app"}]},
+        "metadata": {"name": "app", "annotations": {"k8s.v1.cni.cncf.io/networks": "new, plain"}},
+    });
+    let report = report(&[network, plain, pod]);
+    assert!(report.objects[1].patch.is_some(), "{report:?}");
+}
+
+#[test]
+fn a_node_that_a_policy_no_longer_selects_is_shown() {
+    let nic = json!({"pciAddress": "0000:18:00.0", "numVfs": 8, "vfGroups": [{"policyName": "a"}]});
+    let configured = json!({
+        "kind": "SriovNetworkNodeState", "metadata": {"name": "worker-1", "namespace": NAMESPACE},
+        "spec": {"interfaces": [nic]}, "status": {"interfaces": [{"pciAddress": "0000:18:00.0"}]},
+    });
+    let mut policy = policy("a", "ens1f0");
+    policy["spec"]["nodeSelector"] = json!({"kubernetes.io/hostname": "worker-0"});
+    let report = json(&report(&[configured, policy]));
+    assert_eq!(report["nodeStates"][1]["node"], "worker-1", "{report:#}");
+}
+
+#[test]
+fn the_config_daemon_stays_on_the_nodes_of_its_daemon_set() {
+    let mut state = ClusterState::new(settings(&[]));
+    let worker = [("node-role.kubernetes.io/worker", "")];
+    state.cluster.insert_node("worker", worker, "");
+    let linux = json!({"kubernetes.io/os": "linux"});
+    state.insert(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "plain", "labels": linux}}));
+    let has_daemon = |state: &ClusterState| NodeStatePlanner::new(state).plan("plain").is_some();
+    assert!(!has_daemon(&state));
+    state.insert(&json!({
+        "kind": "DaemonSet", "spec": {"template": {"spec": {"nodeSelector": linux}}},
+        "metadata": {"name": "sriov-network-config-daemon", "namespace": NAMESPACE},
+    }));
+    assert!(has_daemon(&state));
+}
+
+#[test]
+fn a_pool_needs_no_spec() {
+    let mut state = ClusterState::new(settings(&[]));
+    state.insert(&pool(&Value::Null));
+    assert_eq!(state.pools().len(), 1);
+}
+
+#[test]
+fn only_the_annotations_of_the_last_file_are_removed() {
+    for given in [Value::Null, json!(["invalid"]), json!({"applied": null})] {
+        let mut state = ClusterState::new(settings(&[]));
+        state.insert(&pool(&json!({
+            "applied": "a", "added": "b",
+            "kubectl.kubernetes.io/last-applied-configuration": pool(&json!({"applied": "a"})).to_string(),
+        })));
+        let pool = pool(&given);
+        state.insert(&pool);
+        let annotations = &state.stored(&pool).unwrap()["metadata"]["annotations"];
+        assert_eq!(annotations.get("applied"), None);
+        assert_eq!(annotations["added"], "b");
+    }
+}
+
+#[test]
+fn a_network_that_the_operator_ignores_gets_a_warning() {
+    let state = ClusterState::new(settings(&["--networks-in-all-namespaces=false"]));
+    let network = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetwork",
+        "metadata": {"name": "new", "namespace": "team"}, "spec": {"resourceName": "fast"},
+    });
+    let checked = Checker::new(state).check(&document(&network));
+    assert!(
+        checked.warnings.concat().contains("has no effect"),
+        "{checked:?}"
+    );
+}
+
+#[test]
+fn a_pod_gets_the_devices_that_the_settings_of_the_injector_give_it() {
+    let flags = [
+        "--network-resource-name-keys=example.com/device",
+        "--honor-resources",
+    ];
+    let mut state = ClusterState::new(settings(&flags));
+    let annotations = json!({"example.com/device": "example.com/fast"});
+    state.insert(&json!({
+        "kind": "NetworkAttachmentDefinition",
+        "metadata": {"name": "fast", "namespace": "default", "annotations": annotations},
+    }));
+    let one = json!({"example.com/fast": "1"});
+    let mut pod = json!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": "app", "annotations": {"k8s.v1.cni.cncf.io/networks": "fast"}},
+        "spec": {"containers": [{"name": "app", "resources": {"requests": one, "limits": one}}]},
+    });
+    let checked = Checker::new(state).check(&document(&pod));
+    let patch: json_patch::Patch = serde_json::from_value(json!(checked.patch.unwrap())).unwrap();
+    json_patch::patch(&mut pod, &patch).unwrap();
+    let limits = &pod["spec"]["containers"][0]["resources"]["limits"];
+    assert_eq!(limits["example.com/fast"], "2");
+}

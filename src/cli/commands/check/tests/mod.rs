@@ -1,0 +1,118 @@
+//! Tests the command from its input to its report.
+
+use std::path::{Path, PathBuf};
+
+use clap::Parser;
+use proptest::{collection::vec, option, prelude::*, sample::select};
+use serde_json::{Value, json};
+
+use super::*;
+use crate::{
+    cli::snapshot::{checker::CheckedObject, operator_settings, planner::NodeStatePlanner},
+    rules::{
+        model::Cluster,
+        validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
+    },
+    settings::{GivenSettings, Settings},
+};
+
+mod agreement;
+mod effects;
+mod offline;
+mod shown;
+mod unusable;
+
+const NAMESPACE: &str = "sriov-network-operator";
+
+fn data(file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("tests/data")
+        .join(file)
+}
+
+fn recorded(file: &str) -> Value {
+    let path = data("conformance").join(file);
+    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+}
+
+/// Returns the settings of an operator with these flags.
+fn settings(flags: &[&str]) -> Settings {
+    let given = GivenSettings(flags.iter().map(Into::into).collect());
+    operator_settings::assume(NAMESPACE, &given).unwrap()
+}
+
+/// Returns a checker for new and changed objects in the recorded cluster.
+fn checker() -> Checker {
+    let mut state = ClusterState::new(settings(&[]));
+    for object in recorded("world.json")["objects"].as_array().unwrap() {
+        state.insert(object);
+    }
+    Checker::new(state)
+}
+
+fn check(checker: &mut Checker, object: &Value) -> CheckedObject {
+    checker.check(&document(object))
+}
+
+fn document(object: &Value) -> Document {
+    Document {
+        source: "test".to_owned(),
+        object: object.clone(),
+    }
+}
+
+fn policy(name: &str, pf_name: &str) -> Value {
+    json!({
+        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodePolicy",
+        "metadata": {"name": name},
+        "spec": {
+            "resourceName": "fast", "nodeSelector": {"node-role.kubernetes.io/worker": ""}, "numVfs": 8,
+            "nicSelector": {"pfNames": [pf_name]},
+        },
+    })
+}
+
+/// Runs `check` with a file of these documents against the seed of the tests.
+fn run(documents: &[Value], arguments: &[&str]) -> Result<bool> {
+    let directory = tempfile::tempdir()?;
+    let file = directory.path().join("objects.yaml");
+    let texts = documents
+        .iter()
+        .map(|it| serde_saphyr::to_string(it).unwrap());
+    std::fs::write(&file, texts.collect::<Vec<_>>().join("---\n"))?;
+    let seed = format!("--cluster-state={}", data("seed.yaml").display());
+    let file = file.display().to_string();
+    let mut line = vec!["check", &seed, &file];
+    line.extend(arguments);
+    command(&line).check()
+}
+
+fn command(line: &[&str]) -> CheckCommand {
+    #[derive(clap::Parser)]
+    struct Line {
+        #[command(flatten)]
+        check: CheckCommand,
+    }
+    Line::try_parse_from(line).unwrap().check
+}
+
+/// Returns the report about these documents in the cluster of the tests.
+fn report(documents: &[Value]) -> CheckReport {
+    let mut state = ClusterState::new(settings(&["--resource-prefix=example.com"]));
+    for document in input::read(&[data("seed.yaml")], FileLimit::Dump).unwrap() {
+        state.insert(&document.object);
+    }
+    let documents: Vec<Document> = documents.iter().map(document).collect();
+    CheckReport::new(&mut Checker::new(state), &documents)
+}
+
+fn printed(report: &CheckReport, format: ReportFormat) -> String {
+    let mut out = Vec::new();
+    let text = || Ok(report.text(false)?);
+    output::report(&mut out, format, report, text).unwrap();
+    String::from_utf8(out).unwrap()
+}
+
+fn json(report: &CheckReport) -> Value {
+    serde_json::from_str(&printed(report, ReportFormat::Json)).unwrap()
+}

@@ -1,0 +1,117 @@
+//! `sriov-operator diff`: shows what the operator would change in the cluster if it started now.
+//!
+//! ```text
+//! Deployment, flags -> settings --+
+//! cluster, files -> DiffCluster --+-> components, nodes, networks, pools -> DiffReport -> text
+//! ```
+//!
+//! Each part asks the functions that the controllers use for the desired state, and computes the result of their writes. The command
+//! sends read requests only.
+
+mod cluster;
+mod components;
+mod networks;
+mod nodes;
+mod pools;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::{io::stdout, path::PathBuf, process::ExitCode};
+
+use anyhow::Result;
+
+use self::{
+    cluster::DiffCluster,
+    report::{DiffFormat, DiffReport},
+};
+use crate::{
+    cli::{
+        output::{self, ColorArgs, print_error},
+        snapshot::{
+            client::ClusterArgs,
+            file::FileLimit,
+            input::{self, Document},
+            operator_settings,
+        },
+    },
+    process,
+    settings::GivenSettings,
+};
+
+/// Exit code if the operator would change something.
+const DIFFERENT: u8 = 1;
+/// Exit code if the cluster cannot be compared.
+const FAILED: u8 = 2;
+
+/// Show what the operator would change in the cluster if it started now.
+///
+/// The command compares the objects that the operator manages with their desired state, and prints the differences like `kubectl diff`.
+/// It changes nothing, needs only read permissions, and also works while the upstream operator runs. So you can test a migration, an
+/// upgrade or a change of the settings.
+///
+/// The settings are those of the Deployment of the operator. All flags and variables of `sriov-operator run` override them. Without a
+/// Deployment, they have the defaults of this version.
+///
+/// The exit code is 0 without a difference, 1 if the operator would change something, and 2 if the command fails.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  sriov-operator diff
+  sriov-operator diff -f config.yaml
+  helm template sriov-network-operator deploy/chart | sriov-operator diff -f -")]
+pub(crate) struct DiffCommand {
+    /// YAML or JSON file with objects that you want to apply: the SriovOperatorConfig, policies, pools, networks, or the Deployment of the
+    /// operator with its settings. - means standard input. You can repeat the flag.
+    #[arg(short, long, value_name = "FILE")]
+    filename: Vec<PathBuf>,
+    /// Does the same, because users know the arguments from `check`.
+    #[arg(value_name = "FILE", hide = true)]
+    files: Vec<PathBuf>,
+    /// Format of the differences.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: DiffFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    settings: GivenSettings,
+}
+
+impl DiffCommand {
+    /// Runs the command. Prints an error.
+    pub(crate) fn run(&self) -> ExitCode {
+        match self.diff() {
+            Ok(true) => ExitCode::from(DIFFERENT),
+            Ok(false) => ExitCode::SUCCESS,
+            Err(error) => {
+                print_error(&error);
+                ExitCode::from(FAILED)
+            }
+        }
+    }
+
+    /// Prints the differences. Returns whether there is one.
+    fn diff(&self) -> Result<bool> {
+        let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
+        let report = process::runtime()?.block_on(self.report(documents))?;
+        for warning in &report.warnings {
+            output::print_to_stderr(format_args!("warning: {warning}"));
+        }
+        let text = report.print(self.output, self.color.is_enabled())?;
+        output::print(&mut stdout().lock(), &text)?;
+        Ok(!report.changes.is_empty())
+    }
+
+    async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
+        let connected = self.cluster.connect().await?;
+        let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
+        let cluster = DiffCluster::read(&connected, &settings, documents).await?;
+        let mut report = DiffReport::default();
+        components::compare(&cluster, &settings, &mut report).await?;
+        nodes::compare(&cluster, &mut report).await?;
+        networks::compare(&cluster, &settings, &mut report)?;
+        pools::compare(&cluster, &settings, &mut report).await?;
+        Ok(report)
+    }
+}

@@ -1,0 +1,171 @@
+//! The objects that follow from the node policies: node states, the labels of nodes, and the configuration of the device plugins.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::{Value, json};
+
+use super::{cluster::DiffCluster, report::DiffReport};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
+    base::text::ShortList,
+    cli::snapshot::held_nodes,
+    k8s::apply::Preview,
+    rules::{
+        node_state::{
+            hash_spec,
+            placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
+            plugin_label,
+        },
+        render::DEVICE_PLUGIN_CONFIG,
+        rollout::{
+            plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
+            state_object::{new_state, state_patch},
+            stored::{NodeStateSummary, WrittenState},
+        },
+    },
+};
+
+const NODE_STATE: &str = "SriovNetworkNodeState";
+
+/// Compares the objects of all nodes with what the policies, the pools and the config need.
+pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
+    let config = cluster.config();
+    if let Some(Err(error)) = config.as_ref().map(daemon_selector) {
+        report.warnings.push(format!("SriovOperatorConfig {error}"));
+    }
+    let pools = cluster.state.pools();
+    let deployed = cluster.state.daemon_selector.as_ref();
+    let live: Option<ConfigMap> = cluster.connected.get(DEVICE_PLUGIN_CONFIG.name).await?;
+    let plugins = live.as_ref().map(PluginMap);
+    let plugins_of = |node: &str| plugins.and_then(|map| map.get(node));
+
+    let configured = changed_nodes(plugins, None);
+    let mut names: BTreeSet<&str> = configured.iter().map(AsRef::as_ref).collect();
+    names.extend(cluster.state.cluster.nodes().names());
+    names.extend(cluster.all_live(NODE_STATE).map(|(_, name, _)| name));
+    let held = held_nodes::find(&cluster.state, Timestamp::now());
+    for group in &held {
+        let nodes: ShortList = group.nodes.iter().collect();
+        let nodes = nodes.join(", ");
+        let warning = format!("these nodes keep their settings: {nodes}: {}", group.text);
+        report.warnings.push(warning);
+    }
+    let is_held = |name: &str| held.iter().any(|group| group.has_node(name));
+    let mut edits = Vec::new();
+    for name in names.into_iter().filter(|name| !is_held(name)) {
+        let stored = cluster.state.node_state_spec(name);
+        let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
+        let nodes = &cluster.state.cluster;
+        let placement = find_placement(name, nodes, config.as_ref(), &pools, rdma_mode, deployed);
+        match placement {
+            DaemonPlacement::InvalidSelector => {}
+            DaemonPlacement::NoConfig { .. } => report.add(with_plugin_label(cluster, name, None)),
+            DaemonPlacement::Unselected { .. } => {
+                report.add(with_plugin_label(cluster, name, None));
+                edits.push(PluginEdit::remove(name));
+                let state = cluster.live(NODE_STATE, &cluster.connected.namespace, name);
+                report.add(Preview {
+                    before: state.cloned(),
+                    after: None,
+                });
+            }
+            DaemonPlacement::Selected(node) => {
+                let plan = node.plan(stored);
+                report.add(with_plugin_label(cluster, name, Some(plugin_label(&plan))));
+                if let Some(resources) = &plan.resources {
+                    let plugin = plugins_of(name);
+                    edits.extend(PluginEdit::of_resources(name, resources, plugin, false));
+                }
+                match with_spec(cluster, name, &node, &plan.spec) {
+                    Ok(preview) => report.add(preview),
+                    Err(error) => report
+                        .warnings
+                        .push(format!("{NODE_STATE} {name}: {error}")),
+                }
+            }
+        }
+    }
+    if let Some(config) = &config {
+        let patch = PluginPatch::new(plugins, &edits);
+        for node in &patch.left_out {
+            let name = DEVICE_PLUGIN_CONFIG.name;
+            let warning = format!("the ConfigMap {name} is too large to add node {node}");
+            report.warnings.push(warning);
+        }
+        report.add(configured_plugins(cluster, config, plugins, &patch));
+    }
+    Ok(())
+}
+
+/// Returns a Node before and after its label for the device plugin changes. Other parts of the Node do not matter.
+fn with_plugin_label(cluster: &DiffCluster, name: &str, value: Option<&str>) -> Preview {
+    let before = cluster.live("Node", "", name).map(|node| {
+        let labels = &node["metadata"]["labels"];
+        json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}})
+    });
+    let mut after = before.clone();
+    if let Some(after) = &mut after {
+        let labels = json!({"metadata": {"labels": {DEVICE_PLUGIN_LABEL: value}}});
+        json_patch::merge(after, &labels);
+    }
+    Preview { before, after }
+}
+
+/// Returns a node state before and after the operator writes its spec.
+fn with_spec(
+    cluster: &DiffCluster,
+    name: &str,
+    node: &SelectedNode,
+    spec: &SriovNetworkNodeStateSpec,
+) -> Result<Preview, String> {
+    let Some(live) = cluster.live(NODE_STATE, &cluster.connected.namespace, name) else {
+        let mut state = new_state(name, spec, &node.owner, None);
+        state["metadata"]["namespace"] = cluster.connected.namespace.as_str().into();
+        return Ok(Preview {
+            before: None,
+            after: Some(state),
+        });
+    };
+    let state = NodeStateSummary::of(live)?;
+    let uid = live["metadata"]["uid"].as_str().unwrap_or_default();
+    let written = WrittenState {
+        canary: state.written.canary,
+        ..WrittenState::new(spec, hash_spec(spec), Some(node.owner.clone()))
+    };
+    let patch = state_patch(uid, &state.written, Some(spec), &written);
+    let mut after = live.clone();
+    if let Some(patch) = patch {
+        json_patch::merge(&mut after, &patch);
+    }
+    Ok(Preview {
+        before: Some(live.clone()),
+        after: Some(after),
+    })
+}
+
+/// Returns the `ConfigMap` of the device plugins before and after a patch.
+fn configured_plugins(
+    cluster: &DiffCluster,
+    config: &SriovOperatorConfig,
+    plugins: Option<PluginMap<'_>>,
+    patch: &PluginPatch,
+) -> Preview {
+    let owner = config.metadata.uid.as_deref().unwrap_or_default();
+    let before = plugins.and_then(|live| serde_json::to_value(live.0).ok());
+    let mut after = before.clone();
+    if !patch.is_empty() {
+        let name =
+            json!({"name": DEVICE_PLUGIN_CONFIG.name, "namespace": cluster.connected.namespace});
+        let identity = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": name});
+        let change = match plugins {
+            Some(plugins) => patch.merge_patch(plugins, owner),
+            None => patch.object(owner),
+        };
+        let after: &mut Value = after.get_or_insert(identity);
+        json_patch::merge(after, &change);
+    }
+    Preview { before, after }
+}

@@ -1,0 +1,118 @@
+//! `sriov-operator explain`: why a node is not configured, or why a pod has no virtual function.
+//!
+//! ```text
+//! API server -- FactReader --> NodeFacts | PodFacts -- one file for each question --> Explanation --> ExplainReport
+//! ```
+//!
+//! Only the reader sends requests, with the rights of the user. A question is a pure function: plain data go in, and answers come
+//! out. To add a question, add a file to `node` or `pod`, and add it to the list in its `mod.rs`.
+
+mod devices;
+mod events;
+mod explanation;
+mod node;
+mod pod;
+mod report;
+mod target;
+
+use std::{io::stdout, process::ExitCode};
+
+use anyhow::Result;
+
+use self::{node::NodeFacts, pod::PodFacts, report::ExplainReport, target::ExplainTarget};
+use crate::{
+    cli::{
+        output::{self, ColorArgs, ReportFormat, print_error},
+        snapshot::{client::ClusterArgs, reader::FactReader},
+    },
+    process,
+};
+
+/// Exit code if something is wrong.
+const PROBLEM: u8 = 1;
+/// Exit code if the command cannot read the object.
+const UNREADABLE: u8 = 2;
+/// The help of `--namespace`, which has a second meaning in this command.
+const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise, the namespace of the operator, which the command finds by default";
+
+/// Explain why a node is not configured, or why a pod has no virtual function.
+///
+/// Each answer names the fields on which it is based, and the next command. The command reads the cluster with your permissions and
+/// changes nothing. It names the permissions that you lack.
+///
+/// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot read the object.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  sriov-operator explain node/worker-1
+  sriov-operator explain pod/default/example")]
+#[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
+pub(crate) struct ExplainCommand {
+    /// node/NAME, pod/NAMESPACE/NAME, or pod/NAME for a pod in the namespace that --namespace or the kubeconfig names.
+    #[arg(value_name = "OBJECT", value_parser = ExplainTarget::parse)]
+    target: ExplainTarget,
+    /// Format of the report.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+impl ExplainCommand {
+    /// Runs the command. Prints an error if the command cannot read the object.
+    pub(crate) fn run(&self) -> ExitCode {
+        match self.explain() {
+            Ok(true) => ExitCode::from(PROBLEM),
+            Ok(false) => ExitCode::SUCCESS,
+            Err(error) => {
+                print_error(&error);
+                ExitCode::from(UNREADABLE)
+            }
+        }
+    }
+
+    /// Prints the report. Returns whether something is wrong.
+    fn explain(&self) -> Result<bool> {
+        let report = process::runtime()?.block_on(Box::pin(self.report()))?;
+        let text = || Ok(report.text(self.color.is_enabled())?);
+        output::report(&mut stdout().lock(), self.output, &report, text)?;
+        Ok(report.has_problems)
+    }
+
+    async fn report(&self) -> Result<ExplainReport> {
+        let (cluster, target) = match &self.target {
+            ExplainTarget::Pod {
+                namespace: None,
+                name,
+            } => {
+                // Here, --namespace is the namespace of the pod.
+                let cluster = self.cluster.connect_ignoring_namespace().await?;
+                let given = self.cluster.namespace.as_deref();
+                let namespace = given.unwrap_or(cluster.client.default_namespace());
+                let target = ExplainTarget::Pod {
+                    namespace: Some(namespace.to_owned()),
+                    name: name.clone(),
+                };
+                (cluster, target)
+            }
+            target => (self.cluster.connect().await?, target.clone()),
+        };
+        let reader = FactReader::new(&cluster);
+        let explanations = match &target {
+            ExplainTarget::Node(name) => {
+                node::explain(&Box::pin(NodeFacts::read(&reader, name)).await?)
+            }
+            ExplainTarget::Pod { namespace, name } => {
+                let namespace = namespace.as_deref().unwrap_or_default();
+                pod::explain(&Box::pin(PodFacts::read(&reader, namespace, name)).await?)
+            }
+        };
+        let subject = target.to_string();
+        Ok(ExplainReport::new(
+            subject,
+            explanations,
+            reader.unreadable(),
+        ))
+    }
+}

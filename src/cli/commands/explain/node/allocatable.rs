@@ -1,0 +1,213 @@
+//! Checks that pods can use the virtual functions that exist.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::facts::{NodeFacts, name_of};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodeState, WAIT_FOR_CONFIG},
+    base::field_error::annotation_path,
+    cli::commands::explain::{
+        devices::devices,
+        explanation::{Evidence, Explanation},
+    },
+    k8s::pod::why_not_running,
+    rules::{
+        model::vf_range::VfRange,
+        render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    },
+    settings::DEFAULT_RESOURCE_PREFIX,
+};
+
+/// The reason why the device plugin does not offer the virtual functions: the reason, the field and the next command.
+type AllocatableCause = (&'static str, Evidence, String);
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let (Some(node), Some(state)) = (facts.node(), facts.settled_state()) else {
+        return Vec::new();
+    };
+    let status = node.status.as_ref();
+    let allocatable = status.and_then(|status| status.allocatable.as_ref());
+    let allocatable = devices(allocatable.into_iter().flatten());
+    let prefix = resource_prefix(facts);
+    let mut missing = Vec::new();
+    let mut evidence = Vec::new();
+    for (resource, existing) in existing_vfs(state) {
+        let name = format!("{prefix}/{resource}");
+        let offered = allocatable.get(&name).copied().unwrap_or_default();
+        if offered < existing {
+            let field = format!("status.allocatable[{name}]");
+            let value = format!("{offered}, but {existing} virtual functions exist");
+            evidence.push(Evidence::new(
+                &format!("Node {}", facts.name),
+                &field,
+                value,
+            ));
+            missing.push(resource);
+        }
+    }
+    if missing.is_empty() {
+        return Vec::new();
+    }
+    let (reason, field, next) = cause(facts, &missing);
+    // The cause comes first, because the number of fields is limited.
+    evidence.insert(0, field);
+    let text = format!("Virtual functions exist, but pods cannot use all of them. {reason}");
+    vec![Explanation::problem(&text, evidence, next)]
+}
+
+fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
+    let label = facts
+        .labels()
+        .and_then(|labels| labels.get(DEVICE_PLUGIN_LABEL));
+    if label.is_none_or(|label| label != PLUGIN_ENABLED) {
+        let field = format!("metadata.labels[{DEVICE_PLUGIN_LABEL}]");
+        let value = label.map_or("missing", String::as_str);
+        return (
+            "The device plugin does not run on the node, because the operator has not set the label.",
+            Evidence::new(&format!("Node {}", facts.name), &field, value),
+            "sriov-operator status".to_owned(),
+        );
+    }
+    let Some(pod) = facts.pod(DEVICE_PLUGIN) else {
+        return (
+            "The node has no pod of the device plugin.",
+            Evidence::new(
+                &format!("DaemonSet {DEVICE_PLUGIN}"),
+                "status",
+                "no pod for this node",
+            ),
+            facts.kubectl(&format!("describe daemonset {DEVICE_PLUGIN}")),
+        );
+    };
+    let (name, object) = (name_of(pod), format!("Pod {}", name_of(pod)));
+    if let Some(reason) = why_not_running(pod) {
+        return (
+            "The pod of the device plugin does not run.",
+            Evidence::new(&object, "status", reason),
+            facts.kubectl(&format!("describe pod {name}")),
+        );
+    }
+    let annotations = pod.metadata.annotations.as_ref();
+    if let Some(value) = annotations.and_then(|annotations| annotations.get(WAIT_FOR_CONFIG)) {
+        return (
+            "The device plugin waits until the config daemon allows it to start.",
+            Evidence::new(&object, &annotation_path(WAIT_FOR_CONFIG), value),
+            facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
+        );
+    }
+    if let Some(resource) = missing
+        .iter()
+        .find(|resource| is_configured(facts, resource) == Some(false))
+    {
+        return (
+            "The operator has not configured the device plugin for the resource.",
+            Evidence::new(
+                &format!("ConfigMap {}", DEVICE_PLUGIN_CONFIG.name),
+                &format!("data[{}]", facts.name),
+                format!("without {resource}"),
+            ),
+            "sriov-operator status".to_owned(),
+        );
+    }
+    (
+        "The device plugin has not found them. Restart it, so that it searches again.",
+        Evidence::new(&object, "status", "running"),
+        facts.kubectl(&format!("delete pod {name}")),
+    )
+}
+
+/// Returns whether the configuration of the device plugin contains a resource, or `None` if it cannot be read.
+fn is_configured(facts: &NodeFacts, resource: &str) -> Option<bool> {
+    let config_map = facts.plugin_config.read()?.as_ref();
+    let data = config_map.and_then(|config_map| config_map.data.as_ref());
+    let config = data.and_then(|data| data.get(&facts.name));
+    let config: Value = serde_json::from_str(config.map_or("{}", String::as_str)).ok()?;
+    let mut resources = config["resourceList"].as_array().into_iter().flatten();
+    Some(resources.any(|known| known["resourceName"] == resource))
+}
+
+/// Returns the number of existing virtual functions, by resource.
+fn existing_vfs(state: &SriovNetworkNodeState) -> BTreeMap<String, i64> {
+    let status = state.status.as_ref();
+    let reported = status.and_then(|status| status.interfaces.as_ref());
+    let mut existing = BTreeMap::new();
+    for wanted in state.spec.interfaces.iter().flatten() {
+        let mut reported = reported.into_iter().flatten();
+        let nic = reported.find(|nic| nic.pci_address == wanted.pci_address);
+        let total = nic.and_then(|nic| nic.num_vfs).unwrap_or_default();
+        for group in wanted.vf_groups.iter().flatten() {
+            let range = group.vf_range.as_deref().and_then(VfRange::parse);
+            if let (Some(resource), Some(range)) = (&group.resource_name, range) {
+                let (first, last) = (i64::from(range.start()), i64::from(range.end()));
+                let count = total.clamp(first, last + 1) - first;
+                *existing.entry(resource.clone()).or_default() += count;
+            }
+        }
+    }
+    existing
+}
+
+/// Returns the prefix of the resource names, which is an argument of the device plugin.
+fn resource_prefix(facts: &NodeFacts) -> &str {
+    let spec = facts.pod(DEVICE_PLUGIN).and_then(|pod| pod.spec.as_ref());
+    let containers = spec.into_iter().flat_map(|spec| &spec.containers);
+    let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
+    arguments
+        .find_map(|argument| argument.strip_prefix("--resource-prefix="))
+        .unwrap_or(DEFAULT_RESOURCE_PREFIX)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::{
+        commands::explain::node::tests::{change_node, facts, object, plugin_pod, problem},
+        snapshot::readable::Readable,
+    };
+
+    /// Returns facts about a node on which pods can use one of four virtual functions.
+    fn one_of_four() -> NodeFacts {
+        let mut facts = facts();
+        assert_eq!(explain(&facts), []);
+        change_node(&mut facts, |node| {
+            node["status"]["allocatable"]["example.com/fast"] = json!("1");
+        });
+        facts
+    }
+
+    #[test]
+    fn the_cause_is_found_along_the_way_from_the_label_to_the_device_plugin() {
+        let said = ["1, but 4 virtual functions exist", "delete pod plugin-x"];
+        problem(&explain(&one_of_four()), &said);
+
+        let mut unlabeled = one_of_four();
+        change_node(&mut unlabeled, |node| {
+            node["metadata"]["labels"][DEVICE_PLUGIN_LABEL] = json!("Disabled");
+        });
+        problem(&explain(&unlabeled), &["has not set the label", "Disabled"]);
+
+        let mut missing = one_of_four();
+        missing.pods = Readable::Read(Vec::new());
+        problem(&explain(&missing), &["no pod of the device plugin"]);
+
+        let mut waiting = one_of_four();
+        let mut pod = plugin_pod();
+        pod["metadata"]["annotations"] = json!({WAIT_FOR_CONFIG: "true"});
+        waiting.pods = Readable::Read(vec![object(pod)]);
+        problem(
+            &explain(&waiting),
+            &["waits until the config daemon", WAIT_FOR_CONFIG],
+        );
+
+        let mut unconfigured = one_of_four();
+        unconfigured.plugin_config = Readable::Read(None);
+        problem(
+            &explain(&unconfigured),
+            &["has not configured", "without fast"],
+        );
+    }
+}

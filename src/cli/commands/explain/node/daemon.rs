@@ -1,0 +1,116 @@
+//! Checks that the config daemon runs on the node.
+
+use super::facts::{NodeFacts, name_of};
+use crate::{
+    caches::node_selector,
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    k8s::pod::why_not_running,
+    rules::render::CONFIG_DAEMON,
+};
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    answer(facts).into_iter().collect()
+}
+
+fn answer(facts: &NodeFacts) -> Option<Explanation> {
+    let object = format!("DaemonSet {CONFIG_DAEMON}");
+    let Some(daemon_set) = facts.daemon_set.read()? else {
+        return Some(Explanation::problem(
+            "The operator has not deployed the config daemon, which configures the NICs.",
+            vec![Evidence::new(&object, "metadata.name", "missing")],
+            "sriov-operator status".to_owned(),
+        ));
+    };
+    let node = facts.node()?;
+    let labels = node.metadata.labels.iter().flatten();
+    let labels: Vec<(&String, &String)> = labels.collect();
+    let selector = node_selector(daemon_set).into_iter().flatten();
+    let missing = selector.filter(|label| !labels.contains(label));
+    let missing: Vec<String> = missing
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect();
+    if !missing.is_empty() {
+        let selector = "spec.template.spec.nodeSelector";
+        return Some(Explanation::problem(
+            "The config daemon does not run on the node, because the node lacks a label. Label the node, or change \
+             spec.configDaemonNodeSelector of the SriovOperatorConfig.",
+            vec![
+                Evidence::new(&object, selector, missing.join(",")),
+                Evidence::new(
+                    &format!("Node {}", facts.name),
+                    "metadata.labels",
+                    "without this label",
+                ),
+            ],
+            format!(
+                "kubectl label --overwrite node {} {}",
+                facts.name,
+                missing.join(" ")
+            ),
+        ));
+    }
+    facts.pods.read()?;
+    let Some(pod) = facts.pod(CONFIG_DAEMON) else {
+        return Some(Explanation::problem(
+            "The node has the right labels, but no pod of the config daemon.",
+            vec![Evidence::new(&object, "status", "no pod for this node")],
+            facts.kubectl(&format!("describe daemonset {CONFIG_DAEMON}")),
+        ));
+    };
+    let (name, reason) = (name_of(pod), why_not_running(pod)?);
+    Some(Explanation::problem(
+        "The pod of the config daemon does not run.",
+        vec![Evidence::new(&format!("Pod {name}"), "status", reason)],
+        facts.kubectl(&format!("describe pod {name}")),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::{
+        commands::explain::node::tests::{facts, object, problem},
+        snapshot::readable::Readable,
+    };
+
+    #[test]
+    fn a_node_without_a_config_daemon_is_explained() {
+        let mut none = facts();
+        none.daemon_set = Readable::Read(None);
+        problem(&explain(&none), &["not deployed", "sriov-operator status"]);
+
+        let mut unlabeled = facts();
+        unlabeled.node = Readable::Read(Some(object(json!({
+            "metadata": {"name": "worker-1", "labels": {"kubernetes.io/os": "linux"}},
+        }))));
+        let said = [
+            "lacks a label",
+            "node-role.kubernetes.io/worker=",
+            "kubectl label --overwrite node worker-1 node-role.kubernetes.io/worker=",
+        ];
+        problem(&explain(&unlabeled), &said);
+
+        let mut missing = facts();
+        missing.pods = Readable::Read(Vec::new());
+        problem(
+            &explain(&missing),
+            &["no pod of the config daemon", "describe daemonset"],
+        );
+
+        let mut broken = facts();
+        broken.pods = Readable::Read(vec![object(json!({
+            "metadata": {"name": "daemon-x", "labels": {"app": CONFIG_DAEMON}},
+            "spec": {"containers": [], "nodeName": "worker-1"},
+            "status": {"containerStatuses": [{
+                "name": "daemon", "image": "x", "imageID": "", "ready": false, "restartCount": 0,
+                "state": {"waiting": {"reason": "ImagePullBackOff"}},
+            }]},
+        }))]);
+        problem(
+            &explain(&broken),
+            &["ImagePullBackOff", "describe pod daemon-x"],
+        );
+    }
+}

@@ -1,0 +1,114 @@
+//! The objects on which the answers about a node are based.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::{
+    apps::v1::DaemonSet,
+    core::v1::{ConfigMap, Event, Node, Pod},
+};
+
+use crate::{
+    api::{SriovNetworkNodePolicy, SriovNetworkNodeState},
+    cli::{
+        commands::explain::explanation::Evidence,
+        snapshot::{
+            daemon_log::DaemonLog,
+            held_nodes::HeldGroup,
+            progress::{DaemonProgress, changed_at},
+            readable::Readable,
+        },
+    },
+    k8s::pod::find_pod,
+    rules::{
+        node::config_daemon::{ReportedNode, first_difference},
+        render::CONFIG_DAEMON,
+    },
+};
+
+/// The config daemon and the kubelet notice a change within this time.
+const SETTLING: SignedDuration = SignedDuration::from_mins(1);
+/// The objects on which the answers about a node are based.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeFacts {
+    pub(super) now: Timestamp,
+    pub(super) name: String,
+    /// The namespace of the operator.
+    pub(super) namespace: String,
+    pub(super) node: Readable<Option<Node>>,
+    pub(super) state: Readable<Option<SriovNetworkNodeState>>,
+    pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
+    pub(super) daemon_set: Readable<Option<DaemonSet>>,
+    pub(super) plugin_config: Readable<Option<ConfigMap>>,
+    /// The pods of the operator on this node, and those that the scheduler has not placed.
+    pub(super) pods: Readable<Vec<Pod>>,
+    /// The Events about the node state.
+    pub(super) events: Readable<Vec<Event>>,
+    /// The log of the config daemon, if it has not finished.
+    pub(super) log: Option<DaemonLog>,
+    /// The reason why a change of the node or its drain waits.
+    pub(super) held: Option<HeldGroup>,
+}
+
+impl NodeFacts {
+    pub(super) fn node(&self) -> Option<&Node> {
+        self.node.read()?.as_ref()
+    }
+
+    pub(super) fn labels(&self) -> Option<&BTreeMap<String, String>> {
+        self.node()?.metadata.labels.as_ref()
+    }
+
+    pub(super) fn state(&self) -> Option<&SriovNetworkNodeState> {
+        self.state.read()?.as_ref()
+    }
+
+    /// Returns the node state if its config daemon has finished, and if nothing has changed for a while.
+    pub(super) fn settled_state(&self) -> Option<&SriovNetworkNodeState> {
+        self.state().filter(|state| {
+            let changed = changed_at(&state.metadata);
+            DaemonProgress::new(state) == DaemonProgress::Finished
+                && changed.is_none_or(|changed| self.now.duration_since(changed) >= SETTLING)
+        })
+    }
+
+    /// Returns the pod of a DaemonSet for this node.
+    pub(super) fn pod(&self, app: &str) -> Option<&Pod> {
+        find_pod(self.pods.read()?, app, &self.name)
+    }
+
+    /// Returns the first setting of the node that differs from the spec of its node state.
+    pub(super) fn difference(&self) -> Option<Evidence> {
+        let state = self.state()?;
+        let reported = ReportedNode::from(state.status.as_ref()?);
+        let difference = first_difference(&reported, &state.spec)?;
+        Some(Evidence::new(
+            &self.state_name(),
+            "status -> spec",
+            difference,
+        ))
+    }
+
+    /// Returns the command that shows the log of the config daemon.
+    pub(super) fn show_daemon_log(&self) -> String {
+        match self.pod(CONFIG_DAEMON) {
+            Some(pod) => self.kubectl(&format!("logs {} --tail=100", name_of(pod))),
+            None => self.kubectl("get pods -o wide"),
+        }
+    }
+
+    /// Returns the name of the node state for messages.
+    pub(super) fn state_name(&self) -> String {
+        format!("SriovNetworkNodeState {}", self.name)
+    }
+
+    /// Returns a command of kubectl in the namespace of the operator.
+    pub(super) fn kubectl(&self, arguments: &str) -> String {
+        format!("kubectl -n {} {arguments}", self.namespace)
+    }
+}
+
+/// Returns the name of a pod, which every stored pod has.
+pub(super) fn name_of(pod: &Pod) -> &str {
+    pod.metadata.name.as_deref().unwrap_or_default()
+}

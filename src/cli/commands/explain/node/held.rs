@@ -1,0 +1,37 @@
+//! Explains why the changes of the node are held.
+
+use super::facts::NodeFacts;
+use crate::cli::commands::explain::explanation::{Evidence, Explanation};
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let explanation = facts.held.as_ref().map(|held| {
+        let text = format!("The node keeps its settings: {}", held.text);
+        let evidence = vec![Evidence::new(&facts.state_name(), "spec", held.reason)];
+        Explanation::information(&text, evidence, "sriov-operator plan".to_owned())
+    });
+    explanation.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::{commands::explain::node::tests::facts, snapshot::held_nodes::HeldGroup};
+
+    #[test]
+    fn a_held_node_has_the_reason() {
+        let mut facts = facts();
+        assert_eq!(explain(&facts), []);
+        facts.held = Some(HeldGroup {
+            reason: "Paused",
+            text: "an annotation pauses the rollout".to_owned(),
+            nodes: vec!["worker-1".to_owned()],
+        });
+        let answers = explain(&facts);
+        assert!(
+            answers[0]
+                .text
+                .ends_with("an annotation pauses the rollout"),
+            "{answers:?}"
+        );
+    }
+}

@@ -1,0 +1,318 @@
+//! Names the policy that provides the virtual functions of a NIC, and the policies without an effect.
+
+use serde_json::json;
+
+use super::facts::NodeFacts;
+use crate::{
+    api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    rules::{
+        model::{
+            ParsedPolicy, ReportedState,
+            nic_selector::Nic,
+            nics::{USABLE_NICS, retain_usable},
+            supported_nics::CONFIG_MAP,
+        },
+        node_state::waiting_nics,
+    },
+};
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let (Some(_), Some(policies), Some(state)) =
+        (facts.node(), facts.policies.read(), facts.state())
+    else {
+        return Vec::new();
+    };
+    let mut explanations = Vec::new();
+    let mut selecting = Vec::new();
+    for policy in policies {
+        let name = policy.metadata.name.as_deref().unwrap_or_default();
+        match ParsedPolicy::new(policy) {
+            Ok(parsed) if is_selected(facts, &parsed) => selecting.push(parsed),
+            Ok(_) => {}
+            Err(error) => explanations.push(Explanation::problem(
+                &format!("The policy {name} is invalid, so it is not applied."),
+                vec![Evidence::new(
+                    &format!("SriovNetworkNodePolicy {name}"),
+                    "spec",
+                    error,
+                )],
+                facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
+            )),
+        }
+    }
+    // The strongest policy comes first.
+    selecting.sort_by(|a, b| b.compare_strength(a));
+    if selecting.is_empty() {
+        let labels = facts.labels().map(|labels| json!(labels).to_string());
+        explanations.push(Explanation::information(
+            "No policy selects the node.",
+            vec![Evidence::new(
+                &format!("Node {}", facts.name),
+                "metadata.labels",
+                labels.unwrap_or_default(),
+            )],
+            facts.kubectl("get sriovnetworknodepolicies -o yaml"),
+        ));
+    }
+    let mut nics = reported_nics(state);
+    let ignored = retain_usable(&mut nics);
+    if ignored > 0 {
+        explanations.push(explain_ignored(facts, ignored));
+    }
+    for nic in &nics {
+        let matching: Vec<&ParsedPolicy> = selecting
+            .iter()
+            .filter(|policy| policy.nics().is_match(nic))
+            .collect();
+        if !matching.is_empty() {
+            explanations.push(explain_nic(facts, state, nic, &matching));
+        }
+    }
+    // A config daemon that starts reports no NICs.
+    if !nics.is_empty() || facts.settled_state().is_some() {
+        let unmatched = selecting
+            .iter()
+            .filter(|policy| !nics.iter().any(|nic| policy.nics().is_match(nic)));
+        explanations.extend(unmatched.map(|policy| explain_unmatched(facts, policy, &nics)));
+    }
+    explanations
+}
+
+fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
+    let labels = facts.labels();
+    let has =
+        |key: &String, value: &String| labels.and_then(|labels| labels.get(key)) == Some(value);
+    let mut selector = policy.node_selector().iter();
+    policy.name() != DEFAULT_POLICY_NAME
+        && policy.vf_count() > 0
+        && selector.all(|(key, value)| has(key, value))
+}
+
+/// Returns the NICs as the rules for policies read them.
+fn reported_nics(state: &SriovNetworkNodeState) -> Vec<Nic> {
+    let status = serde_json::to_value(&state.status).unwrap_or_default();
+    let reported: ReportedState = serde_json::from_value(status).unwrap_or_default();
+    reported.interfaces
+}
+
+fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {
+    Explanation::problem(
+        &format!("The operator ignores NICs of the node, because {USABLE_NICS}."),
+        vec![Evidence::new(
+            &format!("SriovNetworkNodeState {}", facts.name),
+            "status.interfaces",
+            format_args!("{ignored} ignored"),
+        )],
+        facts.kubectl(&format!("get sriovnetworknodestate {} -o yaml", facts.name)),
+    )
+}
+
+/// Explains which of the matching policies have virtual functions of the NIC. The strongest policy comes first.
+fn explain_nic(
+    facts: &NodeFacts,
+    state: &SriovNetworkNodeState,
+    nic: &Nic,
+    matching: &[&ParsedPolicy],
+) -> Explanation {
+    let mut wanted = state.spec.interfaces.iter().flatten();
+    let wanted = wanted.find(|wanted| *wanted.pci_address == *nic.pci_address);
+    let groups: Vec<&VfGroup> = wanted
+        .into_iter()
+        .flat_map(|wanted| wanted.vf_groups.iter().flatten())
+        .collect();
+    let label = nic.label();
+    let field = format!("spec.interfaces[{label}].vfGroups");
+    let shown: Vec<String> = groups.iter().map(|group| describe(group)).collect();
+    let shown = if shown.is_empty() {
+        "missing".to_owned()
+    } else {
+        shown.join(", ")
+    };
+    let mut evidence = vec![Evidence::new(&facts.state_name(), &field, shown)];
+    let (winners, losers): (Vec<&ParsedPolicy>, Vec<&ParsedPolicy>) =
+        matching.iter().copied().partition(|policy| {
+            let mut groups = groups.iter();
+            groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
+        });
+    for policy in matching {
+        let object = format!("SriovNetworkNodePolicy {}", policy.name());
+        evidence.push(Evidence::new(&object, "spec.priority", policy.priority()));
+    }
+    let names = |policies: &[&ParsedPolicy]| {
+        let names: Vec<&str> = policies.iter().map(|policy| policy.name()).collect();
+        let noun = if names.len() == 1 {
+            "policy"
+        } else {
+            "policies"
+        };
+        format!("{noun} {}", names.join(", "))
+    };
+    let next = |policy: &ParsedPolicy| {
+        facts.kubectl(&format!(
+            "get sriovnetworknodepolicy {} -o yaml",
+            policy.name()
+        ))
+    };
+    if let Some(waiting) = waiting_nics(std::slice::from_ref(nic), matching).first() {
+        let (policy, existing, needed) = (&waiting.policy, waiting.existing, waiting.needed);
+        let field = format!("status.interfaces[{label}].numVfs");
+        evidence.push(Evidence::new(&facts.state_name(), &field, existing));
+        return Explanation::problem(
+            &format!(
+                "{label} is externally managed, and has {existing} of the {needed} virtual functions that the policy {policy} needs. \
+                 Create them on the node. The operator uses them as soon as they exist."
+            ),
+            evidence,
+            facts.kubectl(&format!("get sriovnetworknodepolicy {policy} -o yaml")),
+        );
+    }
+    match (&winners[..], &losers[..]) {
+        ([], all) => Explanation::problem(
+            &format!(
+                "The operator has not applied the {} to {label}.",
+                names(all)
+            ),
+            evidence,
+            "sriov-operator status".to_owned(),
+        ),
+        ([first, ..], []) => Explanation::information(
+            &format!(
+                "The virtual functions of {label} come from the {}.",
+                names(&winners)
+            ),
+            evidence,
+            next(first),
+        ),
+        (_, [first, ..]) => Explanation::information(
+            &format!(
+                "The virtual functions of {label} come from the {}, and none from the {}. If policies overlap, the lowest priority number wins, \
+                 and the last name if the numbers are equal.",
+                names(&winners),
+                names(&losers)
+            ),
+            evidence,
+            next(first),
+        ),
+    }
+}
+
+fn explain_unmatched(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> Explanation {
+    let name = policy.name();
+    let selector = json!(policy.spec().nic_selector).to_string();
+    let nics: Vec<&str> = nics.iter().map(Nic::label).collect();
+    let nics = if nics.is_empty() {
+        "none".to_owned()
+    } else {
+        nics.join(", ")
+    };
+    Explanation::information(
+        &format!(
+            "The policy {name} selects the node, but none of its NICs. The config daemon reports only the NICs whose ids are in the \
+             ConfigMap {CONFIG_MAP}."
+        ),
+        vec![
+            Evidence::new(
+                &format!("SriovNetworkNodePolicy {name}"),
+                "spec.nicSelector",
+                selector,
+            ),
+            Evidence::new(&facts.state_name(), "status.interfaces", nics),
+        ],
+        facts.kubectl(&format!("get configmap {CONFIG_MAP} -o yaml")),
+    )
+}
+
+/// Describes a group, such as `0-3 (policy a)`.
+fn describe(group: &VfGroup) -> String {
+    let range = group.vf_range.as_deref().unwrap_or_default();
+    let policy = group.policy_name.as_deref().unwrap_or_default();
+    format!("{range} (policy {policy})")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::{
+        commands::explain::node::tests::{change_state, facts, object, policy, problem},
+        snapshot::readable::Readable,
+    };
+
+    #[test]
+    fn an_ignored_nic_is_a_problem() {
+        let mut facts = facts();
+        change_state(&mut facts, |state| {
+            state["status"]["interfaces"][0]["name"] = json!("a\"b");
+        });
+        problem(&explain(&facts), &["ignores NICs", "1 ignored"]);
+    }
+
+    #[test]
+    fn the_policy_that_wins_and_those_that_lose_are_named() {
+        let mut facts = facts();
+        let nic = json!({"pfNames": ["ens1f0"]});
+        facts.policies = Readable::Read(vec![
+            object(policy("fast", 10, &nic)),
+            object(policy("slow", 99, &nic)),
+            object(policy("other", 10, &json!({"vendor": "15b3"}))),
+        ]);
+        let answers = explain(&facts);
+        assert!(
+            answers.iter().all(|answer| !answer.is_problem),
+            "{answers:?}"
+        );
+        let texts: Vec<&str> = answers.iter().map(|answer| &*answer.text).collect();
+        let expected = [
+            "The virtual functions of ens1f0 come from the policy fast, and none from the policy slow.",
+            "The policy other selects the node, but none of its NICs.",
+        ];
+        assert_eq!(texts.len(), 2, "{texts:?}");
+        for (text, expected) in texts.iter().zip(expected) {
+            assert!(text.starts_with(expected), "{text}");
+        }
+        assert!(
+            answers[0]
+                .next
+                .ends_with("get sriovnetworknodepolicy slow -o yaml")
+        );
+    }
+
+    #[test]
+    fn a_node_without_supported_nics_is_explained() {
+        let mut facts = facts();
+        change_state(&mut facts, |state| {
+            state["spec"] = json!({});
+            state["status"]["interfaces"] = json!([]);
+        });
+        let answers = explain(&facts);
+        let next = "kubectl -n sriov get configmap supported-nic-ids -o yaml";
+        assert_eq!(answers[0].next, next, "{answers:?}");
+    }
+
+    #[test]
+    fn policies_without_effect_are_problems() {
+        let mut facts = facts();
+        change_state(&mut facts, |state| state["spec"] = json!({}));
+        problem(&explain(&facts), &["has not applied", "fast"]);
+        let invalid = json!({"pfNames": ["ens1f0#"]});
+        facts.policies = Readable::Read(vec![object(policy("bad", 10, &invalid))]);
+        problem(&explain(&facts), &["bad is invalid", "pfNames[0]"]);
+    }
+
+    #[test]
+    fn an_externally_managed_nic_without_virtual_functions_is_a_problem() {
+        let mut facts = facts();
+        let mut external = policy("fast", 10, &json!({"pfNames": ["ens1f0"]}));
+        external["spec"]["externallyManaged"] = json!(true);
+        facts.policies = Readable::Read(vec![object(external)]);
+        change_state(&mut facts, |state| {
+            state["spec"]["interfaces"] = json!([]);
+            state["status"]["interfaces"][0]["numVfs"] = json!(0);
+        });
+        let said = [
+            "ens1f0 is externally managed, and has 0 of the 4 virtual functions",
+            "status.interfaces[ens1f0].numVfs",
+        ];
+        problem(&explain(&facts), &said);
+    }
+}

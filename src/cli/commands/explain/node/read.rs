@@ -1,0 +1,83 @@
+//! Reads the objects that the answers about a node need.
+
+use anyhow::{Result, bail};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::{Event, Node, Pod};
+
+use super::facts::{NodeFacts, name_of};
+use crate::{
+    api::SriovNetworkNodePolicy,
+    cli::{
+        commands::explain::events::read_events,
+        snapshot::{
+            daemon_log::DaemonLog, held_nodes, progress::DaemonProgress, readable::Readable,
+            reader::FactReader,
+        },
+    },
+    k8s::{collection::Collection, pod::find_pod},
+    rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+};
+
+impl NodeFacts {
+    /// Reads the facts. Fails if the node does not exist.
+    pub(crate) async fn read(reader: &FactReader<'_>, name: &str) -> Result<Self> {
+        let cluster = reader.cluster;
+        let (nodes, pods) = (Collection::of::<Node>(None), cluster.collection::<Pod>());
+        let daemons = format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})");
+        let about = format!("involvedObject.kind=SriovNetworkNodeState,involvedObject.name={name}");
+        let (node, state, policies, daemon_set, plugin_config, placed, unplaced, events, held) = tokio::join!(
+            reader.get(&nodes, name),
+            reader.get_own(name),
+            reader.list(cluster.collection::<SriovNetworkNodePolicy>()),
+            reader.get_own(CONFIG_DAEMON),
+            reader.get_own(DEVICE_PLUGIN_CONFIG.name),
+            reader.list(pods.clone().with_field("spec.nodeName", name)),
+            reader.list(pods.with_field("spec.nodeName", "").selected_by(daemons)),
+            read_events(reader, cluster.collection::<Event>().with_fields(about)),
+            held_nodes::read(cluster),
+        );
+        if let Readable::Read(None) = node {
+            bail!("there is no node {name}. To see all nodes: kubectl get nodes");
+        }
+        let held = held.unwrap_or_else(|error| {
+            reader.record(format!("held nodes: {error:#}"));
+            Vec::new()
+        });
+        let mut facts = Self {
+            now: Timestamp::now(),
+            name: name.to_owned(),
+            namespace: reader.cluster.namespace.clone(),
+            node,
+            state,
+            policies,
+            daemon_set,
+            plugin_config,
+            pods: placed.and_then(|mut placed| {
+                unplaced.map(|unplaced| {
+                    placed.extend(unplaced);
+                    placed
+                })
+            }),
+            events,
+            log: None,
+            held: held.into_iter().find(|group| group.has_node(name)),
+        };
+        facts.log = facts.read_log(reader).await;
+        Ok(facts)
+    }
+
+    /// Reads the log of the config daemon, if the config daemon has to do the next step.
+    async fn read_log(&self, reader: &FactReader<'_>) -> Option<DaemonLog> {
+        if let DaemonProgress::Finished | DaemonProgress::Waiting =
+            DaemonProgress::new(self.state()?)
+        {
+            return None;
+        }
+        let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);
+        let log = DaemonLog::read(&reader.cluster.client, &self.namespace, pod).await;
+        if let Readable::Unreadable { unreadable, .. } = &log.errors {
+            reader.record(unreadable.clone());
+        }
+        Some(log)
+    }
+}

@@ -1,0 +1,149 @@
+//! Facts about a node without problems, which the tests of the questions change.
+
+use jiff::Timestamp;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::{
+    api::DEVICE_PLUGIN_LABEL,
+    cli::snapshot::readable::Readable,
+    rules::{
+        drain::{CURRENT_STATE, DESIRED_STATE},
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+    },
+};
+
+const WORKER: &str = "node-role.kubernetes.io/worker";
+
+pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+/// Returns facts about the node `worker-1`, whose NIC has 4 virtual functions that pods can use.
+pub(super) fn facts() -> NodeFacts {
+    let now: Timestamp = "2027-01-15T08:00:00Z".parse().unwrap();
+    let pod = |name: &str, app: &str| {
+        json!({
+            "metadata": {"name": name, "labels": {"app": app}},
+            "spec": {"containers": [], "nodeName": "worker-1"},
+        })
+    };
+    let group = json!({"resourceName": "fast", "vfRange": "0-3", "policyName": "fast"});
+    let nic =
+        json!({"name": "ens1f0", "pciAddress": "0000:18:00.0", "numVfs": 4, "vfGroups": [group]});
+    let reported = json!({
+        "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b", "numVfs": 4,
+        "totalvfs": 64, "mtu": 1500, "linkType": "ETH",
+    });
+    let plugin_config = json!({"resourceList": [{"resourceName": "fast"}]});
+    NodeFacts {
+        held: None,
+        now,
+        name: "worker-1".to_owned(),
+        namespace: "sriov".to_owned(),
+        node: Readable::Read(Some(object(json!({
+            "metadata": {
+                "name": "worker-1",
+                "labels": {"kubernetes.io/os": "linux", WORKER: "", DEVICE_PLUGIN_LABEL: "Enabled"},
+            },
+            "status": {"allocatable": {"cpu": "64", "example.com/fast": "4"}},
+        })))),
+        state: Readable::Read(Some(object(json!({
+            "metadata": {
+                "name": "worker-1", "creationTimestamp": "2027-01-15T07:00:00Z",
+                "annotations": {DESIRED_STATE: "Idle", CURRENT_STATE: "Idle"},
+            },
+            "spec": {"interfaces": [nic]},
+            "status": {"syncStatus": "Succeeded", "interfaces": [reported]},
+        })))),
+        policies: Readable::Read(vec![object(policy(
+            "fast",
+            10,
+            &json!({"pfNames": ["ens1f0"]}),
+        ))]),
+        daemon_set: Readable::Read(Some(object(json!({
+            "metadata": {"name": CONFIG_DAEMON},
+            "spec": {"selector": {}, "template": {"spec": {
+                "containers": [], "nodeSelector": {"kubernetes.io/os": "linux", WORKER: ""},
+            }}},
+        })))),
+        plugin_config: Readable::Read(Some(object(json!({
+            "metadata": {}, "data": {"worker-1": plugin_config.to_string()},
+        })))),
+        pods: Readable::Read(vec![
+            object(pod("daemon-x", CONFIG_DAEMON)),
+            object(plugin_pod()),
+        ]),
+        events: Readable::Read(Vec::new()),
+        log: None,
+    }
+}
+
+/// Returns the pod of the device plugin.
+pub(super) fn plugin_pod() -> Value {
+    let container = json!({"name": "plugin", "args": ["--resource-prefix=example.com"]});
+    json!({
+        "metadata": {"name": "plugin-x", "labels": {"app": DEVICE_PLUGIN}},
+        "spec": {"containers": [container], "nodeName": "worker-1"},
+    })
+}
+
+/// Returns a policy that selects all workers.
+pub(super) fn policy(name: &str, priority: i64, nic_selector: &Value) -> Value {
+    json!({
+        "metadata": {"name": name},
+        "spec": {
+            "resourceName": name, "numVfs": 4, "priority": priority, "nicSelector": nic_selector,
+            "nodeSelector": {WORKER: ""},
+        },
+    })
+}
+
+pub(super) fn change_state(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)) {
+    let mut state = json!(facts.state().unwrap());
+    change(&mut state);
+    facts.state = Readable::Read(Some(object(state)));
+}
+
+pub(super) fn change_node(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)) {
+    let mut node = json!(facts.node().unwrap());
+    change(&mut node);
+    facts.node = Readable::Read(Some(object(node)));
+}
+
+/// Asserts that the first answer is a problem, and that the answer contains all these texts.
+#[track_caller]
+pub(super) fn problem(explanations: &[Explanation], said: &[&str]) {
+    let first = explanations.first().expect("there is no answer");
+    assert!(first.is_problem, "{first:?}");
+    let all = json!(first).to_string();
+    for said in said {
+        assert!(all.contains(said), "{said} is missing in {all}");
+    }
+}
+
+#[test]
+fn a_node_that_works_has_no_problems() {
+    let answers = explain(&facts());
+    assert_eq!(answers.len(), 1, "{answers:?}");
+    assert!(!answers[0].is_problem);
+    assert!(answers[0].text.contains("from the policy fast"));
+}
+
+/// A user without rights gets no wrong answers.
+#[test]
+fn what_cannot_be_read_is_not_explained() {
+    fn denied<T>() -> Readable<T> {
+        Readable::from_failure("no")
+    }
+    let mut facts = facts();
+    facts.node = denied();
+    facts.state = denied();
+    facts.policies = denied();
+    facts.daemon_set = denied();
+    facts.plugin_config = denied();
+    facts.pods = denied();
+    facts.events = denied();
+    assert_eq!(explain(&facts), []);
+}

@@ -1,0 +1,200 @@
+//! Explains why the injector did not add the devices of the networks to the pod.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
+
+use super::facts::PodFacts;
+use crate::{
+    certs::published::WebhookConfiguration,
+    cli::commands::explain::{
+        devices::{DeviceCounts, requested_devices},
+        explanation::{Evidence, Explanation},
+    },
+    rules::{inject::Nad, render::Component},
+};
+
+/// The reason why the injector did not add the devices: the reason, the field and the next command.
+type InjectionCause = (String, Evidence, String);
+
+pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
+    let requested = requested_devices(&facts.pod);
+    let missing = needed_devices(facts).into_iter().filter(|(name, needed)| {
+        let requested = requested.get(name).copied().unwrap_or_default();
+        requested < *needed
+    });
+    let missing: BTreeMap<String, i64> = missing.collect();
+    if missing.is_empty() {
+        return Vec::new();
+    }
+    let Some((reason, field, next)) = cause(facts) else {
+        return Vec::new();
+    };
+    let names: Vec<&str> = missing.keys().map(String::as_str).collect();
+    let names = names.join(", ");
+    let text = format!("The pod does not request {names}, which its networks need. {reason}");
+    let requests = "spec.containers[0].resources.requests";
+    let requests = Evidence::new(&facts.object(), requests, format!("without {names}"));
+    vec![Explanation::problem(&text, vec![requests, field], next)]
+}
+
+/// Returns the devices that the networks of the pod need.
+fn needed_devices(facts: &PodFacts) -> DeviceCounts {
+    let mut needed = DeviceCounts::new();
+    for network in &facts.networks {
+        let nad = network.nad.read().and_then(Option::as_ref);
+        for resource in nad.into_iter().flat_map(Nad::resources) {
+            *needed.entry(resource.to_owned()).or_default() += 1;
+        }
+    }
+    needed
+}
+
+/// Returns `None` if the user may not read the webhook configuration.
+fn cause(facts: &PodFacts) -> Option<InjectionCause> {
+    let config = facts.config.read().and_then(Option::as_ref);
+    if let Some(config) = config.filter(|config| !Component::Injector.is_enabled(&config.spec)) {
+        let enable = r#"'{"spec": {"enableInjector": true}}'"#;
+        return Some((
+            "The webhook for pods is off. Turn it on, and create the pod again.".to_owned(),
+            Evidence::new(
+                "SriovOperatorConfig default",
+                "spec.enableInjector",
+                config.spec.enable_injector.unwrap_or_default(),
+            ),
+            facts.operator_kubectl(&format!(
+                "patch sriovoperatorconfig default --type merge --patch {enable}"
+            )),
+        ));
+    }
+    let object = WebhookConfiguration::Injector.to_string();
+    let Some(configuration) = facts.injector.read()? else {
+        return Some((
+            "The webhook for pods is not registered.".to_owned(),
+            Evidence::new(&object, "metadata.name", "missing"),
+            "sriov-operator status".to_owned(),
+        ));
+    };
+    let webhook = configuration.webhooks.iter().flatten().next();
+    if webhook.is_some_and(|webhook| is_exempt(webhook, &facts.namespace)) {
+        return Some((
+            format!(
+                "The webhook ignores the namespace {}. Create the pod in another namespace, or request the resource in its containers.",
+                facts.namespace
+            ),
+            Evidence::new(
+                &object,
+                "webhooks[0].namespaceSelector",
+                "excludes the namespace",
+            ),
+            format!(
+                "kubectl get mutatingwebhookconfiguration {} -o yaml",
+                WebhookConfiguration::Injector.name()
+            ),
+        ));
+    }
+    let again = facts.kubectl(&format!("delete pod {}", facts.name));
+    if let Some((pod, webhook)) =
+        creation_times(facts, configuration).filter(|(pod, webhook)| pod < webhook)
+    {
+        return Some((
+            format!(
+                "The pod is older than the webhook: it was created at {pod}. Create the pod again."
+            ),
+            Evidence::new(&object, "metadata.creationTimestamp", webhook),
+            again,
+        ));
+    }
+    let policy = webhook.and_then(|webhook| webhook.failure_policy.as_deref());
+    Some((
+        "The webhook did not answer when the pod was created, or the network was changed later. Create the pod again.".to_owned(),
+        Evidence::new(&object, "webhooks[0].failurePolicy", policy.unwrap_or("Fail")),
+        again,
+    ))
+}
+
+/// Returns when the pod and the webhook configuration were created.
+fn creation_times(
+    facts: &PodFacts,
+    configuration: &MutatingWebhookConfiguration,
+) -> Option<(jiff::Timestamp, jiff::Timestamp)> {
+    let pod = facts.pod.metadata.creation_timestamp.as_ref()?;
+    let webhook = configuration.metadata.creation_timestamp.as_ref()?;
+    Some((pod.0, webhook.0))
+}
+
+/// Returns whether the namespace selector excludes the namespace by its name.
+fn is_exempt(webhook: &MutatingWebhook, namespace: &str) -> bool {
+    let selector = webhook.namespace_selector.as_ref();
+    let expressions = selector.and_then(|selector| selector.match_expressions.as_ref());
+    expressions.into_iter().flatten().any(|expression| {
+        expression.key == "kubernetes.io/metadata.name"
+            && expression.operator == "NotIn"
+            && expression
+                .values
+                .iter()
+                .flatten()
+                .any(|value| value == namespace)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::{
+        commands::explain::pod::tests::{change_pod, facts, object, problem},
+        snapshot::readable::Readable,
+    };
+
+    /// Returns facts about a pod without the resource of its network.
+    fn without_request() -> PodFacts {
+        let mut facts = facts();
+        assert_eq!(explain(&facts), []);
+        change_pod(&mut facts, |pod| {
+            pod["spec"]["containers"] = json!([{"name": "a"}]);
+        });
+        facts
+    }
+
+    #[test]
+    fn each_reason_why_the_injector_does_nothing_is_found() {
+        let said = ["openshift.io/fast", "did not answer", "delete pod app"];
+        problem(&explain(&without_request()), &said);
+
+        let mut off = without_request();
+        off.config = Readable::Read(Some(object(json!({"metadata": {}, "spec": {}}))));
+        problem(
+            &explain(&off),
+            &["is off", "spec.enableInjector", "patch sriovoperatorconfig"],
+        );
+
+        let mut missing = without_request();
+        missing.injector = Readable::Read(None);
+        problem(&explain(&missing), &["is not registered"]);
+
+        let mut exempt = without_request();
+        exempt.namespace = "kube-system".to_owned();
+        problem(
+            &explain(&exempt),
+            &["ignores the namespace kube-system", "namespaceSelector"],
+        );
+
+        let mut older = without_request();
+        change_pod(&mut older, |pod| {
+            pod["metadata"]["creationTimestamp"] = json!("2027-01-01T00:00:00Z");
+        });
+        problem(
+            &explain(&older),
+            &["older than the webhook", "delete pod app"],
+        );
+    }
+
+    #[test]
+    fn two_attachments_need_two_devices() {
+        let mut facts = facts();
+        facts.networks.push(facts.networks[0].clone());
+        problem(&explain(&facts), &["does not request openshift.io/fast"]);
+    }
+}

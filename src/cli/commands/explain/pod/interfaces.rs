@@ -1,0 +1,49 @@
+//! Checks that Multus has added the interfaces of the networks to a running pod.
+
+use super::facts::{PodFacts, annotation};
+use crate::{
+    base::field_error::annotation_path,
+    cli::commands::explain::explanation::{Evidence, Explanation},
+};
+
+/// The annotation in which Multus lists the interfaces of a pod.
+const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
+
+pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
+    let is_handled = !annotation(&facts.pod, NETWORK_STATUS).is_empty();
+    if is_handled || facts.networks.is_empty() || facts.phase() != "Running" {
+        return Vec::new();
+    }
+    let spec = facts.pod.spec.as_ref();
+    let node = spec.and_then(|spec| spec.node_name.as_deref());
+    let node = node.unwrap_or_default();
+    vec![Explanation::problem(
+        &format!(
+            "Multus has not added the networks to the pod. Check that Multus runs on the node {node}, and create the pod again."
+        ),
+        vec![Evidence::new(
+            &facts.object(),
+            &annotation_path(NETWORK_STATUS),
+            "missing",
+        )],
+        format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}"),
+    )]
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::commands::explain::pod::tests::{change_pod, facts, problem};
+
+    #[test]
+    fn a_pod_that_runs_without_its_networks_is_a_problem() {
+        let mut facts = facts();
+        assert_eq!(explain(&facts), []);
+        change_pod(&mut facts, |pod| {
+            pod["metadata"]["annotations"][NETWORK_STATUS] = json!("");
+        });
+        problem(&explain(&facts), &["Multus", "spec.nodeName=worker-1"]);
+    }
+}

@@ -1,0 +1,152 @@
+//! Reads the objects that the answers about a pod need.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Result, bail};
+use futures::future::join_all;
+use k8s_openapi::api::core::v1::{Event, Node, Pod};
+use kube::api::PartialObjectMeta;
+
+use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy},
+    certs::published::WebhookConfiguration,
+    cli::{
+        commands::explain::{
+            devices::{DeviceCounts, requested_devices},
+            events::read_events,
+        },
+        snapshot::{operator_settings, readable::Readable, reader::FactReader},
+    },
+    k8s::{apply::Kind, collection::Collection},
+    rules::inject::Nad,
+    settings::{GivenSettings, InjectorSettings},
+};
+
+/// The most different networks that are read.
+const MAX_NETWORKS: usize = 20;
+/// The most nodes whose pods are read.
+const MAX_EXAMINED: usize = 10;
+
+impl PodFacts {
+    /// Reads the facts. Fails if the pod does not exist, or if the user may not read it.
+    pub(crate) async fn read(reader: &FactReader<'_>, namespace: &str, name: &str) -> Result<Self> {
+        let pods = Collection::of::<Pod>(Some(namespace));
+        let pod: Pod = match reader.get(&pods, name).await {
+            Readable::Read(Some(pod)) => pod,
+            Readable::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
+            Readable::Unreadable { unreadable, .. } => bail!("{unreadable}"),
+        };
+        let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
+        let settings = settings.admission.injector;
+        let injector = WebhookConfiguration::Injector;
+        let webhooks = Collection::new(injector.kind().path(""));
+        let uid = pod.metadata.uid.as_deref().unwrap_or_default();
+        let events = Collection::of::<Event>(Some(namespace)).with_field("involvedObject.uid", uid);
+        let (events, config, injector, policies, networks, nodes) = tokio::join!(
+            read_events(reader, events),
+            reader.get_own(DEFAULT_CONFIG_NAME),
+            reader.get(&webhooks, injector.name()),
+            reader.list(reader.cluster.collection::<SriovNetworkNodePolicy>()),
+            read_networks(reader, &pod, &settings),
+            read_nodes(reader, &pod),
+        );
+        Ok(Self {
+            operator_namespace: reader.cluster.namespace.clone(),
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            multus_namespace: settings.multus_namespace,
+            resource_name_keys: settings.resource_name_keys,
+            pod,
+            events,
+            config,
+            injector,
+            networks,
+            policies,
+            nodes,
+        })
+    }
+}
+
+/// Reads the resources of the networks that the pod selects. A pod can select a network several times.
+async fn read_networks(
+    reader: &FactReader<'_>,
+    pod: &Pod,
+    injector: &InjectorSettings,
+) -> Vec<PodNetwork> {
+    let selected = selected_networks(pod, &injector.multus_namespace).unwrap_or_default();
+    let mut different = selected.clone();
+    different.sort_unstable();
+    different.dedup();
+    if different.len() > MAX_NETWORKS {
+        reader.record(format!(
+            "networks: only the first {MAX_NETWORKS} of {} were read",
+            different.len()
+        ));
+        different.truncate(MAX_NETWORKS);
+    }
+    let nads = different.into_iter().map(|key| async move {
+        let nad = read_nad(reader, &key.0, &key.1, injector).await;
+        (key, nad)
+    });
+    let nads: BTreeMap<_, _> = join_all(nads).await.into_iter().collect();
+    let networks = selected.into_iter().filter_map(|key| {
+        let nad = nads.get(&key)?.clone();
+        let (namespace, name) = key;
+        Some(PodNetwork {
+            namespace,
+            name,
+            nad,
+        })
+    });
+    networks.collect()
+}
+
+async fn read_nad(
+    reader: &FactReader<'_>,
+    namespace: &str,
+    name: &str,
+    injector: &InjectorSettings,
+) -> Readable<Option<Nad>> {
+    let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace)).metadata_only();
+    let nad = reader.get::<PartialObjectMeta>(&nads, name).await;
+    nad.map(|nad| {
+        let annotations = nad?.metadata.annotations.unwrap_or_default();
+        let annotation = |key: &str| annotations.get(key).map(String::as_str);
+        Some(Nad::new(&injector.resource_name_keys, annotation))
+    })
+}
+
+/// Reads the nodes that offer a device that the pod requests, if the pod waits for a node.
+async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<OfferingNode>> {
+    let requested = requested_devices(pod);
+    let spec = pod.spec.as_ref();
+    if requested.is_empty() || spec.is_some_and(|spec| spec.node_name.is_some()) {
+        return Readable::Read(Vec::new());
+    }
+    let mut found: Vec<OfferingNode> = Vec::new();
+    let add = |node: Node| found.extend(OfferingNode::new(&node, &requested));
+    let listed = reader.for_each(&Collection::of::<Node>(None), add).await;
+    let examined = found.iter_mut().filter(|node| node.can_run(pod));
+    let examined = examined.take(MAX_EXAMINED).map(|node| async move {
+        node.used = used_devices(reader, &node.name).await;
+    });
+    join_all(examined).await;
+    listed.map(|()| found)
+}
+
+/// Returns the devices that the pods of a node use.
+async fn used_devices(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
+    let fields = format!("spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed");
+    let pods = Collection::of::<Pod>(None)
+        .with_fields(fields)
+        .in_small_pages();
+    let mut used = DeviceCounts::new();
+    let add = |pod: Pod| {
+        for (name, count) in requested_devices(&pod) {
+            *used.entry(name).or_default() += count;
+        }
+    };
+    reader.for_each(&pods, add).await.read()?;
+    Some(used)
+}

@@ -1,0 +1,77 @@
+//! Facts about a pod without problems, which the tests of the questions change.
+
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::{facts::PodNetwork, *};
+use crate::{
+    cli::snapshot::readable::Readable,
+    rules::inject::{NETWORKS, Nad},
+};
+
+pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+/// Returns facts about the pod `default/app`, which runs with a virtual function.
+pub(super) fn facts() -> PodFacts {
+    let container = json!({"name": "a", "resources": {"requests": {"openshift.io/fast": "1"}}});
+    let exempt = json!({"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["kube-system"]});
+    let webhook = json!({
+        "name": "x", "clientConfig": {}, "admissionReviewVersions": ["v1"], "sideEffects": "None",
+        "failurePolicy": "Ignore", "namespaceSelector": {"matchExpressions": [exempt]},
+    });
+    PodFacts {
+        multus_namespace: "kube-system".into(),
+        resource_name_keys: vec!["example.com/resource".into()],
+        operator_namespace: "sriov".to_owned(),
+        namespace: "default".to_owned(),
+        name: "app".to_owned(),
+        pod: object(json!({
+            "metadata": {
+                "name": "app", "namespace": "default", "creationTimestamp": "2027-01-15T07:00:00Z",
+                "annotations": {NETWORKS: "fast", "k8s.v1.cni.cncf.io/network-status": "[]"},
+            },
+            "spec": {"nodeName": "worker-1", "containers": [container]},
+            "status": {"phase": "Running"},
+        })),
+        events: Readable::Read(Vec::new()),
+        config: Readable::Read(Some(object(
+            json!({"metadata": {}, "spec": {"enableInjector": true}}),
+        ))),
+        injector: Readable::Read(Some(object(json!({
+            "metadata": {"creationTimestamp": "2027-01-10T00:00:00Z"}, "webhooks": [webhook],
+        })))),
+        networks: vec![PodNetwork {
+            namespace: "default".to_owned(),
+            name: "fast".to_owned(),
+            nad: Readable::Read(Some(Nad::new(&["key".to_owned()], |_| {
+                Some("openshift.io/fast")
+            }))),
+        }],
+        policies: Readable::Read(Vec::new()),
+        nodes: Readable::Read(Vec::new()),
+    }
+}
+
+pub(super) fn change_pod(facts: &mut PodFacts, change: impl FnOnce(&mut Value)) {
+    let mut pod = json!(facts.pod);
+    change(&mut pod);
+    facts.pod = object(pod);
+}
+
+/// Asserts that the first answer is a problem, and that the answer contains all these texts.
+#[track_caller]
+pub(super) fn problem(explanations: &[Explanation], said: &[&str]) {
+    let first = explanations.first().expect("there is no answer");
+    assert!(first.is_problem, "{first:?}");
+    let all = json!(first).to_string();
+    for said in said {
+        assert!(all.contains(said), "{said} is missing in {all}");
+    }
+}
+
+#[test]
+fn a_pod_that_works_needs_no_explanation() {
+    assert_eq!(explain(&facts()), []);
+}

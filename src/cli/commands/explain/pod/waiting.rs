@@ -1,0 +1,231 @@
+//! Explains why the scheduler finds no node for the pod.
+
+use k8s_openapi::api::core::v1::PodCondition;
+
+use super::facts::{OfferingNode, PodFacts};
+use crate::cli::commands::explain::{
+    devices::requested_devices,
+    explanation::{Evidence, Explanation},
+};
+
+pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
+    let (Some(condition), Some(nodes)) = (unscheduled(facts), facts.nodes.read()) else {
+        return Vec::new();
+    };
+    let message = condition.message.as_deref().unwrap_or_default();
+    let scheduler = Evidence::new(&facts.object(), "status.conditions[PodScheduled]", message);
+    let requested = requested_devices(&facts.pod);
+    let missing = requested.iter().filter_map(|(resource, count)| {
+        let (text, mut evidence, next) = explain_resource(facts, nodes, resource, *count)?;
+        evidence.push(scheduler.clone());
+        Some(Explanation::problem(&text, evidence, next))
+    });
+    let missing: Vec<Explanation> = missing.collect();
+    if !missing.is_empty() {
+        return missing;
+    }
+    vec![Explanation::problem(
+        &format!("The pod waits for a node. The scheduler says: {message}"),
+        vec![scheduler],
+        facts.kubectl(&format!("describe pod {}", facts.name)),
+    )]
+}
+
+/// Returns the condition of a pod that waits for a node.
+fn unscheduled(facts: &PodFacts) -> Option<&PodCondition> {
+    let conditions = facts.pod.status.as_ref()?.conditions.as_ref()?;
+    conditions
+        .iter()
+        .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
+}
+
+/// Explains why no node has enough devices of a resource: the reason, the fields and the next command.
+fn explain_resource(
+    facts: &PodFacts,
+    nodes: &[OfferingNode],
+    resource: &str,
+    count: i64,
+) -> Option<(String, Vec<Evidence>, String)> {
+    let offering = nodes
+        .iter()
+        .filter(|node| node.offered.contains_key(resource));
+    let offering: Vec<&OfferingNode> = offering.collect();
+    if offering.is_empty() {
+        return Some(explain_missing(facts, resource));
+    }
+    let field = format!("status.allocatable[{resource}]");
+    let show = |node: &OfferingNode, value: String| {
+        Evidence::new(&format!("Node {}", node.name), &field, value)
+    };
+    let usable = offering.iter().filter(|node| node.can_run(&facts.pod));
+    let usable: Vec<&OfferingNode> = usable.copied().collect();
+    if usable.is_empty() {
+        let evidence = offering.iter().map(|node| {
+            let reason = if node.is_cordoned {
+                "the node is cordoned"
+            } else {
+                "spec.nodeSelector of the pod excludes the node"
+            };
+            show(node, format!("{}, but {reason}", node.offered[resource]))
+        });
+        return Some((
+            format!("The pod cannot run on the nodes that offer {resource}."),
+            evidence.collect(),
+            "kubectl get nodes --show-labels".to_owned(),
+        ));
+    }
+    // Without the right to list pods, nobody knows which devices are free.
+    let examined = usable.iter().filter_map(|node| {
+        let used = node.used.as_ref()?.get(resource).copied();
+        Some((*node, node.offered[resource], used.unwrap_or_default()))
+    });
+    let examined: Vec<(&OfferingNode, i64, i64)> = examined.collect();
+    let (first, ..) = examined.first()?;
+    let has_free = |(_, offered, used): &(&OfferingNode, i64, i64)| offered - used >= count;
+    if examined.iter().any(has_free) {
+        return None;
+    }
+    let nodes = if examined.len() == usable.len() {
+        "no node has".to_owned()
+    } else {
+        format!("none of the first {} nodes has", examined.len())
+    };
+    let evidence = examined
+        .iter()
+        .map(|(node, offered, used)| show(node, format!("{offered}, of which pods use {used}")));
+    Some((
+        format!(
+            "The pod needs {count} of {resource}, and {nodes} so many free. Increase numVfs in the policy, or stop other pods."
+        ),
+        evidence.collect(),
+        format!(
+            "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
+            first.name
+        ),
+    ))
+}
+
+/// Explains why no node offers a resource.
+fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, String) {
+    let nodes = Evidence::new(
+        "Nodes",
+        &format!("status.allocatable[{resource}]"),
+        "missing",
+    );
+    let name = resource.rsplit('/').next().unwrap_or_default();
+    let policies = facts.policies.read();
+    let policy = policies.into_iter().flatten().find(|policy| {
+        let spec = policy.spec.as_ref();
+        spec.is_some_and(|spec| spec.resource_name == name)
+    });
+    let policy = policy.and_then(|policy| policy.metadata.name.as_deref());
+    match (policies, policy) {
+        (_, Some(policy)) => (
+            format!(
+                "No node offers {resource}. The policy {policy} creates it, but selects no node or is not applied yet."
+            ),
+            vec![
+                nodes,
+                Evidence::new(
+                    &format!("SriovNetworkNodePolicy {policy}"),
+                    "spec.resourceName",
+                    name,
+                ),
+            ],
+            "sriov-operator status".to_owned(),
+        ),
+        (Some(_), None) => (
+            format!("No node offers {resource}, and no policy creates it."),
+            vec![
+                nodes,
+                Evidence::new(
+                    "SriovNetworkNodePolicies",
+                    "spec.resourceName",
+                    format!("without {name}"),
+                ),
+            ],
+            facts.operator_kubectl("get sriovnetworknodepolicies -o yaml"),
+        ),
+        (None, None) => (
+            format!("No node offers {resource}."),
+            vec![nodes],
+            "sriov-operator status".to_owned(),
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::{
+        commands::explain::{
+            devices::DeviceCounts,
+            pod::tests::{change_pod, facts, object, problem},
+        },
+        snapshot::readable::Readable,
+    };
+
+    const RESOURCE: &str = "openshift.io/fast";
+
+    /// Returns facts about a pod without a node, and about a node with 4 devices.
+    fn pending(used: i64) -> PodFacts {
+        let mut facts = facts();
+        assert_eq!(explain(&facts), []);
+        change_pod(&mut facts, |pod| {
+            let condition = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"});
+            pod["status"] = json!({"phase": "Pending", "conditions": [condition]});
+        });
+        let count = |count| DeviceCounts::from([(RESOURCE.to_owned(), count)]);
+        facts.nodes = Readable::Read(vec![OfferingNode {
+            name: "worker-1".to_owned(),
+            labels: [("rack".to_owned(), "a".to_owned())].into(),
+            is_cordoned: false,
+            offered: count(4),
+            used: Some(count(used)),
+        }]);
+        facts
+    }
+
+    #[test]
+    fn a_pod_waits_for_a_device() {
+        let said = [
+            "no node has so many free",
+            "4, of which pods use 4",
+            "spec.nodeName=worker-1",
+        ];
+        problem(&explain(&pending(4)), &said);
+        problem(
+            &explain(&pending(3)),
+            &["The scheduler says: 0/3", "0/3 nodes"],
+        );
+    }
+
+    #[test]
+    fn a_pod_cannot_run_where_the_devices_are() {
+        let mut facts = pending(0);
+        change_pod(&mut facts, |pod| {
+            pod["spec"]["nodeSelector"] = json!({"rack": "b"});
+        });
+        problem(
+            &explain(&facts),
+            &["cannot run on the nodes", "spec.nodeSelector"],
+        );
+    }
+
+    #[test]
+    fn no_node_offers_the_resource() {
+        let mut facts = pending(0);
+        facts.nodes = Readable::Read(Vec::new());
+        problem(&explain(&facts), &["no policy creates it"]);
+        facts.policies = Readable::Read(vec![object(json!({
+            "metadata": {"name": "p"},
+            "spec": {"resourceName": "fast", "numVfs": 4, "nicSelector": {}, "nodeSelector": {}},
+        }))]);
+        problem(
+            &explain(&facts),
+            &["The policy p creates it", "sriov-operator status"],
+        );
+    }
+}

@@ -1,0 +1,15 @@
+//! The commands, each in its own file or folder. No command imports from another one.
+
+pub(super) mod check;
+pub(super) mod cleanup;
+pub(super) mod completion;
+pub(super) mod crds;
+pub(super) mod diff;
+pub(super) mod explain;
+pub(super) mod images;
+pub(super) mod man;
+pub(super) mod plan;
+pub(super) mod render;
+pub(super) mod run;
+pub(super) mod status;
+pub(super) mod webhook;

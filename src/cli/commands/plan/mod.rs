@@ -1,0 +1,99 @@
+//! `sriov-operator plan`: shows which nodes a change drains or reboots, and why.
+//!
+//! ```text
+//! files, cluster -> check: ClusterState -> rollout_plan -> RolloutReport -> text
+//! PodDisruptionBudgets, pods -> protected_pods ----------------'
+//! ```
+
+mod protected_pods;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::{io::stdout, path::PathBuf};
+
+use anyhow::{Context, Result};
+
+use self::report::RolloutReport;
+use crate::{
+    cli::{
+        output::{self, ColorArgs, ReportFormat},
+        snapshot::{
+            checker::Checker,
+            cluster_state::ClusterState,
+            file::FileLimit,
+            input::{self, Document},
+            live,
+            source::{SourceArgs, kinds},
+        },
+    },
+    process,
+    rules::validate::ResourceKind,
+};
+
+/// Show which nodes a change drains or reboots, and why.
+///
+/// With files, the command shows what happens if their objects replace the stored objects. `kubectl apply` merges objects instead,
+/// so put all fields into the files. Without a file, the command shows what is pending now. It reads the cluster with your
+/// permissions and changes nothing.
+///
+/// `maybe` marks an effect that depends on something that the cluster does not show.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  sriov-operator plan
+  sriov-operator plan -f policy.yaml")]
+pub(crate) struct PlanCommand {
+    /// YAML or JSON file with policies, pools or the SriovOperatorConfig. - means standard input. You can repeat the flag.
+    #[arg(short, long, value_name = "FILE")]
+    filename: Vec<PathBuf>,
+    /// Does the same, because users know the arguments from `check`.
+    #[arg(value_name = "FILE", hide = true)]
+    files: Vec<PathBuf>,
+    /// Format of the plan.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+    #[command(flatten)]
+    source: SourceArgs,
+}
+
+impl PlanCommand {
+    pub(crate) fn run(&self) -> Result<()> {
+        let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
+        let report = match self.source.read_dump()? {
+            Some(state) => plan_rollout(state, &documents)?,
+            None => process::runtime()?.block_on(self.live_report(&documents))?,
+        };
+        let text = || Ok(report.text(self.color.is_enabled())?);
+        output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
+    }
+
+    async fn live_report(&self, documents: &[Document]) -> Result<RolloutReport> {
+        let cluster = self.source.cluster.connect().await?;
+        let mut kinds = kinds(documents);
+        // Reads everything that node states depend on.
+        kinds.insert(ResourceKind::NodePolicy.as_str());
+        let state = live::read(&cluster, &self.source.given_settings(), &kinds).await;
+        let state = state.context("failed to read the cluster")?;
+        let prefix = &state.settings.components.resource_prefix.clone();
+        let mut report = plan_rollout(state, documents)?;
+        let evictions = report.evictions();
+        let pods = protected_pods::find(&cluster.client, &evictions, prefix).await;
+        match pods {
+            Ok(pods) => report.protected_pods = pods,
+            Err(error) => report
+                .notes
+                .push(format!("PodDisruptionBudgets: {error:#}")),
+        }
+        Ok(report)
+    }
+}
+
+/// Returns the plan for these objects. Fails if admission would deny one of them.
+fn plan_rollout(state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
+    let settings_before = state.cluster.daemon_settings();
+    let mut checker = Checker::new(state);
+    checker.accept_all(documents)?;
+    Ok(RolloutReport::new(&checker.state, settings_before))
+}

@@ -1,0 +1,119 @@
+//! The pods that drains evict and that a `PodDisruptionBudget` protects. A drain waits until the budget allows the eviction.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use futures::future::try_join_all;
+use k8s_openapi::api::{core::v1::Pod, policy::v1::PodDisruptionBudget};
+use kube::{Client, core::Selector};
+use serde::Serialize;
+
+use crate::{
+    cli::{output::print_to_stderr, snapshot::lists::for_each},
+    k8s::collection::Collection,
+    rules::drain::{
+        DrainRequest,
+        drained_pod::{DrainedPod, PodFields},
+        pods::should_evict,
+    },
+};
+
+/// The number of budgets that are compared with their pods at the same time.
+const CONCURRENT: usize = 8;
+/// The longest selector of a budget, in bytes. The selector is a part of a URL.
+const MAX_SELECTOR: usize = 4096;
+
+/// A pod that a drain evicts when its budget allows it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ProtectedPod {
+    pub(crate) node: String,
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    /// The name of the `PodDisruptionBudget`.
+    pub(crate) budget: String,
+    /// The number of pods of the budget that can be evicted now.
+    pub(crate) allowed_evictions: i32,
+}
+
+/// Returns the protected pods on these nodes, sorted by node. `prefix` is the prefix of the SR-IOV resources.
+pub(crate) async fn find(
+    client: &Client,
+    evictions: &BTreeMap<&str, DrainRequest>,
+    prefix: &str,
+) -> Result<Vec<ProtectedPod>> {
+    let mut pods = Vec::new();
+    if evictions.is_empty() {
+        return Ok(pods);
+    }
+    let all = Collection::of::<PodDisruptionBudget>(None).in_small_pages();
+    let mut budgets = Vec::new();
+    for_each(client, &all, |budget| {
+        budgets.extend(ListedBudget::new(budget));
+    })
+    .await?;
+    for budgets in budgets.chunks(CONCURRENT) {
+        let found = budgets
+            .iter()
+            .map(|budget| pods_of(client, budget, evictions, prefix));
+        pods.extend(try_join_all(found).await?.into_iter().flatten());
+    }
+    pods.sort_unstable();
+    Ok(pods)
+}
+
+/// The parts of a `PodDisruptionBudget` that are needed. Users can create many large ones.
+struct ListedBudget {
+    namespace: String,
+    name: String,
+    selector: String,
+    allowed_evictions: i32,
+}
+
+impl ListedBudget {
+    /// Returns `None` if the budget selects no pod, or if its selector cannot be sent. One such budget must not hide the others.
+    fn new(budget: PodDisruptionBudget) -> Option<Self> {
+        let (namespace, name) = (budget.metadata.namespace?, budget.metadata.name?);
+        let selector = Selector::try_from(budget.spec?.selector?).ok();
+        let selector = selector.map(|selector| selector.to_string());
+        let Some(selector) = selector.filter(|selector| selector.len() <= MAX_SELECTOR) else {
+            print_to_stderr(format!(
+                "warning: ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid or longer than {MAX_SELECTOR} bytes"
+            ));
+            return None;
+        };
+        Some(Self {
+            namespace,
+            name,
+            selector,
+            allowed_evictions: budget.status.map_or(0, |status| status.disruptions_allowed),
+        })
+    }
+}
+
+/// Returns the pods of a budget that drains evict.
+async fn pods_of(
+    client: &Client,
+    budget: &ListedBudget,
+    evictions: &BTreeMap<&str, DrainRequest>,
+    prefix: &str,
+) -> Result<Vec<ProtectedPod>> {
+    let mut pods = Vec::new();
+    let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
+    let add = |pod: PodFields| {
+        let pod = DrainedPod::new(pod, prefix);
+        let request = evictions.get(&*pod.node);
+        if request.is_some_and(|request| should_evict(pod.view(pod.daemon_set.is_some()), *request))
+        {
+            pods.push(ProtectedPod {
+                node: pod.node.into(),
+                namespace: pod.namespace.into(),
+                name: pod.name.into(),
+                budget: budget.name.clone(),
+                allowed_evictions: budget.allowed_evictions,
+            });
+        }
+    };
+    for_each(client, &all.selected_by(budget.selector.clone()), add).await?;
+    Ok(pods)
+}

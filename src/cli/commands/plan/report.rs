@@ -1,0 +1,221 @@
+//! The plan for all nodes, which is also the format of `--output json`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use minijinja::Error;
+use serde::Serialize;
+
+use super::protected_pods::ProtectedPod;
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    base::text::ShortList,
+    cli::{
+        output,
+        snapshot::{
+            cluster_state::ClusterState,
+            held_nodes::{self, HeldGroup},
+            planner::NodeStatePlanner,
+        },
+    },
+    rules::{
+        drain::{DrainRequest, protocol, queue::drain_queues},
+        model::daemon_settings::DaemonSettings,
+        node::config_daemon::{
+            NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, predict_changes,
+        },
+        node_state::hash_spec,
+    },
+};
+
+/// The effects of a change on the nodes.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RolloutReport {
+    summary: EffectCounts,
+    /// The nodes that change, sorted by name.
+    nodes: Vec<PlannedNode>,
+    /// The order in which the nodes drain.
+    drains: Vec<PlannedDrains>,
+    /// The nodes whose changes wait.
+    held: Vec<HeldGroup>,
+    /// The pods that drains evict and that a `PodDisruptionBudget` protects. Empty without a running cluster.
+    pub(crate) protected_pods: Vec<ProtectedPod>,
+    /// The parts that the plan does not contain, with the reasons.
+    pub(crate) notes: Vec<String>,
+}
+
+/// The number of nodes with each effect.
+#[derive(Debug, Default, Serialize)]
+struct EffectCounts {
+    restart: usize,
+    drain: usize,
+    configure: usize,
+    fail: usize,
+    nothing: usize,
+    /// The nodes for which a worse effect is possible. They are also counted under their certain effect.
+    unclear: usize,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PlannedNode {
+    name: String,
+    effect: NodeEffect,
+    /// A worse effect that is possible.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    possible_effect: Option<NodeEffect>,
+    changes: Vec<NodeChange>,
+}
+
+/// The nodes that drain under one limit.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PlannedDrains {
+    /// `None` for nodes without a pool.
+    pool: Option<String>,
+    /// The number of nodes that drain at the same time. `None` if no node drains.
+    at_once: Option<usize>,
+    /// The reason why no node drains.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    blocked: Option<String>,
+    nodes: Vec<String>,
+}
+
+impl RolloutReport {
+    /// Compares all nodes with their future states. `settings_before` are those before a change of the config.
+    pub(crate) fn new(state: &ClusterState, settings_before: DaemonSettings) -> Self {
+        let planner = NodeStatePlanner::new(state);
+        let mut names: Vec<&str> = state.cluster.nodes().names().collect();
+        names.sort_unstable();
+        let mut notes = state.ignored.clone();
+        notes.extend(describe_running_drains(state, &names));
+        let mut nodes = Vec::new();
+        let mut summary = EffectCounts::default();
+        for name in names {
+            let Some(changes) = changes(state, &planner, name, settings_before) else {
+                continue;
+            };
+            if changes.is_empty() {
+                summary.nothing += 1;
+                continue;
+            }
+            let (effect, possible_effect) = (certain_effect(&changes), possible_effect(&changes));
+            summary.unclear += usize::from(possible_effect.is_some());
+            match effect {
+                NodeEffect::Nothing => {}
+                NodeEffect::Configure => summary.configure += 1,
+                NodeEffect::Drain => summary.drain += 1,
+                NodeEffect::Restart => summary.restart += 1,
+                NodeEffect::Fail => summary.fail += 1,
+            }
+            nodes.push(PlannedNode {
+                name: name.to_owned(),
+                effect,
+                possible_effect,
+                changes,
+            });
+        }
+        Self {
+            summary,
+            drains: drains(state, &nodes),
+            nodes,
+            held: held_nodes::find(state, Timestamp::now()),
+            protected_pods: Vec::new(),
+            notes,
+        }
+    }
+
+    /// Returns which pods are evicted from each node.
+    pub(crate) fn evictions(&self) -> BTreeMap<&str, DrainRequest> {
+        // With `disableDrain`, nodes restart without a drain.
+        if self.drains.is_empty() {
+            return BTreeMap::new();
+        }
+        let evictions = self.nodes.iter().filter_map(|node| {
+            let request = match node.effect {
+                NodeEffect::Drain => DrainRequest::Drain,
+                NodeEffect::Restart => DrainRequest::Reboot,
+                _ => return None,
+            };
+            Some((node.name.as_str(), request))
+        });
+        evictions.collect()
+    }
+
+    /// Returns the plan for people.
+    pub(crate) fn text(&self, colors: bool) -> Result<String, Error> {
+        output::render(
+            &output::templates(colors)?,
+            include_str!("report.txt"),
+            self,
+        )
+    }
+}
+
+/// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
+fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
+    let is_draining_or_drained = |node: &&&str| {
+        state
+            .daemon(node)
+            .is_some_and(|daemon| protocol::is_draining_or_drained(daemon.summary.drain_progress()))
+    };
+    let busy: ShortList = nodes.iter().filter(is_draining_or_drained).collect();
+    (!busy.is_empty()).then(|| {
+        let nodes = busy.join(", ");
+        format!("the drain of {nodes} has begun, and continues after a pause or a revert")
+    })
+}
+
+/// Returns the changes of a node. `None` if no config daemon runs there.
+fn changes(
+    state: &ClusterState,
+    planner: &NodeStatePlanner<'_>,
+    name: &str,
+    settings_before: DaemonSettings,
+) -> Option<Vec<NodeChange>> {
+    let Some((plan, _)) = planner.plan(name) else {
+        return planner.is_unselected(name).then(|| {
+            let text = "the config does not select the node: config daemon and device plugin stop";
+            vec![NodeChange::of_node(NodeEffect::Configure, text)]
+        });
+    };
+    let reported = state.reported(name).filter(|node| !node.pfs.is_empty());
+    let Some(reported) = reported else {
+        let node = state.cluster.nodes().get(name)?;
+        let is_selected = !state.cluster.policies_of(node).is_empty();
+        return Some(is_selected.then(NodeChange::unknown).into_iter().collect());
+    };
+    let empty = SriovNetworkNodeStateSpec::default();
+    let before = state.node_state_spec(name).unwrap_or(&empty);
+    Some(predict_changes(&RolloutView {
+        reported,
+        before,
+        after: &plan.spec,
+        is_spec_changed: hash_spec(before) != hash_spec(&plan.spec),
+        settings_before,
+        settings: state.cluster.daemon_settings(),
+    }))
+}
+
+fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
+    if state.cluster.daemon_settings().disables_drain {
+        return Vec::new();
+    }
+    let drained = nodes
+        .iter()
+        .filter(|node| matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart));
+    let drained: BTreeSet<&str> = drained.map(|node| node.name.as_str()).collect();
+    let queues = drain_queues(&state.pools(), state.cluster.nodes(), &drained);
+    let drains = queues.into_iter().map(|queue| PlannedDrains {
+        pool: queue.pool.map(|pool| pool.to_string()),
+        at_once: queue
+            .limit
+            .as_ref()
+            .ok()
+            .map(|limit| *limit.min(&queue.nodes.len())),
+        blocked: queue.limit.err().map(|denial| denial.to_string()),
+        nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
+    });
+    drains.collect()
+}

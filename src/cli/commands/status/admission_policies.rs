@@ -1,0 +1,38 @@
+//! Finds the admission policies of the chart that the cluster lacks. The Operator Lifecycle Manager does not install them.
+
+use kube::{Client, ResourceExt, api::PartialObjectMeta};
+
+use crate::{
+    cli::snapshot::lists::list,
+    k8s::{call::CallError, collection::Collection},
+};
+
+const GROUP_PATH: &str = "/apis/admissionregistration.k8s.io/v1";
+/// The policies of the chart. Each has a binding with the same name.
+const NAMES: [&str; 10] = [
+    "bindings.sriovnetwork.openshift.io",
+    "config-daemon.sriovnetwork.openshift.io",
+    "mirror-pods.sriovnetwork.openshift.io",
+    "networks.sriovnetwork.openshift.io",
+    "new-objects.sriovnetwork.openshift.io",
+    "pod-status.sriovnetwork.openshift.io",
+    "service-addresses.sriovnetwork.openshift.io",
+    "service-ports.sriovnetwork.openshift.io",
+    "supported-nics.sriovnetwork.openshift.io",
+    "webhooks.sriovnetwork.openshift.io",
+];
+
+/// Returns the names of the policies that are missing, or that have no effect because their binding is missing.
+pub(super) async fn find_missing(client: &Client) -> Result<Vec<&'static str>, CallError> {
+    let read = async |plural: &str| {
+        let all = Collection::new(format!("{GROUP_PATH}/{plural}")).metadata_only();
+        list::<PartialObjectMeta>(client, &all).await
+    };
+    let (policies, bindings) = tokio::try_join!(
+        read("validatingadmissionpolicies"),
+        read("validatingadmissionpolicybindings"),
+    )?;
+    let has = |all: &[PartialObjectMeta], name: &str| all.iter().any(|it| it.name_any() == name);
+    let is_missing = |name: &&str| !has(&policies, name) || !has(&bindings, name);
+    Ok(NAMES.into_iter().filter(is_missing).collect())
+}

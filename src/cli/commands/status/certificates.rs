@@ -1,0 +1,182 @@
+//! The status of the certificates. It contains no private key.
+
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Secret;
+use serde::Serialize;
+
+use super::{
+    components::is_enabled,
+    gather::StatusObjects,
+    webhooks::{ca_bundle, common_name},
+};
+use crate::{
+    api::CA_SECRET,
+    certs::{
+        bundle::Bundle,
+        key::CertificateWithKey,
+        names::{TlsEndpoint, endpoints},
+        published::WebhookConfiguration,
+        serving_certificate::{CA_CRT, TLS_CRT},
+    },
+    cli::snapshot::readable::{Readable, find},
+    rules::render::Component,
+    settings::OPERATOR_CA_CRT,
+};
+
+/// A Secret with a certificate.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct CertificateStatus {
+    pub(crate) secret: String,
+    pub(crate) certificate: Readable<Option<CertificateDetails>>,
+    /// An enabled webhook uses the Secret. `None` for the CA, or if the config cannot be read.
+    pub(crate) needed: Option<bool>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub(crate) struct CertificateDetails {
+    issuer: String,
+    pub(crate) expires: Option<Timestamp>,
+    /// The time when the operator renews the certificate.
+    pub(crate) renewal: Option<Timestamp>,
+    /// The reason why the API server does not accept the certificate.
+    pub(crate) error: Option<String>,
+    /// The issuer of cert-manager, if it also signs for other namespaces.
+    #[serde(skip)]
+    pub(crate) shared_issuer: Option<String>,
+}
+
+/// Returns the certificate mode, which follows from the annotations of the webhook configurations, the variables of the operator, and
+/// the Secrets.
+pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
+    let annotated = |key: &str| {
+        gathered
+            .configurations
+            .values()
+            .filter_map(|part| part.read()?.as_ref())
+            .any(|live| live["metadata"]["annotations"].get(key).is_some())
+    };
+    // The CA of the self-signed mode exists until the provided certificates are in use.
+    let is_provided = || {
+        let deployments = gathered.deployments.read().into_iter().flatten();
+        let pods = deployments.filter_map(|one| one.spec.as_ref()?.template.spec.as_ref());
+        let mut variables = pods
+            .flat_map(|pod| &pod.containers)
+            .flat_map(|container| container.env.iter().flatten());
+        variables.any(|variable| variable.name == OPERATOR_CA_CRT)
+    };
+    let has_secret = |secret: &Readable<Option<Secret>>| secret.read().is_some_and(Option::is_some);
+    if annotated("cert-manager.io/inject-ca-from") {
+        "cert-manager"
+    } else if annotated("service.beta.openshift.io/inject-cabundle") {
+        "service-ca"
+    } else if is_provided() {
+        "provided"
+    } else {
+        match gathered.secrets.get(CA_SECRET).and_then(Readable::read) {
+            Some(Some(_)) => "self-signed",
+            Some(None) if gathered.secrets.values().any(has_secret) => "provided",
+            _ => "unknown",
+        }
+    }
+}
+
+/// Returns the serving certificates, and the CA of the operator if there is one.
+pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
+    let names = &gathered.secret_names;
+    let [operator, injector] = endpoints(&gathered.namespace, &names.operator, &names.injector);
+    let operator_webhook = WebhookConfiguration::OperatorValidating;
+    let mut certificates = vec![
+        serving(
+            gathered,
+            &operator,
+            Component::OperatorWebhook,
+            operator_webhook,
+        ),
+        serving(
+            gathered,
+            &injector,
+            Component::Injector,
+            WebhookConfiguration::Injector,
+        ),
+    ];
+    let ca = gathered.secrets.get(CA_SECRET).and_then(Readable::read);
+    if let Some(Some(ca)) = ca {
+        certificates.push(CertificateStatus {
+            secret: CA_SECRET.to_owned(),
+            certificate: Readable::Read(ca_details(ca, gathered.now)),
+            needed: None,
+        });
+    }
+    certificates
+}
+
+fn serving(
+    gathered: &StatusObjects,
+    endpoint: &TlsEndpoint,
+    component: Component,
+    configuration: WebhookConfiguration,
+) -> CertificateStatus {
+    let live = gathered.configurations.get(&configuration);
+    let live = live.and_then(|live| live.read()?.as_ref());
+    let bundle = live.map(ca_bundle);
+    let details = |secret: &Secret| details(secret, endpoint, bundle.as_ref(), gathered.now);
+    let secret = find(&gathered.secrets, &endpoint.secret);
+    CertificateStatus {
+        secret: endpoint.secret.clone(),
+        certificate: secret.map(|secret| secret.as_ref().map(details)),
+        needed: is_enabled(gathered, component),
+    }
+}
+
+fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
+    let pem = secret.data.as_ref()?.get(CA_CRT)?;
+    let bundle = Bundle::from_live(&pem.0);
+    let ca = bundle.certificates().first()?;
+    let validity = ca.validity();
+    let is_expired = !validity.is_valid_at(now);
+    Some(CertificateDetails {
+        issuer: common_name(ca.common_name()),
+        expires: Some(validity.not_after),
+        renewal: Some(validity.renew_at()),
+        error: is_expired.then(|| "the CA certificate is out of date".to_owned()),
+        shared_issuer: None,
+    })
+}
+
+/// Returns the serving certificate of a Secret, and why the API server does not accept it.
+fn details(
+    secret: &Secret,
+    endpoint: &TlsEndpoint,
+    bundle: Option<&Bundle>,
+    now: Timestamp,
+) -> CertificateDetails {
+    let data = secret.data.clone().unwrap_or_default();
+    let serving = match CertificateWithKey::from_secret(Some(&data)) {
+        Ok(serving) => serving,
+        Err(error) => {
+            return CertificateDetails {
+                error: Some(error.to_string()),
+                ..CertificateDetails::default()
+            };
+        }
+    };
+    let certificate = serving.certificate();
+    let verified = serving.verify(&endpoint.service, bundle, now);
+    CertificateDetails {
+        issuer: common_name(certificate.issuer_common_name()),
+        expires: Some(certificate.validity().not_after),
+        renewal: Some(certificate.validity().renew_at()),
+        error: verified.err().map(|error| error.to_string()),
+        shared_issuer: find_shared_issuer(secret),
+    }
+}
+
+/// Returns the kind and the name of the issuer of a Secret, if users of other namespaces can get certificates from the same CA.
+fn find_shared_issuer(secret: &Secret) -> Option<String> {
+    let (annotations, data) = (secret.metadata.annotations.as_ref()?, secret.data.as_ref()?);
+    let kind = annotations.get("cert-manager.io/issuer-kind")?;
+    let name = annotations.get("cert-manager.io/issuer-name")?;
+    let is_own_ca = data.get(CA_CRT) == data.get(TLS_CRT);
+    // External issuers have kinds such as `StepClusterIssuer`.
+    (kind.ends_with("ClusterIssuer") && !is_own_ca).then(|| format!("{kind} {name}"))
+}

@@ -1,0 +1,137 @@
+//! The status of the operator and of the components that it deploys.
+
+use k8s_openapi::{
+    api::{
+        apps::v1::{DaemonSet, Deployment},
+        core::v1::Pod,
+    },
+    apimachinery::pkg::apis::meta::v1::LabelSelector,
+};
+use kube::ResourceExt;
+use serde::Serialize;
+
+use super::{gather::StatusObjects, replicas::MisplacedPod};
+use crate::{
+    caches::{has_no_node, node_selector},
+    cli::snapshot::{operator_settings::is_operator, readable::Readable},
+    k8s::pod::{has_labels, is_ready, why_not_running},
+    rules::render::Component,
+};
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct ComponentStatus {
+    pub(crate) name: &'static str,
+    /// The config enables the component. `None` if the config cannot be read.
+    pub(crate) enabled: Option<bool>,
+    pub(crate) workload: Readable<Option<WorkloadStatus>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct WorkloadStatus {
+    /// Kind and name.
+    pub(crate) name: String,
+    pub(crate) desired: i32,
+    pub(crate) ready: i32,
+    /// The number of pods that an update has not replaced yet.
+    pub(crate) outdated: i32,
+    /// The node selector, if it selects no node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) selects_no_node: Option<String>,
+    /// A pod that is not ready, if possible one that says why.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) failing_pod: Option<FailingPod>,
+    /// A replica of the operator on a node outside of its node selector.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) misplaced_pod: Option<MisplacedPod>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct FailingPod {
+    pub(crate) name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reason: Option<String>,
+}
+
+impl FailingPod {
+    /// Finds a failing pod of the workload with this selector.
+    fn find(pods: &Readable<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
+        let labels = selector?.match_labels.as_ref()?;
+        let is_failing = |pod: &&Pod| {
+            has_labels(pod, labels) && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
+        };
+        let failing = pods.read()?.iter().filter(is_failing);
+        let failing = failing.map(|pod| Self {
+            name: pod.name_any(),
+            reason: why_not_running(pod),
+        });
+        failing.max_by_key(|pod| pod.reason.is_some())
+    }
+}
+
+/// Returns whether the config enables a component, or `None` if the config cannot be read.
+pub(crate) fn is_enabled(gathered: &StatusObjects, component: Component) -> Option<bool> {
+    let config = gathered.config.read()?.as_ref();
+    Some(config.is_some_and(|config| component.is_enabled(&config.spec)))
+}
+
+/// Returns the operator and the components.
+pub(crate) fn all(gathered: &StatusObjects) -> Vec<ComponentStatus> {
+    let deployments = gathered.deployments.as_ref();
+    let operator = ComponentStatus {
+        name: "operator",
+        enabled: Some(true),
+        workload: deployments.map(|all| {
+            let live = all.iter().find(|it| is_operator(it));
+            live.map(|live| deployment(live, gathered))
+        }),
+    };
+    let components = Component::ALL.into_iter().map(|component| {
+        let is_own = |it: &&DaemonSet| it.metadata.name.as_deref() == component.daemon_set();
+        let daemon_sets = gathered.daemon_sets.as_ref();
+        ComponentStatus {
+            name: component.name(),
+            enabled: is_enabled(gathered, component),
+            workload: daemon_sets.map(|all| {
+                let live = all.iter().find(is_own);
+                live.map(|live| daemon_set(live, &gathered.pods))
+            }),
+        }
+    });
+    std::iter::once(operator).chain(components).collect()
+}
+
+fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
+    let pods = &gathered.pods;
+    let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
+    let status = live.status.clone().unwrap_or_default();
+    let updated = status.updated_replicas.unwrap_or_default();
+    WorkloadStatus {
+        name: format!("Deployment {}", live.name_any()),
+        desired: replicas.unwrap_or(1),
+        ready: status.ready_replicas.unwrap_or_default(),
+        outdated: (status.replicas.unwrap_or_default() - updated).max(0),
+        selects_no_node: None,
+        failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
+        misplaced_pod: MisplacedPod::find(pods, live, &gathered.replica_nodes),
+    }
+}
+
+fn daemon_set(live: &DaemonSet, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
+    let status = live.status.clone().unwrap_or_default();
+    let labels = node_selector(live).into_iter().flatten();
+    let labels: Vec<String> = labels
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect();
+    WorkloadStatus {
+        name: format!("DaemonSet {}", live.name_any()),
+        desired: status.desired_number_scheduled,
+        ready: status.number_ready,
+        outdated: (status.current_number_scheduled
+            - status.updated_number_scheduled.unwrap_or_default())
+        .max(0),
+        selects_no_node: has_no_node(live).then(|| labels.join(",")),
+        failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
+        misplaced_pod: None,
+    }
+}

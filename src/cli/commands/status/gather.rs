@@ -1,0 +1,257 @@
+//! Reads everything that the report needs, all at the same time.
+
+use std::collections::BTreeMap;
+
+use futures::{FutureExt, future::join_all};
+use jiff::Timestamp;
+use k8s_openapi::api::{
+    apps::v1::{DaemonSet, Deployment},
+    coordination::v1::Lease,
+    core::v1::{Pod, Secret, Service},
+    networking::v1::NetworkPolicy,
+};
+use kube::api::{DynamicObject, PartialObjectMeta};
+use serde_json::Value;
+
+use super::{
+    admission_policies,
+    networks::{ListedNad, ListedNetwork},
+    replicas::{self, NodeLabels},
+};
+use crate::{
+    api::{
+        API_VERSION, CA_SECRET, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        SriovOperatorConfig,
+    },
+    caches::nad_collection,
+    certs::published::WebhookConfiguration,
+    cli::snapshot::{
+        client::ConnectedCluster,
+        daemon_log::DaemonLog,
+        held_nodes::{self, HeldGroup},
+        lists::list,
+        progress::{DaemonProgress, is_degraded},
+        readable::Readable,
+    },
+    k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
+    rules::{network::NetworkKind, render::CONFIG_DAEMON},
+    settings::SecretNames,
+};
+
+/// The most config daemons whose log is read.
+const MAX_LOGS: usize = 5;
+
+/// The objects from which the report is created. Namespaced objects are from the namespace of the operator, unless the comment of the
+/// field says otherwise.
+#[derive(Clone, Debug)]
+pub(crate) struct StatusObjects {
+    pub(crate) now: Timestamp,
+    pub(crate) namespace: String,
+    pub(crate) secret_names: SecretNames,
+    pub(crate) config: Readable<Option<SriovOperatorConfig>>,
+    pub(crate) lease: Readable<Option<Lease>>,
+    pub(crate) daemon_sets: Readable<Vec<DaemonSet>>,
+    pub(crate) deployments: Readable<Vec<Deployment>>,
+    pub(crate) pods: Readable<Vec<Pod>>,
+    pub(crate) network_policies: Readable<Vec<NetworkPolicy>>,
+    pub(crate) services: Readable<Vec<Service>>,
+    pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
+    pub(crate) node_states: Readable<Vec<SriovNetworkNodeState>>,
+    /// The Secrets with the serving certificates and the CA, by name.
+    pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
+    pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
+    pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
+    /// The networks of all namespaces.
+    pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
+    /// The `NetworkAttachmentDefinition`s of all namespaces.
+    pub(crate) nads: Readable<Vec<ListedNad>>,
+    pub(crate) machine_pools: Readable<Vec<DynamicObject>>,
+    pub(crate) machine_configs: Readable<Vec<PartialObjectMeta>>,
+    /// The logs of the config daemons that have failed or make no progress, by node.
+    pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
+    /// The nodes that have a replica of the operator.
+    pub(crate) replica_nodes: NodeLabels,
+    /// The nodes whose changes wait.
+    pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
+}
+
+/// Reads all objects that the report needs.
+pub(crate) async fn gather(
+    cluster: &ConnectedCluster,
+    secret_names: &SecretNames,
+) -> StatusObjects {
+    let client = &cluster.client;
+    let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
+    let secrets = secrets.map(async |name| (name.to_owned(), cluster.get(name).await.into()));
+    let configurations = WebhookConfiguration::ALL.map(async |configuration| {
+        let live = Readable::from(cluster.webhook_configuration(configuration).await);
+        let live = live.map(|live| live.and_then(|live| serde_json::to_value(live).ok()));
+        (configuration, live)
+    });
+    let networks = NetworkKind::ALL.map(async |kind| {
+        let path = format!("/apis/{API_VERSION}/{}", kind.plural());
+        let all = Collection::new(path).in_small_pages();
+        (kind, list(client, &all).await.into())
+    });
+    let nads = nad_collection().metadata_only();
+    let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
+    let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
+    let (
+        config,
+        lease,
+        daemon_sets,
+        deployments,
+        pods,
+        network_policies,
+        services,
+        policies,
+        node_states,
+        secrets,
+        configurations,
+        missing_admission_policies,
+        networks,
+        nads,
+        machine_pools,
+        machine_configs,
+        held_nodes,
+    ) = tokio::join!(
+        cluster.get(DEFAULT_CONFIG_NAME).map(Readable::from),
+        cluster.get(LEASE_NAME).map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        cluster.list().map(Readable::from),
+        join_all(secrets),
+        join_all(configurations),
+        admission_policies::find_missing(client).map(Readable::from),
+        join_all(networks),
+        list(client, &nads).map(Readable::from),
+        list(client, &pools).map(Readable::from),
+        list(client, &machine_configs).map(Readable::from),
+        held_nodes::read(cluster),
+    );
+    let now = Timestamp::now();
+    StatusObjects {
+        now,
+        daemon_logs: read_logs(cluster, now, &node_states, &pods).await,
+        replica_nodes: replicas::read_nodes(client, &deployments, &pods).await,
+        namespace: cluster.namespace.clone(),
+        secret_names: secret_names.clone(),
+        config,
+        lease,
+        daemon_sets,
+        deployments,
+        pods,
+        network_policies,
+        services,
+        policies,
+        node_states,
+        secrets: secrets.into_iter().collect(),
+        configurations: configurations.into_iter().collect(),
+        missing_admission_policies,
+        networks: networks.into_iter().collect(),
+        nads,
+        machine_pools,
+        machine_configs,
+        held_nodes: match held_nodes {
+            Ok(held) => Readable::Read(held),
+            Err(error) => Readable::from_failure(format!("{error:#}")),
+        },
+    }
+}
+
+/// Reads the logs of the config daemons that have failed or make no progress.
+async fn read_logs(
+    cluster: &ConnectedCluster,
+    now: Timestamp,
+    states: &Readable<Vec<SriovNetworkNodeState>>,
+    pods: &Readable<Vec<Pod>>,
+) -> BTreeMap<String, DaemonLog> {
+    let (Some(states), Some(pods)) = (states.read(), pods.read()) else {
+        return BTreeMap::new();
+    };
+    let is_stuck = |state: &&SriovNetworkNodeState| {
+        is_degraded(state) || DaemonProgress::new(state).is_stuck(now)
+    };
+    let stuck = states.iter().filter(is_stuck).filter_map(|state| {
+        let node = state.metadata.name.as_deref()?;
+        let pod = find_pod(pods, CONFIG_DAEMON, node)?;
+        Some((node, pod.metadata.name.as_deref()?))
+    });
+    let logs = stuck.take(MAX_LOGS).map(|(node, pod)| async move {
+        let log = DaemonLog::read(&cluster.client, &cluster.namespace, pod).await;
+        (node.to_owned(), log)
+    });
+    join_all(logs).await.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+    use serde_json::json;
+
+    use super::*;
+    use crate::{k8s::fake_api::FakeApi, rules::network::OWNER_ANNOTATION};
+
+    async fn read(api: &FakeApi) -> StatusObjects {
+        #[derive(Parser)]
+        struct Defaults {
+            #[command(flatten)]
+            names: SecretNames,
+        }
+        let cluster = ConnectedCluster {
+            client: api.client(),
+            namespace: "sriov".to_owned(),
+        };
+        Box::pin(gather(&cluster, &Defaults::parse_from(["status"]).names)).await
+    }
+
+    #[tokio::test]
+    async fn a_missing_crd_differs_from_a_missing_config() {
+        let api = FakeApi::default();
+        assert!(matches!(read(&api).await.config, Readable::Read(None)));
+        api.set_unknown("sriovnetwork.openshift.io", true);
+        assert!(read(&api).await.config.is_unknown_kind());
+    }
+
+    #[tokio::test]
+    async fn large_objects_of_users_do_not_stay_in_memory() {
+        let (api, large) = (FakeApi::default(), "x".repeat(100_000));
+        let metadata = json!({"name": "large", "namespace": "tenant", "annotations": {OWNER_ANNOTATION: large}});
+        let spec = json!({"resourceName": large, "ipam": large});
+        for path in [
+            "/apis/sriovnetwork.openshift.io/v1/sriovnetworks",
+            "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions",
+        ] {
+            api.put(path, json!({"metadata": metadata, "spec": spec}));
+        }
+        let kept = format!("{:?}", read(&api).await);
+        assert_eq!(kept.matches("large\"").count(), 2, "{kept}");
+        assert!(kept.len() < 10_000, "{} bytes", kept.len());
+    }
+
+    #[tokio::test]
+    async fn only_the_nodes_of_replicas_are_read() {
+        let (api, labels) = (
+            FakeApi::default(),
+            json!({"app.kubernetes.io/name": "sriov-operator"}),
+        );
+        let metadata = json!({"name": "op", "namespace": "sriov", "labels": labels});
+        let spec = json!({"selector": {"matchLabels": labels}, "template": {"metadata": metadata}});
+        api.put(
+            "/apis/apps/v1/namespaces/sriov/deployments",
+            json!({"metadata": metadata, "spec": spec}),
+        );
+        let pod = json!({"metadata": metadata, "spec": {"nodeName": "a", "containers": []}});
+        api.put("/api/v1/namespaces/sriov/pods", pod);
+        for name in ["a", "b"] {
+            let metadata = json!({"name": name, "labels": {"zone": name}, "deletionTimestamp": "9999-12-31T23:59:59Z"});
+            api.put("/api/v1/nodes", json!({"metadata": metadata}));
+        }
+        let nodes = read(&api).await.replica_nodes;
+        assert_eq!(json!(nodes), json!({"a": {"zone": "a"}}));
+    }
+}

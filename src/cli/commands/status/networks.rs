@@ -1,0 +1,134 @@
+//! The status of the networks and their `NetworkAttachmentDefinition`s.
+
+use std::collections::BTreeMap;
+
+use kube::{
+    ResourceExt,
+    api::{DynamicObject, PartialObjectMeta},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::{
+    base::text::shorten,
+    cli::snapshot::readable::Readable,
+    rules::network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
+};
+
+/// The longest text that is kept of an object, in bytes. Users can store a megabyte in each object.
+const MAX_TEXT: usize = 1024;
+
+/// The parts of a network that the report shows.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "DynamicObject")]
+pub(crate) struct ListedNetwork {
+    namespace: String,
+    name: String,
+    resource_name: String,
+    network_namespace: String,
+    ready: String,
+    message: String,
+}
+
+impl From<DynamicObject> for ListedNetwork {
+    fn from(object: DynamicObject) -> Self {
+        let text =
+            |value: &Value| shorten(value.as_str().unwrap_or_default(), MAX_TEXT).into_owned();
+        let (spec, conditions) = (&object.data["spec"], &object.data["status"]["conditions"]);
+        let mut conditions = conditions.as_array().into_iter().flatten();
+        let ready = conditions.find(|condition| condition["type"] == "Ready");
+        let ready = ready.unwrap_or(&Value::Null);
+        Self {
+            namespace: object.namespace().unwrap_or_default(),
+            name: object.name_any(),
+            resource_name: text(&spec["resourceName"]),
+            network_namespace: text(&spec["networkNamespace"]),
+            ready: text(&ready["status"]),
+            message: text(&ready["message"]),
+        }
+    }
+}
+
+/// The parts of a NetworkAttachmentDefinition that the report needs.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "PartialObjectMeta")]
+pub(crate) struct ListedNad {
+    /// `namespace/name`.
+    key: String,
+    /// The annotation that names its network.
+    owner: Option<String>,
+}
+
+impl From<PartialObjectMeta> for ListedNad {
+    fn from(nad: PartialObjectMeta) -> Self {
+        let owner = nad.annotations().get(OWNER_ANNOTATION);
+        Self {
+            key: format!("{}/{}", nad.namespace().unwrap_or_default(), nad.name_any()),
+            owner: owner.map(|owner| shorten(owner, MAX_TEXT).into_owned()),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NetworkStatus {
+    /// `SriovNetwork`, `SriovIBNetwork` or `OVSNetwork`.
+    pub kind: &'static str,
+    pub namespace: String,
+    pub name: String,
+    pub resource_name: String,
+    /// The namespace of its `NetworkAttachmentDefinition`.
+    pub network_namespace: String,
+    /// Its `NetworkAttachmentDefinition`s, as `namespace/name`.
+    #[serde(rename = "definitions")]
+    pub nads: Readable<Vec<String>>,
+    /// The status of the condition `Ready`. Empty if the operator has not reconciled the network.
+    pub ready: String,
+    /// The message of the condition `Ready`.
+    pub message: String,
+}
+
+/// Returns the networks of all kinds.
+pub(crate) fn all(
+    read: &BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
+    nads: &Readable<Vec<ListedNad>>,
+) -> Readable<Vec<NetworkStatus>> {
+    let mut networks = Vec::new();
+    for (kind, part) in read {
+        match part {
+            Readable::Read(all) => {
+                networks.extend(all.iter().map(|it| network(*kind, it, nads)));
+            }
+            // A user has the same rights for all kinds.
+            Readable::Unreadable { .. } => return part.as_ref().map(|_| Vec::new()),
+        }
+    }
+    Readable::Read(networks)
+}
+
+fn network(
+    kind: NetworkKind,
+    network: &ListedNetwork,
+    nads: &Readable<Vec<ListedNad>>,
+) -> NetworkStatus {
+    let own = NetworkRef {
+        kind,
+        namespace: network.namespace.clone(),
+        name: network.name.clone(),
+    };
+    let owner = Some(own.to_string());
+    let target = Some(&network.network_namespace).filter(|target| !target.is_empty());
+    NetworkStatus {
+        kind: kind.as_str(),
+        resource_name: network.resource_name.clone(),
+        network_namespace: target.unwrap_or(&own.namespace).clone(),
+        nads: nads.as_ref().map(|nads| {
+            let own = nads.iter().filter(|nad| nad.owner == owner);
+            own.map(|nad| nad.key.clone()).collect()
+        }),
+        ready: network.ready.clone(),
+        message: network.message.clone(),
+        namespace: own.namespace,
+        name: own.name,
+    }
+}

@@ -1,0 +1,151 @@
+//! The status of the nodes: the wanted and the reported virtual functions, and the drains.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::{
+    api::{
+        SriovNetworkNodeState,
+        node_state::{Interface, InterfaceStatus},
+    },
+    base::text::{non_empty, shorten},
+    cli::snapshot::progress::reported_error,
+    rules::drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE},
+};
+
+/// The longest state that is shown. A compromised node can write a megabyte.
+const MAX_STATE: usize = 64;
+/// The longest error that is shown.
+const MAX_ERROR: usize = 4096;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NodesStatus {
+    pub total: usize,
+    /// The number of nodes by `status.syncStatus`.
+    pub by_sync_status: BTreeMap<String, usize>,
+    /// `status.lastSyncError` by node.
+    pub errors: BTreeMap<String, String>,
+    pub states: Vec<NodeStatus>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NodeStatus {
+    pub name: String,
+    pub sync_status: String,
+    /// The NICs that the node state configures.
+    pub interfaces: Vec<NicStatus>,
+    /// `None` if the config daemon requests no drain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drain: Option<DrainStatus>,
+}
+
+/// A NIC that the node state configures.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NicStatus {
+    pub name: String,
+    pub pci_address: String,
+    pub num_vfs: i64,
+    /// `None` if the config daemon does not report the NIC.
+    pub reported_vfs: Option<i64>,
+    pub vf_groups: Vec<GroupStatus>,
+}
+
+/// The virtual functions of a NIC that belong to one resource.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct GroupStatus {
+    pub resource_name: String,
+    pub vf_range: String,
+    pub policy_name: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct DrainStatus {
+    /// The state that the config daemon requests.
+    pub asked: String,
+    /// The state that the operator reports.
+    pub current: String,
+    /// The time when the drain began.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<String>,
+    /// Another controller drains the node.
+    pub external: bool,
+}
+
+impl NodesStatus {
+    pub(crate) fn new(reported: &[SriovNetworkNodeState]) -> Self {
+        let mut nodes = Self {
+            total: reported.len(),
+            states: reported.iter().map(node).collect(),
+            ..Self::default()
+        };
+        for (state, node) in reported.iter().zip(&nodes.states) {
+            *nodes
+                .by_sync_status
+                .entry(node.sync_status.clone())
+                .or_default() += 1;
+            if let Some(error) = reported_error(state) {
+                nodes
+                    .errors
+                    .insert(node.name.clone(), shorten(error, MAX_ERROR).into_owned());
+            }
+        }
+        nodes.states.sort_by(|a, b| a.name.cmp(&b.name));
+        nodes
+    }
+}
+
+fn node(state: &SriovNetworkNodeState) -> NodeStatus {
+    let status = state.status.as_ref();
+    let found = status
+        .and_then(|status| status.interfaces.as_deref())
+        .unwrap_or_default();
+    let synced = status.and_then(|status| non_empty(status.sync_status.as_ref()));
+    NodeStatus {
+        name: state.metadata.name.clone().unwrap_or_default(),
+        sync_status: shorten(synced.unwrap_or("Unknown"), MAX_STATE).into_owned(),
+        interfaces: state
+            .spec
+            .interfaces
+            .iter()
+            .flatten()
+            .map(|wanted| nic(wanted, found))
+            .collect(),
+        drain: drain(state),
+    }
+}
+
+fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
+    let reported = found
+        .iter()
+        .find(|nic| nic.pci_address == wanted.pci_address);
+    let group = |group: &crate::api::node_state::VfGroup| GroupStatus {
+        resource_name: group.resource_name.clone().unwrap_or_default(),
+        vf_range: group.vf_range.clone().unwrap_or_default(),
+        policy_name: group.policy_name.clone().unwrap_or_default(),
+    };
+    NicStatus {
+        name: wanted.name.clone().unwrap_or_default(),
+        pci_address: wanted.pci_address.clone(),
+        num_vfs: wanted.num_vfs.unwrap_or_default(),
+        reported_vfs: reported.map(|nic| nic.num_vfs.unwrap_or_default()),
+        vf_groups: wanted.vf_groups.iter().flatten().map(group).collect(),
+    }
+}
+
+fn drain(state: &SriovNetworkNodeState) -> Option<DrainStatus> {
+    let annotation = |key: &str| state.metadata.annotations.as_ref()?.get(key).cloned();
+    let or_idle = |key| annotation(key).unwrap_or_else(|| IDLE.to_owned());
+    let (asked, current) = (or_idle(DESIRED_STATE), or_idle(CURRENT_STATE));
+    (asked != IDLE || current != IDLE).then(|| DrainStatus {
+        asked: shorten(&asked, MAX_STATE).into_owned(),
+        current,
+        since: annotation(DRAIN_STARTED).filter(|time| !time.is_empty()),
+        external: annotation(EXTERNAL_DRAINER).as_deref() == Some("true"),
+    })
+}

@@ -1,0 +1,439 @@
+//! Finds the problems of an installation, and says what the user can do. The most important problems come first. A part that the user
+//! may not read is no problem.
+
+use std::collections::BTreeSet;
+
+use super::{
+    certificates::CertificateStatus,
+    replicas::MisplacedPod,
+    report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
+    webhooks::WebhookStatus,
+};
+use crate::{
+    cli::snapshot::{
+        daemon_log::DaemonLog,
+        readable::{Readable, UnreadableCause},
+    },
+    rules::{model::node_policy::EFFECT_OF_INVALID, node::config_daemon::known_errors},
+};
+
+/// Returns the problems that a report shows.
+pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
+    let mut problems = Problems {
+        report,
+        kubectl: format!("kubectl -n {}", report.namespace),
+        found: Vec::new(),
+    };
+    if !is_installed(report) {
+        problems.add(
+            format!(
+                "the operator is not installed in namespace {}",
+                report.namespace
+            ),
+            "install the Helm chart, or choose another cluster with --context",
+        );
+        return problems.found;
+    }
+    problems.check_mirror_pods();
+    problems.check_config();
+    problems.check_leader();
+    for webhook in &report.webhooks {
+        problems.check_webhook(webhook);
+    }
+    for certificate in &report.certificates {
+        problems.check_certificate(certificate);
+    }
+    problems.check_components();
+    problems.check_admission_policies();
+    problems.check_policies();
+    problems.check_networks();
+    problems.check_nodes();
+    problems.found
+}
+
+/// Returns false if the cluster has no CRDs, no workload and no webhook of the operator.
+fn is_installed(report: &StatusReport) -> bool {
+    let (mut components, mut webhooks) = (report.components.iter(), report.webhooks.iter());
+    !report.config.is_unknown_kind()
+        || components.any(|component| component.workload != Readable::Read(None))
+        || webhooks.any(|webhook| webhook.registered != Readable::Read(None))
+}
+
+struct Problems<'a> {
+    report: &'a StatusReport,
+    /// The beginning of a command in the namespace of the operator.
+    kubectl: String,
+    found: Vec<StatusProblem>,
+}
+
+impl Problems<'_> {
+    fn add(&mut self, what: impl Into<String>, remedy: impl Into<String>) {
+        let (what, remedy) = (what.into(), remedy.into());
+        let problem = StatusProblem { what, remedy };
+        if !self.found.contains(&problem) {
+            self.found.push(problem);
+        }
+    }
+
+    fn check_mirror_pods(&mut self) {
+        // A compromised node can hide its pods with a time that cannot be decoded.
+        if let Some(failure) = self.report.mirror_pods.failure() {
+            self.add(
+                format!("failed to list the pods: {failure}"),
+                format!(
+                    "if a pod is malformed, find out if its node is compromised: {} get pods -o wide",
+                    self.kubectl
+                ),
+            );
+        }
+        if let Some(pods) = self.report.mirror_pods.read()
+            && let Some(MirrorPod { name, node }) = pods.first()
+        {
+            self.add(
+                format!(
+                    "mirror pods can receive the calls of the webhooks, and the namespace has {}, such as {name} of node {node}",
+                    pods.len()
+                ),
+                format!(
+                    "find out if the node is compromised, and delete each of them: {} delete pod {name} --force",
+                    self.kubectl
+                ),
+            );
+        }
+    }
+
+    fn check_config(&mut self) {
+        match &self.report.config {
+            Readable::Unreadable { cause: UnreadableCause::UnknownKind, .. } => self.add(
+                "the CRDs are not installed",
+                "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -",
+            ),
+            Readable::Unreadable { .. } => {}
+            Readable::Read(None) => self.add(
+                format!(
+                    "there is no SriovOperatorConfig default in namespace {}, so the operator deploys nothing",
+                    self.report.namespace
+                ),
+                "create it, or name the namespace of the operator with --namespace",
+            ),
+            Readable::Read(Some(config)) => match config.deleting_since {
+                Some(since) => {
+                    let finalizers = config.finalizers.join(", ");
+                    let leader = self.report.leader.read().and_then(Option::as_ref);
+                    let remedy = if leader.is_some_and(|leader| leader.in_force) {
+                        "wait for the operator, or read its log".to_owned()
+                    } else {
+                        format!("sriov-operator cleanup --namespace {}", self.report.namespace)
+                    };
+                    self.add(
+                        format!("the SriovOperatorConfig is being deleted since {since}, but has the finalizers {finalizers}"),
+                        remedy,
+                    );
+                }
+                None => self.check_conditions(config),
+            },
+        }
+    }
+
+    fn check_conditions(&mut self, config: &ConfigStatus) {
+        let kubectl = self.kubectl.clone();
+        let condition = |type_: &str| config.conditions.iter().find(|it| it.type_ == type_);
+        let Some(ready) = condition("Ready") else {
+            return self.add(
+                "no operator has reconciled the SriovOperatorConfig",
+                format!("{kubectl} get pods -l app.kubernetes.io/name=sriov-operator"),
+            );
+        };
+        if !ready.current {
+            self.add(
+                "the operator has not reconciled the latest change of the SriovOperatorConfig",
+                format!(
+                    "wait a moment, then: {kubectl} logs -l app.kubernetes.io/name=sriov-operator"
+                ),
+            );
+        }
+        if ready.status != "True" {
+            self.add(
+                format!("the condition Ready is {}: {}", ready.status, ready.message),
+                format!("fix the problem in the message. Events have more details: {kubectl} events --for sriovoperatorconfig/default"),
+            );
+        }
+        if let Some(draining) = condition("Draining").filter(|it| it.reason == "DrainBlocked") {
+            self.add(
+                format!("the operator cannot drain nodes: {}", draining.message),
+                "fix the problem in the message. The operator tries again. For one node: sriov-operator explain node/NAME",
+            );
+        }
+        if let Some(stalled) = condition("NodesStalled").filter(|it| it.status == "True") {
+            self.add(
+                format!("nodes are not configured: {}", stalled.message),
+                "fix the problem in the message. For the errors of a config daemon: sriov-operator explain node/NAME",
+            );
+        }
+        if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
+            self.add(
+                format!("the condition Degraded is True: {}", degraded.message),
+                "fix the problem in the message. The other parts of the operator continue to work",
+            );
+        }
+    }
+
+    fn check_leader(&mut self) {
+        let Readable::Read(leader) = &self.report.leader else {
+            return;
+        };
+        let reason = match leader {
+            None => "there is no Lease".to_owned(),
+            Some(leader) if leader.in_force => return,
+            Some(leader) if leader.holder.is_empty() => "the last leader released the Lease".into(),
+            Some(leader) => format!(
+                "{} has not renewed the Lease since {}",
+                leader.holder,
+                leader.renewed.unwrap_or_default()
+            ),
+        };
+        let kubectl = &self.kubectl;
+        let remedy = format!(
+            "{kubectl} get pods -l app.kubernetes.io/name=sriov-operator. This is no problem if you set --leader-elect=false"
+        );
+        self.add(
+            format!("no replica leads: {reason}. Nobody repairs or changes objects"),
+            remedy,
+        );
+    }
+
+    fn check_webhook(&mut self, webhook: &WebhookStatus) {
+        let configuration = &webhook.configuration;
+        let registered = match &webhook.registered {
+            Readable::Read(Some(registered)) => registered,
+            Readable::Read(None) if webhook.wanted == Some(true) => {
+                return self.add(
+                    format!("{configuration} is enabled, but not registered"),
+                    "the condition Ready names the reason",
+                );
+            }
+            _ => return,
+        };
+        if registered.ca_bundle.is_empty() {
+            let remedy = match self.report.certificate_mode {
+                "cert-manager" => "check that the CA injector of cert-manager runs",
+                "service-ca" => "check that the service CA operator of OpenShift runs",
+                _ => "the operator repairs it while it leads",
+            };
+            self.add(
+                format!("{configuration} has no valid caBundle, so the API server cannot call it"),
+                remedy,
+            );
+        }
+        if webhook
+            .served_by
+            .read()
+            .is_some_and(|backend| backend.ready == 0)
+        {
+            let result = match registered.failure_policy.as_str() {
+                "Fail" => "denies",
+                _ => "accepts",
+            };
+            let kubectl = &self.kubectl;
+            let remedy = format!("{kubectl} get pods. The logs say why the pods are not ready");
+            self.add(
+                format!(
+                    "no ready pod serves the Service {}, so the API server {result} the objects without a review",
+                    webhook.service
+                ),
+                remedy,
+            );
+        }
+    }
+
+    fn check_certificate(&mut self, certificate: &CertificateStatus) {
+        let (secret, mode) = (&certificate.secret, self.report.certificate_mode);
+        let kubectl = self.kubectl.clone();
+        let details = match &certificate.certificate {
+            Readable::Read(Some(details)) => details,
+            Readable::Read(None) if certificate.needed == Some(true) => {
+                let remedy = match mode {
+                    "cert-manager" => {
+                        format!("{kubectl} get certificates. One must have the name of the Secret")
+                    }
+                    _ => "the condition Ready names the reason".to_owned(),
+                };
+                let what = format!("the Secret {secret} with a serving certificate is missing");
+                return self.add(what, remedy);
+            }
+            _ => return,
+        };
+        if let Some(issuer) = &details.shared_issuer
+            && certificate.needed != Some(false)
+        {
+            self.add(
+                format!("the certificate in the Secret {secret} is from the {issuer}, so users of other namespaces may get a certificate for the webhook"),
+                "use an Issuer in the namespace of the operator, whose CA signs nothing for others. Then remove the old CA from each caBundle",
+            );
+        }
+        if let Some(error) = &details.error {
+            let remedy = match mode {
+                "provided" => "provide a certificate of the CA in the settings".to_owned(),
+                "self-signed" => format!(
+                    "{kubectl} delete secret {secret}. The operator creates a new one while it leads"
+                ),
+                _ => "check the issuer of the certificate".to_owned(),
+            };
+            return self.add(format!("Secret {secret}: {error}"), remedy);
+        }
+        let (Some(renewal), Some(expires)) = (details.renewal, details.expires) else {
+            return;
+        };
+        // Half of the time for the renewal is over.
+        let now = self.report.observed_at;
+        if now.duration_since(renewal) > expires.duration_since(now) {
+            let remedy = match mode {
+                "provided" => "renew it, because the operator does not",
+                "cert-manager" | "service-ca" => "check the issuer of the certificate",
+                _ => {
+                    "read the log of the operator, which renews it in the last third of its lifetime"
+                }
+            };
+            self.add(
+                format!("the certificate in the Secret {secret} expires at {expires}, but was not renewed"),
+                remedy,
+            );
+        }
+    }
+
+    fn check_components(&mut self) {
+        for component in &self.report.components {
+            let Readable::Read(Some(workload)) = &component.workload else {
+                continue;
+            };
+            let (name, ready, desired) = (&workload.name, workload.ready, workload.desired);
+            if component.name == "config-daemon"
+                && let Some(labels) = &workload.selects_no_node
+            {
+                self.add(
+                    format!("{name} runs on no node, because no node has the labels {labels}"),
+                    "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
+                );
+            }
+            if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
+                self.add(
+                    format!("pod {name} gives node {node} the token of the operator, but the node selector of the operator does not select this node"),
+                    format!(
+                        "unless a rollout replaces the pod now, delete it: {} delete pod {name} --force",
+                        self.kubectl
+                    ),
+                );
+            }
+            // The old pods stay ready if a new pod cannot start.
+            let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
+            if component.enabled != Some(false) && (ready < desired || is_update_waiting) {
+                let mut what = if ready < desired {
+                    format!("{name}: {ready} of {desired} pods are ready")
+                } else {
+                    format!("{name}: the update waits for pods that are not ready")
+                };
+                let mut object = name.to_lowercase();
+                if let Some(pod) = &workload.failing_pod {
+                    object = format!("pod {}", pod.name);
+                    if let Some(reason) = &pod.reason {
+                        what = format!("{what}. One reports {reason}");
+                    }
+                }
+                self.add(what, format!("{} describe {object}", self.kubectl));
+            }
+        }
+    }
+
+    fn check_policies(&mut self) {
+        for policy in self.report.policies.read().into_iter().flatten() {
+            if let Some(error) = &policy.error {
+                let (name, kubectl) = (&policy.name, &self.kubectl);
+                self.add(
+                    format!(
+                        "SriovNetworkNodePolicy {name} is invalid: {error}; {EFFECT_OF_INVALID}"
+                    ),
+                    format!("{kubectl} edit sriovnetworknodepolicy {name}"),
+                );
+            }
+        }
+    }
+
+    fn check_admission_policies(&mut self) {
+        let missing = self.report.missing_admission_policies.read();
+        if let Some(missing) = missing.filter(|missing| !missing.is_empty()) {
+            self.add(
+                format!(
+                    "users and nodes have more rights than intended, because these ValidatingAdmissionPolicies or their bindings are missing: {}",
+                    missing.join(", ")
+                ),
+                "upgrade the Helm release, or apply the manifests again. With the Operator Lifecycle Manager, follow docs/olm.md",
+            );
+        }
+    }
+
+    fn check_networks(&mut self) {
+        for (objects, failure) in [
+            ("networks", self.report.networks.failure()),
+            (
+                "NetworkAttachmentDefinitions",
+                self.report.nad_list.failure(),
+            ),
+        ] {
+            if let Some(failure) = failure {
+                self.add(
+                    format!("failed to list the {objects}: {failure}"),
+                    "read the log of the API server. The operator needs the same list",
+                );
+            }
+        }
+        let networks = self.report.networks.read().into_iter().flatten();
+        for network in networks.filter(|network| network.ready == "False") {
+            let (kind, namespace, name) = (network.kind, &network.namespace, &network.name);
+            self.add(
+                format!(
+                    "{kind} {namespace}/{name} is not ready: {}",
+                    network.message
+                ),
+                "fix the problem in the message. The operator tries again",
+            );
+        }
+    }
+
+    fn check_nodes(&mut self) {
+        let (nodes, logs) = (self.report.nodes.read(), &self.report.daemon_logs);
+        let reported = nodes.into_iter().flat_map(|nodes| nodes.errors.keys());
+        let failed: BTreeSet<&String> = reported.chain(logs.keys()).collect();
+        for node in failed {
+            let error = nodes.and_then(|nodes| nodes.errors.get(node));
+            self.check_config_daemon(node, error, logs.get(node));
+        }
+    }
+
+    /// Quotes the error that the config daemon reports, and the errors in its log.
+    fn check_config_daemon(&mut self, node: &str, error: Option<&String>, log: Option<&DaemonLog>) {
+        let mut what = match error {
+            Some(error) => {
+                format!("the config daemon failed to configure the node {node}: {error}")
+            }
+            None => format!("the config daemon of the node {node} makes no progress"),
+        };
+        let mut known = error.and_then(|error| known_errors::find(error));
+        match log.map(|log| &log.errors) {
+            Some(Readable::Read(errors)) if errors.is_empty() && error.is_none() => return,
+            Some(Readable::Read(errors)) if !errors.is_empty() => {
+                let texts: Vec<&str> = errors.iter().map(|error| &*error.text).collect();
+                what = format!("{what}. Its log says: {}", texts.join("; "));
+                known = known.or_else(|| errors.iter().find_map(|error| error.known));
+            }
+            Some(Readable::Unreadable { unreadable, .. }) => {
+                what = format!("{what}. Its log is not shown: {unreadable}");
+            }
+            Some(Readable::Read(_)) | None => {}
+        }
+        let remedy = match known {
+            Some(known) => known.advice(),
+            None => format!("sriov-operator explain node/{node}"),
+        };
+        self.add(what, remedy);
+    }
+}

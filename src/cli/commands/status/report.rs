@@ -1,0 +1,281 @@
+//! The report of `sriov-operator status`, which is also the format of `--output json`.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use k8s_openapi::api::{coordination::v1::Lease, core::v1::Pod};
+use kube::ResourceExt;
+use serde::Serialize;
+
+use super::{
+    certificates::{self, CertificateStatus},
+    components::{self, ComponentStatus},
+    gather::StatusObjects,
+    machine_pools::{self, MachinePoolStatus},
+    networks::{self, NetworkStatus},
+    nodes::NodesStatus,
+    replicas,
+    webhooks::{self, WebhookAccess, WebhookStatus},
+};
+use crate::{
+    api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
+    base::object::MIRROR_ANNOTATION,
+    cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
+    k8s::lease::current_holder,
+    rules::{model::ParsedPolicy, rollout::hold::rollout_settings},
+};
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct StatusReport {
+    pub(crate) namespace: String,
+    pub(crate) observed_at: Timestamp,
+    pub(crate) config: Readable<Option<ConfigStatus>>,
+    /// `None` without a Lease.
+    pub(crate) leader: Readable<Option<LeaderStatus>>,
+    /// `None` if the operator has no pod.
+    pub(crate) webhook_access: Readable<Option<WebhookAccess>>,
+    /// Every node can get a replica, and with it the token of the operator. `None` if the Deployment is missing or cannot be read.
+    pub(crate) replicas_on_every_node: Option<bool>,
+    /// The admission policies of the chart that are missing or have no binding.
+    pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
+    /// The mirror pods in the namespace. The output shows them as a problem.
+    #[serde(skip)]
+    pub(crate) mirror_pods: Readable<Vec<MirrorPod>>,
+    /// The components. The first one is the operator.
+    pub(crate) components: Vec<ComponentStatus>,
+    pub(crate) webhooks: Vec<WebhookStatus>,
+    pub(crate) certificate_mode: &'static str,
+    pub(crate) certificates: Vec<CertificateStatus>,
+    /// The policies in the order in which they apply. A later policy overrides an earlier one.
+    pub(crate) policies: Readable<Vec<PolicyStatus>>,
+    pub(crate) nodes: Readable<NodesStatus>,
+    /// The nodes whose changes wait because of a pause, a canary or a maintenance window.
+    pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
+    /// The last errors of the config daemons that have failed or make no progress, by node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
+    pub(crate) networks: Readable<Vec<NetworkStatus>>,
+    /// The result of the list of NetworkAttachmentDefinitions. The output shows a failure as a problem.
+    #[serde(skip)]
+    pub(crate) nad_list: Readable<()>,
+    /// `None` outside of OpenShift.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) machine_config_pools: Option<Readable<Vec<MachinePoolStatus>>>,
+    pub(crate) problems: Vec<StatusProblem>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct StatusProblem {
+    pub(crate) what: String,
+    pub(crate) remedy: String,
+}
+
+impl StatusReport {
+    /// Returns the report without its problems.
+    pub(super) fn without_problems(gathered: &StatusObjects) -> Self {
+        let StatusObjects { now, .. } = *gathered;
+        let config = gathered.config.as_ref();
+        let lease = gathered.lease.as_ref();
+        let pods = gathered.pods.as_ref();
+        Self {
+            namespace: gathered.namespace.clone(),
+            observed_at: now,
+            config: config.map(|config| config.as_ref().map(ConfigStatus::new)),
+            leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
+            webhook_access: webhooks::access(gathered),
+            replicas_on_every_node: replicas::can_run_on_every_node(&gathered.deployments),
+            missing_admission_policies: gathered.missing_admission_policies.clone(),
+            mirror_pods: pods.map(|pods| MirrorPod::all(pods, &gathered.namespace)),
+            components: components::all(gathered),
+            webhooks: webhooks::all(gathered),
+            certificate_mode: certificates::mode(gathered),
+            certificates: certificates::all(gathered),
+            policies: gathered.policies.as_ref().map(|it| PolicyStatus::all(it)),
+            nodes: gathered.node_states.as_ref().map(|it| NodesStatus::new(it)),
+            held_nodes: gathered.held_nodes.clone(),
+            daemon_logs: gathered.daemon_logs.clone(),
+            networks: networks::all(&gathered.networks, &gathered.nads),
+            nad_list: gathered.nads.as_ref().map(drop),
+            machine_config_pools: machine_pools::all(gathered),
+            problems: Vec::new(),
+        }
+    }
+
+    /// Returns whether another report differs only in times that change by themselves.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        let without_times = |report: &Self| {
+            let mut report = report.clone();
+            report.observed_at = Timestamp::UNIX_EPOCH;
+            if let Readable::Read(Some(leader)) = &mut report.leader {
+                leader.renewed = None;
+            }
+            report
+        };
+        without_times(self) == without_times(other)
+    }
+}
+
+/// A pod that a node has created before the admission policy of the chart existed. The node chooses its labels and its address.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct MirrorPod {
+    pub(crate) name: String,
+    pub(crate) node: String,
+}
+
+impl MirrorPod {
+    fn all(pods: &[Pod], namespace: &str) -> Vec<Self> {
+        // The control plane has static pods in this namespace.
+        if namespace == "kube-system" {
+            return Vec::new();
+        }
+        let mirrors = pods
+            .iter()
+            .filter(|pod| pod.annotations().contains_key(MIRROR_ANNOTATION));
+        let mirrors = mirrors.filter_map(|pod| {
+            Some(Self {
+                name: pod.name_any(),
+                node: pod.spec.as_ref()?.node_name.clone()?,
+            })
+        });
+        mirrors.collect()
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ConfigStatus {
+    generation: Option<i64>,
+    pub(crate) deleting_since: Option<Timestamp>,
+    pub(crate) finalizers: Vec<String>,
+    log_level: i64,
+    /// True if an annotation of the config pauses the rollout.
+    is_paused: bool,
+    pub(crate) conditions: Vec<ConditionStatus>,
+    /// The known feature gates, each with its state.
+    gates: BTreeMap<&'static str, bool>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct ConditionStatus {
+    #[serde(rename = "type")]
+    pub(crate) type_: String,
+    pub(crate) status: String,
+    pub(crate) reason: String,
+    pub(crate) message: String,
+    since: String,
+    /// The condition belongs to the current generation.
+    pub(crate) current: bool,
+}
+
+impl ConfigStatus {
+    fn new(config: &SriovOperatorConfig) -> Self {
+        let features = config.spec.features();
+        let gates = Feature::KNOWN.iter();
+        let generation = config.metadata.generation;
+        let conditions = config.status.iter().flat_map(|status| &status.conditions);
+        let conditions = conditions.map(|condition| ConditionStatus {
+            type_: condition.type_.clone(),
+            status: condition.status.clone(),
+            reason: condition.reason.clone(),
+            message: condition.message.clone(),
+            since: condition.last_transition_time.clone(),
+            current: condition.observed_generation == generation,
+        });
+        Self {
+            generation,
+            deleting_since: config.metadata.deletion_timestamp.as_ref().map(|at| at.0),
+            finalizers: config.metadata.finalizers.clone().unwrap_or_default(),
+            log_level: config.spec.log_level.unwrap_or_default(),
+            is_paused: rollout_settings(Some(config)).is_paused,
+            conditions: conditions.collect(),
+            gates: gates
+                .map(|gate| (gate.name(), features.is_enabled(*gate)))
+                .collect(),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct LeaderStatus {
+    /// Empty if the last leader released the Lease.
+    pub(crate) holder: String,
+    pub(crate) renewed: Option<Timestamp>,
+    /// False if the Lease has expired.
+    pub(crate) in_force: bool,
+}
+
+impl LeaderStatus {
+    fn new(lease: &Lease, now: Timestamp) -> Self {
+        let spec = lease.spec.clone().unwrap_or_default();
+        Self {
+            in_force: current_holder(lease, now).is_some(),
+            holder: spec.holder_identity.unwrap_or_default(),
+            renewed: spec.renew_time.map(|at| at.0),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PolicyStatus {
+    pub(crate) name: String,
+    priority: i64,
+    resource_name: String,
+    num_vfs: i64,
+    /// The selector of the NICs.
+    pub(crate) nics: String,
+    /// The selector of the nodes.
+    pub(crate) nodes: String,
+    /// The reason why the policy cannot be parsed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) error: Option<String>,
+}
+
+impl PolicyStatus {
+    /// Policies apply from the highest number to the lowest, and by name if the numbers are equal.
+    fn all(policies: &[SriovNetworkNodePolicy]) -> Vec<Self> {
+        let mut policies: Vec<Self> = policies.iter().map(Self::new).collect();
+        policies.sort_by(|a, b| {
+            b.priority
+                .cmp(&a.priority)
+                .then_with(|| a.name.cmp(&b.name))
+        });
+        policies
+    }
+
+    fn new(policy: &SriovNetworkNodePolicy) -> Self {
+        let spec = policy.spec.clone().unwrap_or_default();
+        let selector = &spec.nic_selector;
+        let list = |list: &Option<Vec<String>>| list.clone().unwrap_or_default().join(",");
+        let text = |text: &Option<String>| text.clone().unwrap_or_default();
+        let nics = [
+            ("", list(&selector.pf_names)),
+            ("", list(&selector.root_devices)),
+            ("vendor=", text(&selector.vendor)),
+            ("device=", text(&selector.device_id)),
+            ("filter=", text(&selector.net_filter)),
+        ];
+        let nics = nics.into_iter().filter(|(_, text)| !text.is_empty());
+        let nics: Vec<String> = nics.map(|(key, text)| format!("{key}{text}")).collect();
+        let nodes = spec
+            .node_selector
+            .iter()
+            .map(|(key, value)| match &**value {
+                "" => key.clone(),
+                value => format!("{key}={value}"),
+            });
+        Self {
+            name: policy.metadata.name.clone().unwrap_or_default(),
+            priority: spec.priority.unwrap_or_default(),
+            resource_name: spec.resource_name,
+            num_vfs: spec.num_vfs,
+            nics: nics.join(" "),
+            nodes: nodes.collect::<Vec<_>>().join(","),
+            error: ParsedPolicy::new(policy)
+                .err()
+                .map(|error| error.to_string()),
+        }
+    }
+}

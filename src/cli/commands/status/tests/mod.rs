@@ -1,0 +1,225 @@
+//! Tests the report about an installation.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use base64::{Engine, engine::general_purpose::STANDARD};
+use jiff::Timestamp;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::{StatusObjects, StatusReport};
+use crate::{
+    api::CA_SECRET,
+    base::time::after,
+    certs::{
+        bundle::Bundle,
+        published::WebhookConfiguration,
+        testing::{HOUR, ca, now, serving_certificate},
+    },
+    cli::snapshot::readable::{Readable, UnreadableCause},
+    rules::network::NetworkKind,
+    settings::SecretNames,
+};
+
+mod nodes;
+mod problems;
+mod screen;
+
+fn object<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+fn denied<T>() -> Readable<T> {
+    Readable::Unreadable {
+        unreadable: "you have no right to read it".to_owned(),
+        cause: UnreadableCause::Forbidden,
+    }
+}
+
+fn unknown_kind<T>() -> Readable<T> {
+    Readable::Unreadable {
+        unreadable: "the API server does not know the kind".to_owned(),
+        cause: UnreadableCause::UnknownKind,
+    }
+}
+
+fn condition(type_: &str, status: &str, message: &str) -> Value {
+    json!({
+        "type": type_, "status": status, "reason": "R", "message": message,
+        "lastTransitionTime": "2027-01-15T07:00:00Z", "observedGeneration": 3,
+    })
+}
+
+fn config(conditions: &[Value]) -> Value {
+    json!({
+        "metadata": {"name": "default", "generation": 3, "finalizers": ["f"]},
+        "spec": {"enableOperatorWebhook": true, "featureGates": {"metricsExporter": true}},
+        "status": {"conditions": conditions},
+    })
+}
+
+fn operator_pod() -> Value {
+    json!({
+        "metadata": {"name": "operator-1", "labels": {"app.kubernetes.io/name": "sriov-operator"}},
+        "spec": {"containers": [{"name": "operator", "ports": [{"name": "webhook", "containerPort": 6443}]}]},
+        "status": {"conditions": [{"type": "Ready", "status": "True"}]},
+    })
+}
+
+/// An installation without problems. The operator serves the operator webhook, and the injector is disabled.
+fn world() -> StatusObjects {
+    let issuer = ca();
+    let serving = serving_certificate(&issuer);
+    let bundle = STANDARD.encode(issuer.certificate().to_pem());
+    let configuration = |name: &str| {
+        json!({
+            "metadata": {"name": name},
+            "webhooks": [{
+                "failurePolicy": "Fail", "timeoutSeconds": 10,
+                "clientConfig": {"caBundle": bundle, "service": {"namespace": "sriov"}},
+            }],
+        })
+    };
+    let data = |entries: &[(&str, String)]| {
+        let entries = entries
+            .iter()
+            .map(|(key, text)| ((*key).to_owned(), json!(STANDARD.encode(text))));
+        json!({"metadata": {}, "data": Value::Object(entries.collect())})
+    };
+    let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
+    StatusObjects {
+        replica_nodes: BTreeMap::new(),
+        held_nodes: Readable::Read(Vec::new()),
+        missing_admission_policies: Readable::Read(Vec::new()),
+        now: now(),
+        namespace: "sriov".to_owned(),
+        secret_names: SecretNames {
+            operator: "operator-webhook-cert".to_owned(),
+            injector: "network-resources-injector-cert".to_owned(),
+        },
+        config: Readable::Read(Some(object(config(&[condition("Ready", "True", "")])))),
+        daemon_sets: Readable::Read(vec![
+            daemon_set("sriov-network-config-daemon"),
+            daemon_set("sriov-device-plugin"),
+        ]),
+        deployments: Readable::Read(vec![object(json!({
+            "metadata": {"name": "op"},
+            "spec": {
+                "replicas": 2, "selector": {"matchLabels": {"app.kubernetes.io/name": "sriov-operator"}},
+                "template": {"metadata": {"labels": {"app.kubernetes.io/name": "sriov-operator"}}},
+            },
+            "status": {"readyReplicas": 2},
+        }))]),
+        pods: Readable::Read(vec![object(operator_pod())]),
+        network_policies: Readable::Read(vec![object(json!({
+            "metadata": {},
+            "spec": {"podSelector": {}, "ingress": [{"from": [{"ipBlock": {"cidr": "10.0.0.0/28"}}]}]},
+        }))]),
+        services: Readable::Read(vec![object(json!({
+            "metadata": {"name": "operator-webhook-service"},
+            "spec": {"selector": {"app.kubernetes.io/name": "sriov-operator"}},
+        }))]),
+        configurations: BTreeMap::from([
+            (
+                WebhookConfiguration::OperatorMutating,
+                Readable::Read(Some(configuration("sriov-operator-webhook-config"))),
+            ),
+            (
+                WebhookConfiguration::OperatorValidating,
+                Readable::Read(Some(configuration("sriov-operator-webhook-config"))),
+            ),
+            (WebhookConfiguration::Injector, Readable::Read(None)),
+        ]),
+        secrets: BTreeMap::from([
+            (
+                "operator-webhook-cert".to_owned(),
+                Readable::Read(Some(object(serving))),
+            ),
+            (
+                "network-resources-injector-cert".to_owned(),
+                Readable::Read(None),
+            ),
+            (
+                CA_SECRET.to_owned(),
+                Readable::Read(Some(object(data(&[(
+                    "ca.crt",
+                    issuer.certificate().to_pem(),
+                )])))),
+            ),
+        ]),
+        lease: Readable::Read(Some(object(lease("operator-1_1_f", now())))),
+        policies: Readable::Read(vec![
+            policy("b", &json!(10)),
+            policy("z", &json!(99)),
+            policy("a", &json!(10)),
+            policy("without", &Value::Null),
+        ]),
+        node_states: Readable::Read(vec![
+            object(json!({"metadata": {"name": "bm-0"}, "status": {"syncStatus": "Succeeded"}})),
+            object(json!({"metadata": {"name": "bm-1"}})),
+        ]),
+        networks: NetworkKind::ALL
+            .map(|kind| (kind, Readable::Read(Vec::new())))
+            .into(),
+        nads: Readable::Read(Vec::new()),
+        machine_pools: unknown_kind(),
+        machine_configs: denied(),
+        daemon_logs: BTreeMap::new(),
+    }
+}
+
+fn network<T: DeserializeOwned>(name: &str, target: &str, conditions: &Value) -> T {
+    object(json!({
+        "metadata": {"name": name, "namespace": "sriov"},
+        "spec": {"resourceName": "fast", "networkNamespace": target},
+        "status": {"conditions": conditions},
+    }))
+}
+
+fn daemon_set<T: DeserializeOwned>(name: &str) -> T {
+    object(json!({
+        "metadata": {"name": name},
+        "status": {
+            "desiredNumberScheduled": 3, "numberReady": 3, "updatedNumberScheduled": 3,
+            "currentNumberScheduled": 3, "numberMisscheduled": 0,
+        },
+    }))
+}
+
+fn policy<T: DeserializeOwned>(name: &str, priority: &Value) -> T {
+    object(json!({
+        "metadata": {"name": name},
+        "spec": {
+            "priority": priority, "resourceName": "r", "numVfs": 4,
+            "nicSelector": {"pfNames": ["ens1f0#0-3"], "vendor": "8086"},
+            "nodeSelector": {"node-role.kubernetes.io/worker": "", "zone": "a"},
+        },
+    }))
+}
+
+fn lease(holder: &str, renewed: Timestamp) -> Value {
+    json!({
+        "metadata": {},
+        "spec": {"holderIdentity": holder, "leaseDurationSeconds": 15, "renewTime": format!("{renewed:.6}")},
+    })
+}
+
+/// Returns the problems after a change. Each line has a problem and its remedy.
+fn problems(change: impl FnOnce(&mut StatusObjects)) -> Vec<String> {
+    let mut world = world();
+    change(&mut world);
+    let problems = StatusReport::new(&world).problems;
+    let lines = problems.iter();
+    lines
+        .map(|problem| format!("{} -> {}", problem.what, problem.remedy))
+        .collect()
+}
+
+/// Asserts that there is one problem, which says all of this.
+fn one_problem(said: &[&str], change: impl FnOnce(&mut StatusObjects)) {
+    let problems = problems(change);
+    assert_eq!(problems.len(), 1, "{problems:#?}");
+    for said in said {
+        assert!(problems[0].contains(said), "{said} in {problems:#?}");
+    }
+}

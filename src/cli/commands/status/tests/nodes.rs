@@ -1,0 +1,208 @@
+//! Tests the report about nodes, networks, MachineConfigPools and drains.
+
+use super::*;
+use crate::{
+    cli::snapshot::daemon_log::{DaemonLog, LoggedError},
+    rules::node::config_daemon::known_errors,
+};
+
+#[test]
+fn nodes_have_wanted_and_reported_vfs_and_drains() {
+    let mut world = world();
+    let groups = json!([
+        {"resourceName": "fast", "vfRange": "0-1", "policyName": "a"},
+        {"resourceName": "slow", "vfRange": "2-3", "policyName": "b"},
+    ]);
+    let nic = |name: &str, address: &str| json!({"name": name, "pciAddress": address, "numVfs": 4, "vfGroups": groups});
+    world.node_states = Readable::Read(vec![
+        object(json!({"metadata": {"name": "a-idle"}, "status": {"syncStatus": "Succeeded"}})),
+        object(json!({
+            "metadata": {"name": "b-busy", "annotations": {
+                "sriovnetwork.openshift.io/desired-state": "Drain_Required",
+                "sriovnetwork.openshift.io/current-state": "Draining",
+                "sriovnetwork.openshift.io/drain-started": "2027-01-15T07:00:00Z",
+            }},
+            "spec": {"interfaces": [nic("ens1f0", "0000:18:00.0"), nic("ens1f1", "0000:18:00.1")]},
+            "status": {
+                "syncStatus": "InProgress",
+                "interfaces": [{"name": "ens1f0", "pciAddress": "0000:18:00.0", "numVfs": 2}],
+            },
+        })),
+    ]);
+    let report = StatusReport::new(&world);
+    let shown = report.screen(false).unwrap();
+    let lines: Vec<&str> = shown.lines().collect();
+    let head = lines
+        .iter()
+        .position(|line| line.starts_with("NODE "))
+        .unwrap();
+    let busy = lines[head + 1];
+    for part in [
+        "b-busy",
+        "ens1f0 4: fast 0-1, slow 2-3; ens1f1 4: fast 0-1, slow 2-3",
+        "ens1f0 2; ens1f1 not listed",
+        "InProgress",
+        "Draining, requested Drain_Required, since 2027-01-15T07:00:00Z",
+    ] {
+        assert!(busy.contains(part), "{busy}");
+    }
+    assert!(lines[head + 2].starts_with("a-idle"), "{shown}");
+    let value = serde_json::to_value(&report).unwrap();
+    let node = &value["nodes"]["states"][1];
+    assert_eq!(node["interfaces"][0]["reportedVfs"], 2);
+    assert_eq!(node["interfaces"][1]["reportedVfs"], Value::Null);
+    assert_eq!(node["interfaces"][0]["vfGroups"][1]["policyName"], "b");
+    assert_eq!(node["drain"]["current"], "Draining");
+    assert_eq!(value["nodes"]["states"][0]["name"], "a-idle");
+    assert!(value["nodes"]["states"][0].get("drain").is_none());
+}
+
+#[test]
+fn long_states_of_a_node_are_shortened() {
+    let (mut world, long) = (world(), "x".repeat(100_000));
+    world.node_states = Readable::Read(vec![object(json!({
+        "metadata": {"name": "a", "annotations": {"sriovnetwork.openshift.io/desired-state": long}},
+        "status": {"syncStatus": long, "lastSyncError": long},
+    }))]);
+    let shown = StatusReport::new(&world).screen(false).unwrap();
+    assert!(shown.len() < 10_000, "{} bytes", shown.len());
+}
+
+#[test]
+fn networks_have_their_nads_and_problems() {
+    let mut world = world();
+    let ready = json!([{"type": "Ready", "status": "True", "message": "fine"}]);
+    let missing =
+        json!([{"type": "Ready", "status": "False", "message": "namespace b does not exist"}]);
+    let networks = vec![
+        network("good", "a", &ready),
+        network("waiting", "b", &missing),
+        network("new", "", &json!([])),
+    ];
+    world
+        .networks
+        .insert(NetworkKind::Sriov, Readable::Read(networks));
+    world.nads = Readable::Read(vec![object(json!({"metadata": {
+        "name": "good", "namespace": "a",
+        "annotations": {"sriovnetwork.openshift.io/owner-ref": "SriovNetwork.sriovnetwork.openshift.io/sriov/good"},
+    }}))]);
+    let report = StatusReport::new(&world);
+    let shown = report.screen(false).unwrap();
+    for line in [
+        "SriovNetwork sriov/good     fast      a/good         True",
+        "SriovNetwork sriov/waiting  fast      none in b      False: namespace b does not exist",
+        "SriovNetwork sriov/new      fast      none in sriov  not reconciled yet",
+    ] {
+        assert!(shown.contains(line), "{line}\n{shown}");
+    }
+    let problems: Vec<&str> = report
+        .problems
+        .iter()
+        .map(|problem| problem.what.as_str())
+        .collect();
+    assert_eq!(
+        problems,
+        ["SriovNetwork sriov/waiting is not ready: namespace b does not exist"]
+    );
+    let value = serde_json::to_value(&report).unwrap();
+    assert_eq!(value["networks"][0]["definitions"], json!(["a/good"]));
+    assert!(
+        value.get("machineConfigPools").is_none(),
+        "it is no OpenShift"
+    );
+}
+
+#[test]
+fn on_openshift_the_machine_config_pools_are_shown() {
+    let mut world = world();
+    let pool = |name: &str, record: &str, paused: bool| {
+        object(json!({
+            "metadata": {"name": name, "annotations": {"sriovnetwork.openshift.io/state": record}},
+            "spec": {"paused": paused},
+        }))
+    };
+    world.machine_pools = Readable::Read(vec![
+        pool("workers", "Paused", true),
+        pool("admins", "Idle", true),
+        pool("other", "Idle", false),
+    ]);
+    world.machine_configs = Readable::Read(vec![object(
+        json!({"metadata": {"name": "00-other-ovs-hw-offload"}}),
+    )]);
+    let shown = StatusReport::new(&world).screen(false).unwrap();
+    for line in [
+        "workers            by the operator, for a drain  no",
+        "admins             by others                     no",
+        "other              no                            configured",
+    ] {
+        assert!(shown.contains(line), "{line}\n{shown}");
+    }
+}
+
+#[test]
+fn nodes_without_progress_are_a_problem() {
+    let said = [
+        "nodes are not configured: n: no progress",
+        "explain node/NAME",
+    ];
+    one_problem(&said, |world| {
+        let stalled = condition("NodesStalled", "True", "n: no progress");
+        let conditions = [condition("Ready", "True", ""), stalled];
+        world.config = Readable::Read(Some(object(config(&conditions))));
+    });
+}
+
+/// Newer config daemons report their errors in a condition.
+#[test]
+fn errors_of_config_daemons_are_problems() {
+    for status in [
+        json!({"lastSyncError": "no space left"}),
+        json!({"conditions": [condition("Degraded", "True", "no space left")]}),
+    ] {
+        let state = json!({"metadata": {"name": "n"}, "status": status});
+        one_problem(&["node n", "no space left"], |world| {
+            world.node_states = Readable::Read(vec![object(state)]);
+        });
+    }
+}
+
+/// Released config daemons write their errors only to their log.
+#[test]
+fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
+    let log = |errors| DaemonLog {
+        pod: "daemon-x".to_owned(),
+        errors,
+    };
+    let text = "write /sys/x/sriov_numvfs: cannot allocate memory".to_owned();
+    let known = known_errors::find(&text);
+    let errors = Readable::Read(vec![LoggedError { text, known }]);
+    let said = [
+        "node bm-0 makes no progress",
+        "sriov_numvfs: cannot",
+        "pci=realloc",
+    ];
+    one_problem(&said, |world| {
+        world.daemon_logs = [("bm-0".to_owned(), log(errors))].into();
+    });
+    let unreadable = "you have no right to get pods/log in namespace sriov".to_owned();
+    let said = [&*unreadable.clone(), "explain node/bm-0"];
+    one_problem(&said, |world| {
+        let cause = UnreadableCause::Forbidden;
+        let denied = Readable::Unreadable { unreadable, cause };
+        world.daemon_logs = [("bm-0".to_owned(), log(denied))].into();
+    });
+    let quiet = problems(|world| {
+        world.daemon_logs = [("bm-0".to_owned(), log(Readable::Read(Vec::new())))].into();
+    });
+    assert_eq!(quiet, [""; 0]);
+}
+
+#[test]
+fn drains_that_are_held_up_are_a_problem() {
+    one_problem(&["cannot drain nodes: n: pod x stays"], |world| {
+        let mut draining = condition("Draining", "True", "n: pod x stays");
+        draining["reason"] = "DrainBlocked".into();
+        let conditions = [condition("Ready", "True", ""), draining];
+        world.config = Readable::Read(Some(object(config(&conditions))));
+    });
+}

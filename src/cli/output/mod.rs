@@ -1,0 +1,141 @@
+//! Prints objects and reports as YAML or JSON, and text for people with tables and colors. Text from files and from
+//! the cluster can neither break a line nor control the terminal.
+
+mod text;
+
+use std::{
+    env,
+    io::{ErrorKind, IsTerminal, Write, stdout},
+};
+
+use anyhow::{Context, Result};
+use clap::ColorChoice;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+pub(crate) use self::text::{BAD, GOOD, STRONG, paint, render, templates};
+use crate::base::text::{error_chain, escape_control};
+
+/// The format of printed objects.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum ObjectFormat {
+    /// One YAML document for each object.
+    #[default]
+    Yaml,
+    /// One JSON object of the kind List.
+    Json,
+}
+
+/// The format of a report.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum ReportFormat {
+    /// Text for people.
+    #[default]
+    #[value(alias = "table")]
+    Text,
+    /// JSON.
+    Json,
+    /// YAML.
+    Yaml,
+    /// JSON on one line.
+    #[value(skip)]
+    JsonLine,
+}
+
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct ColorArgs {
+    /// The use of colors. With auto, the command uses them on a terminal, unless the variable NO_COLOR is set.
+    #[arg(long, value_enum, value_name = "WHEN", default_value_t)]
+    color: ColorChoice,
+}
+
+impl ColorArgs {
+    pub(crate) fn is_enabled(self) -> bool {
+        let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
+        match self.color {
+            ColorChoice::Always => true,
+            ColorChoice::Never => false,
+            ColorChoice::Auto => {
+                let has_colors = env::var_os("TERM").is_some_and(|terminal| terminal != "dumb");
+                has_colors && !is_set("NO_COLOR") && stdout().is_terminal()
+            }
+        }
+    }
+}
+
+/// Prints objects.
+pub(crate) fn objects(out: &mut impl Write, format: ObjectFormat, objects: &[Value]) -> Result<()> {
+    let mut text = String::new();
+    match format {
+        ObjectFormat::Json => {
+            let list = json!({"apiVersion": "v1", "kind": "List", "items": objects});
+            text = to_text(ReportFormat::Json, &list)?;
+        }
+        ObjectFormat::Yaml => {
+            for object in objects {
+                text.push_str(&to_text(ReportFormat::Yaml, object)?);
+            }
+        }
+    }
+    print(out, &text).map(drop)
+}
+
+/// Prints a report. Returns false if the reader has exited, such as `head`.
+///
+/// `text` returns the text for people, in which control characters are escaped already.
+pub(crate) fn report(
+    out: &mut impl Write,
+    format: ReportFormat,
+    report: &impl Serialize,
+    text: impl FnOnce() -> Result<String>,
+) -> Result<bool> {
+    match format {
+        ReportFormat::Text => print(out, &text()?),
+        format => print(out, &to_text(format, report)?),
+    }
+}
+
+/// Prints text as it is. Returns false if the reader has exited, such as `head`.
+pub(crate) fn print(out: &mut impl Write, text: &str) -> Result<bool> {
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(false),
+        result => result.map(|()| true).context("failed to print"),
+    }
+}
+
+/// Prints one line about work in progress. The work continues if nobody reads the line.
+pub(crate) fn print_progress(text: impl std::fmt::Display) {
+    let _ = writeln!(stdout(), "{}", escape_control(&text.to_string()));
+}
+
+/// Prints one line to standard error.
+pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
+    let _ = writeln!(std::io::stderr(), "{}", escape_control(&text.to_string()));
+}
+
+pub(crate) fn print_error(error: &anyhow::Error) {
+    let error = error_chain(error.as_ref());
+    print_to_stderr(format_args!("sriov-operator: {error}"));
+}
+
+/// Returns a report as YAML or JSON.
+pub(crate) fn to_text(format: ReportFormat, value: &impl Serialize) -> Result<String> {
+    let text = match format {
+        ReportFormat::Yaml => serde_saphyr::to_string(value)
+            .map(|text| format!("---\n{}", text.trim_end()))
+            .context("failed to write YAML")?,
+        ReportFormat::JsonLine => serde_json::to_string(value)?,
+        ReportFormat::Json | ReportFormat::Text => serde_json::to_string_pretty(value)?,
+    };
+    Ok(escape_lines(&text) + "\n")
+}
+
+/// Escapes all control characters except tabs and the ends of lines.
+fn escape_lines(text: &str) -> String {
+    let parts = text.split_inclusive(['\n', '\t']).flat_map(|part| {
+        let end = part.len() - usize::from(part.ends_with(['\n', '\t']));
+        let (line, end) = part.split_at(end);
+        [escape_control(line), end.into()]
+    });
+    parts.collect()
+}

@@ -1,0 +1,281 @@
+//! The state of a cluster that objects are checked against.
+
+use std::collections::{BTreeMap, HashMap};
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::ObjectMeta;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{
+    input::Document,
+    progress::{is_degraded, reported_error},
+};
+use crate::{
+    api::{
+        self, DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
+        SriovNetworkNodeStateStatus, SriovOperatorConfig,
+    },
+    process::default_control_switches,
+    rules::{
+        inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
+        model::{Cluster, NodeSummary, ReportedState, pool::Pool},
+        node::config_daemon::ReportedNode,
+        render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        rollout::stored::NodeStateSummary,
+        validate::ResourceKind,
+    },
+    settings::Settings,
+};
+
+/// The name prefix of a placeholder node, which represents all nodes that one node selector selects.
+pub(crate) const ANY_NODE: &str = "selected by ";
+/// The annotation in which `kubectl apply` stores the last file.
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// The state of a cluster that admission reads, and the stored custom resources.
+pub(crate) struct ClusterState {
+    pub(crate) namespace: String,
+    /// False without a cluster: other objects may exist.
+    pub(crate) is_complete: bool,
+    /// False if the state contains only placeholder nodes, see [`ANY_NODE`].
+    pub(crate) has_nodes: bool,
+    pub(crate) settings: Settings,
+    /// The node selector of the deployed config daemon.
+    pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
+    /// The ConfigMap of the device plugin.
+    pub(crate) plugins: Option<ConfigMap>,
+    pub(crate) cluster: Cluster,
+    pub(crate) nads: Nads,
+    pub(crate) control_switches: ControlSwitches,
+    stored: HashMap<ResourceId, Value>,
+    node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
+    reported: HashMap<String, ReportedNode>,
+    daemons: HashMap<String, DaemonState>,
+    pub(crate) nodes: HashMap<String, NodeSummary>,
+    /// The objects that are malformed and were ignored, one line each.
+    pub(crate) ignored: Vec<String>,
+}
+
+/// The parts of a node state that decide if the node may change.
+pub(crate) struct DaemonState {
+    pub(crate) summary: NodeStateSummary,
+    /// The error that the config daemon reports.
+    pub(crate) error: Option<String>,
+    /// True if the condition `Degraded` is True.
+    pub(crate) is_degraded: bool,
+}
+
+/// Kind, namespace and name of a custom resource.
+type ResourceId = (&'static str, String, String);
+
+impl ClusterState {
+    /// Returns the state of an empty cluster whose operator has these settings.
+    pub(crate) fn new(settings: Settings) -> Self {
+        Self {
+            namespace: settings.process.namespace.clone(),
+            is_complete: true,
+            has_nodes: true,
+            daemon_selector: None,
+            plugins: None,
+            cluster: Cluster::default(),
+            nads: Nads::default(),
+            // The content of the ConfigMap that the operator creates.
+            control_switches: ControlSwitches {
+                hugepages: true,
+                ..default_control_switches(&settings.admission.injector)
+            },
+            settings,
+            stored: HashMap::new(),
+            node_state_specs: HashMap::new(),
+            reported: HashMap::new(),
+            daemons: HashMap::new(),
+            nodes: HashMap::new(),
+            ignored: Vec::new(),
+        }
+    }
+
+    /// Returns the state of an unknown cluster. If the documents contain no nodes, the state has a placeholder node for the node
+    /// selector of each policy, so that the policies are compared with each other.
+    pub(crate) fn unknown(settings: Settings, documents: &[Document]) -> Self {
+        let mut state = Self::new(settings);
+        state.is_complete = false;
+        let objects = documents.iter().map(|document| &document.object);
+        if objects.clone().any(|object| object["kind"] == "Node") {
+            return state;
+        }
+        state.has_nodes = false;
+        for policy in objects.filter(|it| it["kind"] == ResourceKind::NodePolicy.as_str()) {
+            let labels = policy["spec"]["nodeSelector"].as_object();
+            let labels = labels.into_iter().flatten();
+            let labels: BTreeMap<&str, &str> = labels
+                .filter_map(|(key, value)| Some((key.as_str(), value.as_str()?)))
+                .collect();
+            let node = format!("{ANY_NODE}{labels:?}");
+            state.cluster.insert_node(&node, labels, "");
+            state.cluster.insert_state(&node, ReportedState::default());
+        }
+        state
+    }
+
+    /// Adds an object, if admission reads its kind.
+    pub(crate) fn insert(&mut self, object: &Value) {
+        let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
+        let name = text("/metadata/name").unwrap_or_default();
+        let namespace = text("/metadata/namespace").unwrap_or("default");
+        let injector = &self.settings.admission.injector;
+        match text("/kind").unwrap_or_default() {
+            "NetworkAttachmentDefinition" => {
+                let annotations = &object["metadata"]["annotations"];
+                let nad = Nad::new(&injector.resource_name_keys, |key| {
+                    annotations[key].as_str()
+                });
+                self.nads.insert(namespace, name, nad);
+            }
+            "Node" => {
+                if let Ok(node) = NodeSummary::deserialize(object) {
+                    self.nodes.insert(name.to_owned(), node);
+                }
+            }
+            "ConfigMap" if namespace == self.namespace && name == CONTROL_SWITCHES.name => {
+                let text = object["data"][CONFIG_KEY].as_str();
+                let loaded =
+                    LoadedControlSwitches::parse(text, &default_control_switches(injector));
+                self.control_switches = loaded.control_switches;
+                self.ignored
+                    .extend(loaded.ignored.iter().map(ToString::to_string));
+            }
+            "ConfigMap" if namespace == self.namespace && name == DEVICE_PLUGIN_CONFIG.name => {
+                self.plugins = ConfigMap::deserialize(object).ok();
+            }
+            "DaemonSet" if namespace == self.namespace && name == CONFIG_DAEMON => {
+                let selector = &object["spec"]["template"]["spec"]["nodeSelector"];
+                self.daemon_selector = BTreeMap::deserialize(selector).ok();
+            }
+            "SriovNetworkNodeState" if namespace == self.namespace => {
+                // Ignores a spec that cannot be decoded.
+                if let Ok(spec) = serde_json::from_value(object["spec"].clone()) {
+                    self.node_state_specs.insert(name.to_owned(), spec);
+                }
+                let status = SriovNetworkNodeStateStatus::deserialize(&object["status"]).ok();
+                if let Some(status) = &status {
+                    self.reported.insert(name.to_owned(), status.into());
+                }
+                if let Some(daemon) = DaemonState::new(object, status) {
+                    self.daemons.insert(name.to_owned(), daemon);
+                }
+            }
+            kind => {
+                if let Some(id) = resource_id(kind, object) {
+                    let mut object = object.clone();
+                    if let Some(stored) = self.stored.get(&id) {
+                        keep_annotations(&mut object, stored);
+                    }
+                    self.stored.insert(id, object);
+                }
+            }
+        }
+        let ignored = self.cluster.insert_object(object, &self.namespace);
+        self.ignored.extend(ignored.iter().map(ToString::to_string));
+    }
+
+    /// Returns the stored version of a custom resource.
+    pub(crate) fn stored(&self, object: &Value) -> Option<&Value> {
+        let kind = object["kind"].as_str().unwrap_or_default();
+        self.stored.get(&resource_id(kind, object)?)
+    }
+
+    /// Returns the stored spec of the node state.
+    pub(crate) fn node_state_spec(&self, node: &str) -> Option<&SriovNetworkNodeStateSpec> {
+        self.node_state_specs.get(node)
+    }
+
+    /// Returns the state that the config daemon of a node reports.
+    pub(crate) fn reported(&self, node: &str) -> Option<&ReportedNode> {
+        self.reported.get(node)
+    }
+
+    /// Returns the progress of the config daemon of a node. `None` if there is no node state.
+    pub(crate) fn daemon(&self, node: &str) -> Option<&DaemonState> {
+        self.daemons.get(node)
+    }
+
+    /// Returns the stored custom resources of a kind.
+    pub(crate) fn all(&self, kind: ResourceKind) -> impl Iterator<Item = &Value> {
+        let stored = self.stored.iter();
+        let stored = stored.filter(move |((stored, ..), _)| *stored == kind.as_str());
+        stored.map(|(_, object)| object)
+    }
+
+    /// Returns the config of the operator, if it is stored.
+    pub(crate) fn stored_config(&self) -> Option<&Value> {
+        let kind = ResourceKind::OperatorConfig.as_str();
+        let id = (kind, self.namespace.clone(), DEFAULT_CONFIG_NAME.to_owned());
+        self.stored.get(&id)
+    }
+
+    /// Returns the config of the operator, or an empty one if there is none.
+    pub(crate) fn config(&self) -> SriovOperatorConfig {
+        let mut config: SriovOperatorConfig = self
+            .stored_config()
+            .and_then(|stored| serde_json::from_value(stored.clone()).ok())
+            .unwrap_or_default();
+        // Only a config with a uid has an effect, and a file contains none.
+        config.metadata.uid.get_or_insert_default();
+        config
+    }
+
+    /// Returns the pools, sorted by name.
+    pub(crate) fn pools(&self) -> Vec<Pool> {
+        let pools = self.stored.iter().filter(|((kind, namespace, _), _)| {
+            *kind == ResourceKind::PoolConfig.as_str() && *namespace == self.namespace
+        });
+        let mut pools: Vec<Pool> = pools
+            .filter_map(|((_, _, name), pool)| {
+                let spec = Option::deserialize(&pool["spec"]).ok()?.unwrap_or_default();
+                let annotations = serde_json::from_value(pool["metadata"]["annotations"].clone());
+                let pool = Pool::new(name, &spec)?;
+                Some(pool.with_annotations(&annotations.unwrap_or_default()))
+            })
+            .collect();
+        pools.sort_by(|a, b| a.name().cmp(b.name()));
+        pools
+    }
+}
+
+impl DaemonState {
+    fn new(object: &Value, status: Option<SriovNetworkNodeStateStatus>) -> Option<Self> {
+        let state = SriovNetworkNodeState {
+            metadata: ObjectMeta::deserialize(&object["metadata"]).unwrap_or_default(),
+            status,
+            ..SriovNetworkNodeState::default()
+        };
+        Some(Self {
+            summary: NodeStateSummary::of(object).ok()?,
+            error: reported_error(&state).map(str::to_owned),
+            is_degraded: is_degraded(&state),
+        })
+    }
+}
+
+/// Adds the annotations that only the stored object has. Like `kubectl apply`, leaves out those of the last applied file.
+fn keep_annotations(object: &mut Value, stored: &Value) {
+    let stored = &stored["metadata"]["annotations"];
+    let Some(mut kept) = stored.as_object().cloned() else {
+        return;
+    };
+    let applied = stored[LAST_APPLIED].as_str().unwrap_or_default();
+    let applied: Value = serde_json::from_str(applied).unwrap_or_default();
+    kept.retain(|key, _| applied["metadata"]["annotations"][key].is_null());
+    let given = object["metadata"]["annotations"].as_object().cloned();
+    kept.extend(given.unwrap_or_default());
+    kept.retain(|_, value| !value.is_null());
+    object["metadata"]["annotations"] = kept.into();
+}
+
+fn resource_id(kind: &str, object: &Value) -> Option<ResourceId> {
+    let kind = ResourceKind::parse(kind).filter(|_| object["apiVersion"] == api::API_VERSION)?;
+    let text = |field: &str| object["metadata"][field].as_str();
+    let namespace = text("namespace").unwrap_or_default().to_owned();
+    Some((kind.as_str(), namespace, text("name")?.to_owned()))
+}

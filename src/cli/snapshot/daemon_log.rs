@@ -1,0 +1,181 @@
+//! The last errors in the log of a config daemon, read with the rights of the user.
+
+use std::{pin::pin, time::Duration};
+
+use futures::AsyncReadExt;
+use k8s_openapi::api::core::v1::Pod;
+use kube::{Api, Client, api::LogParams};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::readable::Readable;
+use crate::{
+    base::text::{one_line, shorten},
+    k8s::call::call_within,
+    rules::{
+        node::config_daemon::known_errors::{self, KnownError},
+        render::CONFIG_DAEMON,
+    },
+};
+
+/// The time limit for a log. The API server waits much longer for a node that is down.
+const LOG_TIMEOUT: Duration = Duration::from_secs(10);
+/// The number of lines that are searched for errors.
+const LINES: i64 = 500;
+/// The most bytes that are read.
+const MAX_BYTES: u32 = 1 << 20;
+/// The number of different errors that are shown.
+const MAX_ERRORS: usize = 3;
+/// The longest error, in bytes.
+const MAX_ERROR_BYTES: usize = 300;
+
+/// The last errors of a config daemon.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct DaemonLog {
+    /// The name of the pod.
+    pub(crate) pod: String,
+    /// The last different errors. The latest one comes first.
+    pub(crate) errors: Readable<Vec<LoggedError>>,
+}
+
+/// An error in a log.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct LoggedError {
+    pub(crate) text: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) known: Option<&'static KnownError>,
+}
+
+impl DaemonLog {
+    /// Reads the end of the log of a pod.
+    pub(crate) async fn read(client: &Client, namespace: &str, pod: &str) -> Self {
+        let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
+        let params = LogParams {
+            container: Some(CONFIG_DAEMON.to_owned()),
+            limit_bytes: Some(MAX_BYTES.into()),
+            tail_lines: Some(LINES),
+            ..LogParams::default()
+        };
+        let read = async {
+            // The API server passes on the answer of the node, which can ignore the limit.
+            let log = pods.log_stream(pod, &params).await?;
+            let mut log = pin!(log.take(MAX_BYTES.into()));
+            let mut text = Vec::new();
+            log.read_to_end(&mut text)
+                .await
+                .map_err(kube::Error::ReadEvents)?;
+            Ok::<_, kube::Error>(last_errors(&String::from_utf8_lossy(&text)))
+        };
+        let errors = call_within(LOG_TIMEOUT, "read the log of", pod, read).await;
+        Self {
+            pod: pod.to_owned(),
+            errors: Readable::with_right(&format!("get pods/log in namespace {namespace}"), errors),
+        }
+    }
+}
+
+/// Returns the last different errors. The latest one comes first.
+fn last_errors(log: &str) -> Vec<LoggedError> {
+    let mut errors = Vec::new();
+    for error in log.lines().rev().filter_map(parse) {
+        if !errors.contains(&error) {
+            errors.push(error);
+        }
+        if errors.len() == MAX_ERRORS {
+            break;
+        }
+    }
+    errors
+}
+
+/// Parses a line with the level ERROR. Tabs separate its fields. The last fields are the message and, as a JSON object, the details.
+fn parse(line: &str) -> Option<LoggedError> {
+    let (_, fields) = line.split_once("\tERROR\t")?;
+    let (fields, details) = match fields.rsplit_once('\t') {
+        Some((before, last)) if last.starts_with('{') => (before, last),
+        _ => (fields, ""),
+    };
+    let message = fields.rsplit('\t').next().unwrap_or_default();
+    let details: Value = serde_json::from_str(details).unwrap_or_default();
+    let text = match details["error"].as_str() {
+        Some(error) => one_line(&format!("{message}: {error}")),
+        None => one_line(message),
+    };
+    Some(LoggedError {
+        // The end of a long message can contain the known part.
+        known: known_errors::find(&text),
+        text: shorten(&text, MAX_ERROR_BYTES).into_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{Request, Response, StatusCode};
+    use kube::client::Body;
+    use serde_json::json;
+
+    use super::*;
+
+    const LOG: &str = "2027-01-15T08:00:00.1Z\tINFO\tdaemon/daemon.go:140\tnew generation\t{\"generation\": 2}\n\
+        2027-01-15T08:00:01.1Z\tERROR\tapply\tdaemon/daemon.go:380\tfailed to apply\t{\"error\": \"write /sys/x/sriov_numvfs: cannot allocate memory\"}\n\
+        2027-01-15T08:00:02.1Z\tERROR\tcontroller/controller.go:324\tReconciler error\t{\"object\": {\"name\": \"a\"}, \"error\": \"x\\ny\"}\n\
+        main.go:3 a line of something else\n\
+        2027-01-15T08:00:03.1Z\tERROR\tapply\tdaemon/daemon.go:380\tfailed to apply\t{\"error\": \"write /sys/x/sriov_numvfs: cannot allocate memory\"}\n\
+        2027-01-15T08:00:04.1Z\tERROR\tmain.go:1\tbroken\t{\"error\": ";
+
+    #[test]
+    fn the_last_different_errors_are_found_with_their_remedy() {
+        let errors = last_errors(LOG);
+        let texts: Vec<&str> = errors.iter().map(|error| &*error.text).collect();
+        let expected = [
+            "broken",
+            "failed to apply: write /sys/x/sriov_numvfs: cannot allocate memory",
+            "Reconciler error: x y",
+        ];
+        assert_eq!(texts, expected);
+        assert_eq!(errors[1].known, known_errors::find(expected[1]));
+        assert!(errors[1].known.is_some() && errors[2].known.is_none());
+        let long = format!(
+            "t\tERROR\tm\t{{\"error\": \"{}: cannot allocate memory\"}}",
+            "x".repeat(1 << 16)
+        );
+        let long = last_errors(&long);
+        assert!(long[0].text.len() <= MAX_ERROR_BYTES && long[0].known.is_some());
+    }
+
+    fn client(answer: fn() -> (StatusCode, Vec<u8>)) -> Client {
+        let service = tower::service_fn(move |request: Request<Body>| async move {
+            let uri = request.uri().to_string();
+            assert!(uri.contains("/namespaces/ns/pods/daemon-x/log?"), "{uri}");
+            assert!(uri.contains("limitBytes=1048576&tailLines=500"), "{uri}");
+            let (status, body) = answer();
+            let mut response = Response::new(Body::from(body));
+            *response.status_mut() = status;
+            Ok::<_, kube::Error>(response)
+        });
+        Client::new(service, "default")
+    }
+
+    #[tokio::test]
+    async fn a_log_is_read_up_to_the_limit_even_if_the_node_sends_more() {
+        let endless = client(|| {
+            let end = "\nt\tERROR\tm\ttoo late\n";
+            let more = "x".repeat(2 << 20);
+            (StatusCode::OK, format!("{LOG}\n{more}{end}").into_bytes())
+        });
+        let log = DaemonLog::read(&endless, "ns", "daemon-x").await;
+        assert_eq!(log.errors, Readable::Read(last_errors(LOG)));
+    }
+
+    #[tokio::test]
+    async fn a_missing_right_is_named() {
+        let denying = client(|| {
+            let status = json!({"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
+            (StatusCode::FORBIDDEN, status.to_string().into_bytes())
+        });
+        let log = DaemonLog::read(&denying, "ns", "daemon-x").await;
+        let unreadable = "you have no right to get pods/log in namespace ns".to_owned();
+        let cause = crate::cli::snapshot::readable::UnreadableCause::Forbidden;
+        assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });
+    }
+}

@@ -1,0 +1,189 @@
+//! The nodes whose changes wait, and why. The commands compute this with the functions of the operator, because only its process knows the
+//! decisions.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use anyhow::Result;
+use jiff::Timestamp;
+use serde::Serialize;
+
+use super::{
+    client::ConnectedCluster, cluster_state::ClusterState, live, operator_settings,
+    planner::NodeStatePlanner,
+};
+use crate::{
+    api::{
+        DEFAULT_CONFIG_NAME, DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy,
+        SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
+    },
+    rules::{
+        model::ParsedPolicy,
+        node_state::hash_spec,
+        rollout::{
+            hold::{
+                CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode,
+                RolloutState, decide, is_drain_needed, rollout_settings,
+            },
+            plugin_map::{PluginEdit, PluginMap},
+            status::ProgressTimeout,
+            stored::{NodeStateSummary, StoredPool},
+        },
+        validate::ResourceKind,
+    },
+    settings::GivenSettings,
+};
+
+/// Nodes that wait for the same reason.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct HeldGroup {
+    pub(crate) reason: &'static str,
+    /// The reason for people.
+    pub(crate) text: String,
+    /// Sorted by name.
+    pub(crate) nodes: Vec<String>,
+}
+
+impl HeldGroup {
+    pub(crate) fn has_node(&self, node: &str) -> bool {
+        self.nodes
+            .binary_search_by(|held| (**held).cmp(node))
+            .is_ok()
+    }
+}
+
+/// Reads the cluster, and returns the nodes that wait. Reads the nodes only if an annotation or an invalid policy can hold them.
+pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
+    let config: Option<SriovOperatorConfig> = cluster.get(DEFAULT_CONFIG_NAME).await?;
+    let pools: Vec<SriovNetworkPoolConfig> = cluster.list().await?;
+    let policies: Vec<SriovNetworkNodePolicy> = cluster.list().await?;
+    let mut pools = pools.into_iter().map(StoredPool::from);
+    let can_hold = rollout_settings(config.as_ref()).can_hold()
+        || policies
+            .iter()
+            .any(|policy| ParsedPolicy::new(policy).is_err())
+        || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.can_hold()));
+    if !can_hold {
+        return Ok(Vec::new());
+    }
+    let kinds = [ResourceKind::NodePolicy.as_str()].into();
+    // The default settings are enough, because no setting affects a hold.
+    let settings = operator_settings::assume(&cluster.namespace, &GivenSettings::default())?;
+    let mut state = ClusterState::new(settings);
+    live::read_each(cluster, &kinds, |object| state.insert(&object)).await?;
+    Ok(find(&state, Timestamp::now()))
+}
+
+/// Returns the nodes that wait, by reason.
+pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
+    let (pools, config) = (state.pools(), rollout_settings(Some(&state.config())));
+    let (planner, holds) = (
+        NodeStatePlanner::new(state),
+        CurrentHolds::new(&pools, &config, now),
+    );
+    let mut names: Vec<&str> = state.cluster.nodes().names().collect();
+    names.sort_unstable();
+    let nodes = names.into_iter().filter_map(|name| {
+        let node = state.cluster.nodes().get(name)?;
+        let pools = holds.pools_of(|key| node.label(key));
+        if let Some(known) = rollout_node(state, name, now) {
+            let change = pending_change(state, &planner, name);
+            return Some(RolloutNode {
+                pools,
+                change,
+                ..known
+            });
+        }
+        // The operator creates a deleted node state again at once, unless the node is held.
+        let had_state =
+            node.label(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_ENABLED) && planner.plan(name).is_some();
+        let unknown = NodeStateSummary::unknown();
+        had_state.then(|| RolloutNode {
+            pools,
+            change: Some(PendingChange {
+                has_new_spec: true,
+                needs_drain: Some(true),
+            }),
+            policy_hold: unknown.written.policies.find_hold(&state.cluster),
+            ..unknown.rollout_node(
+                name,
+                state.nodes.get(name),
+                ProgressTimeout(Duration::MAX),
+                now,
+            )
+        })
+    });
+    let nodes: Vec<RolloutNode<'_>> = nodes.collect();
+    let decisions = decide(&RolloutState {
+        pools: &pools,
+        config: &config,
+        nodes: &nodes,
+        is_complete: true,
+        now,
+    });
+    let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
+    for (name, decision) in &decisions.nodes {
+        if let HoldDecision::Hold { hold, .. } = decision {
+            let group = groups
+                .entry((hold.reason.as_str(), &*hold.text))
+                .or_default();
+            group.push((*name).to_owned());
+        }
+    }
+    let groups = groups.into_iter().map(|((reason, text), nodes)| HeldGroup {
+        reason,
+        text: text.to_owned(),
+        nodes,
+    });
+    groups.collect()
+}
+
+/// Returns the change of a node that the operator has not written yet.
+fn pending_change(
+    state: &ClusterState,
+    planner: &NodeStatePlanner<'_>,
+    name: &str,
+) -> Option<PendingChange> {
+    let (plan, _) = planner.plan(name)?;
+    let empty = SriovNetworkNodeStateSpec::default();
+    let stored = state.node_state_spec(name).unwrap_or(&empty);
+    if hash_spec(stored) == hash_spec(&plan.spec) {
+        // Only the configuration of the device plugin can differ.
+        let configured = PluginMap(state.plugins.as_ref()?).get(name)?;
+        let edit = PluginEdit::of_resources(name, &plan.resources?, Some(configured), false);
+        return edit.map(|_| PendingChange {
+            has_new_spec: false,
+            needs_drain: Some(false),
+        });
+    }
+    let settings = state.cluster.daemon_settings();
+    let reported = state.reported(name);
+    Some(PendingChange {
+        has_new_spec: true,
+        needs_drain: reported
+            .map(|reported| is_drain_needed(reported, stored, &plan.spec, settings)),
+    })
+}
+
+/// Returns a node with the progress of its config daemon. `None` if it has no node state.
+fn rollout_node<'a>(
+    state: &ClusterState,
+    name: &'a str,
+    now: Timestamp,
+) -> Option<RolloutNode<'a>> {
+    let daemon = state.daemon(name)?;
+    // Only the operator knows its progress timeout. The condition `Degraded` shows if the timeout has expired.
+    let timeout = ProgressTimeout(if daemon.is_degraded {
+        Duration::ZERO
+    } else {
+        Duration::MAX
+    });
+    let mut node = daemon
+        .summary
+        .rollout_node(name, state.nodes.get(name), timeout, now);
+    node.policy_hold = daemon.summary.written.policies.find_hold(&state.cluster);
+    // The operator remembers a failure while the config daemon tries again.
+    if let Some(error) = &daemon.error {
+        node.progress = CanaryProgress::of_error(error);
+    }
+    Some(node)
+}

@@ -1,0 +1,57 @@
+//! Computes the future states of nodes, with the functions that the controller of the node policies uses.
+
+use super::cluster_state::ClusterState;
+use crate::{
+    api::SriovOperatorConfig,
+    rules::{
+        model::pool::Pool,
+        node_state::{
+            NodePlan,
+            placement::{DaemonPlacement, find_placement},
+        },
+    },
+};
+
+/// Computes the future states of nodes.
+pub(crate) struct NodeStatePlanner<'a> {
+    state: &'a ClusterState,
+    config: SriovOperatorConfig,
+    pools: Vec<Pool>,
+}
+
+impl<'a> NodeStatePlanner<'a> {
+    pub(crate) fn new(state: &'a ClusterState) -> Self {
+        Self {
+            state,
+            config: state.config(),
+            pools: state.pools(),
+        }
+    }
+
+    /// Returns the future state of a node, and why its RDMA mode does not change. `None` if no config daemon runs there.
+    pub(crate) fn plan(&self, node: &str) -> Option<(NodePlan, Option<String>)> {
+        match self.placement(node) {
+            DaemonPlacement::Selected(wanted) => {
+                let stored = self.state.node_state_spec(node);
+                Some((wanted.plan(stored), wanted.rdma_note))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the config daemon runs on a node that the config does not select any more.
+    pub(crate) fn is_unselected(&self, node: &str) -> bool {
+        matches!(
+            self.placement(node),
+            DaemonPlacement::Unselected { has_label: true }
+        )
+    }
+
+    fn placement(&self, node: &str) -> DaemonPlacement {
+        let stored = self.state.node_state_spec(node);
+        let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
+        let (cluster, config) = (&self.state.cluster, Some(&self.config));
+        let deployed = self.state.daemon_selector.as_ref();
+        find_placement(node, cluster, config, &self.pools, rdma_mode, deployed)
+    }
+}

@@ -1,0 +1,95 @@
+//! Reads objects with the rights of the user, and remembers what it could not read.
+
+use std::collections::BTreeSet;
+
+use kube::Resource;
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+
+use super::{client::ConnectedCluster, lists, readable::Readable};
+use crate::k8s::{
+    call::{CallError, limit_time},
+    collection::Collection,
+};
+
+/// The most objects of a list, and the number in one of its pages.
+const MAX_OBJECTS: usize = 1000;
+const PAGE_SIZE: u32 = 20;
+
+/// Reads the objects that an explanation needs.
+pub(crate) struct FactReader<'a> {
+    pub(crate) cluster: &'a ConnectedCluster,
+    /// The reason for each part that could not be read.
+    unreadable: Mutex<BTreeSet<String>>,
+}
+
+impl<'a> FactReader<'a> {
+    pub(crate) fn new(cluster: &'a ConnectedCluster) -> Self {
+        Self {
+            cluster,
+            unreadable: Mutex::default(),
+        }
+    }
+
+    /// Returns what could not be read, and why.
+    pub(crate) fn unreadable(&self) -> Vec<String> {
+        self.unreadable.lock().iter().cloned().collect()
+    }
+
+    /// Reads an object. An object of an unknown kind does not exist.
+    pub(crate) async fn get<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        name: &str,
+    ) -> Readable<Option<T>> {
+        let object = all.get(&self.cluster.client, name).await;
+        self.part(&all.right("get"), lists::allow_unknown_kind(object))
+    }
+
+    /// Reads an object in the namespace of the operator.
+    pub(crate) async fn get_own<K>(&self, name: &str) -> Readable<Option<K>>
+    where
+        K: Resource<DynamicType = ()> + DeserializeOwned,
+    {
+        self.get(&self.cluster.collection::<K>(), name).await
+    }
+
+    /// Passes each object of a collection to `add`.
+    pub(crate) async fn for_each<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        add: impl FnMut(T),
+    ) -> Readable<()> {
+        let listed = lists::for_each(&self.cluster.client, all, add);
+        let listed = limit_time(lists::LIST_TIMEOUT, "list", all.name(), listed).await;
+        self.part(&all.right("list"), listed)
+    }
+
+    /// Returns the first objects of a collection.
+    pub(crate) async fn list<T: DeserializeOwned>(&self, all: Collection) -> Readable<Vec<T>> {
+        let (right, first) = (all.right("list"), all.only_first(MAX_OBJECTS, PAGE_SIZE));
+        let listed = lists::list(&self.cluster.client, &first).await;
+        if listed
+            .as_ref()
+            .is_ok_and(|objects| objects.len() >= MAX_OBJECTS)
+        {
+            self.record(format!(
+                "only the first {MAX_OBJECTS} objects were read: {right}"
+            ));
+        }
+        self.part(&right, listed)
+    }
+
+    fn part<T>(&self, right: &str, result: Result<T, CallError>) -> Readable<T> {
+        let part = Readable::with_right(right, result);
+        if let Readable::Unreadable { unreadable, .. } = &part {
+            self.record(unreadable.clone());
+        }
+        part
+    }
+
+    /// Remembers why something could not be read.
+    pub(crate) fn record(&self, reason: String) {
+        self.unreadable.lock().insert(reason);
+    }
+}
