@@ -187,3 +187,61 @@ fn rollout_node<'a>(
     }
     Some(node)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{
+        api::API_VERSION,
+        rules::{
+            model::rollout_settings::CANARY_NODES,
+            rollout::{hold::CANARY_SINCE, stored::KEEP_UNTIL},
+        },
+    };
+
+    /// Returns the held nodes of a cluster in which `a` is a canary that has not finished, and `b` and `c` have a change.
+    fn held(annotations: &Value) -> Vec<HeldGroup> {
+        let settings = operator_settings::assume("sriov", &GivenSettings::default());
+        let mut state = ClusterState::new(settings.unwrap());
+        let object = |kind: &str, name: &str, annotations: &Value, spec: Value| {
+            let metadata = json!({"name": name, "namespace": "sriov", "annotations": annotations});
+            json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec})
+        };
+        let (none, selector) = (json!({}), json!({"sriov": "on"}));
+        let config = json!({"configDaemonNodeSelector": selector});
+        let canaries = json!({CANARY_NODES: "1"});
+        state.insert(&object("SriovOperatorConfig", "default", &canaries, config));
+        let policy = json!({
+            "resourceName": "fast", "numVfs": 4, "nodeSelector": selector, "nicSelector": {"pfNames": ["ens1"]},
+        });
+        state.insert(&object("SriovNetworkNodePolicy", "fast", &none, policy));
+        let nic = json!({"name": "ens1", "pciAddress": "0000:18:00.0", "totalvfs": 8});
+        for (name, annotations, sync_status) in [
+            ("a", annotations, "InProgress"),
+            ("b", &none, "Succeeded"),
+            ("c", &none, "Succeeded"),
+        ] {
+            let labels = if name == "a" { &none } else { &selector };
+            state.insert(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}}));
+            let mut node_state = object("SriovNetworkNodeState", name, annotations, json!({}));
+            node_state["status"] = json!({"syncStatus": sync_status, "interfaces": [nic]});
+            state.insert(&node_state);
+        }
+        find(&state, "2027-01-15T08:01:00Z".parse().unwrap())
+    }
+
+    #[test]
+    fn no_node_waits_for_a_canary_whose_node_state_is_only_kept() {
+        let mut annotations = json!({CANARY_SINCE: "2027-01-15T08:00:00Z"});
+        let groups = held(&annotations);
+        assert_eq!(groups[0].nodes, ["b", "c"]);
+        assert!(groups[0].text.ends_with("change: a"), "{groups:?}");
+
+        annotations[KEEP_UNTIL] = "2027-01-15T08:30:00Z".into();
+        let groups = held(&annotations);
+        assert_eq!(groups[0].nodes, ["c"]);
+        assert!(groups[0].text.ends_with("change: b"), "{groups:?}");
+    }
+}
