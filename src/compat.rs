@@ -9,7 +9,16 @@ use self::top_level::change::ChangeOutcome;
 use crate::{
     certs::serving::slot::CertificateSlot,
     process::load_renderer,
-    rules::render::{RenderError, Renderer},
+    rules::{
+        model::NodeSummary,
+        render::{RenderError, Renderer},
+        rollout::{
+            hold::RolloutNode,
+            status::ProgressTimeout,
+            stored::NodeStateSummary,
+            view::{Observer, view_node},
+        },
+    },
 };
 
 #[doc(hidden)]
@@ -27,6 +36,19 @@ impl Renderer {
 impl CertificateSlot {
     pub fn recheck(&mut self, now: Timestamp) -> ChangeOutcome {
         ChangeOutcome::from_changed(self.choose_again(now))
+    }
+}
+
+#[doc(hidden)]
+impl NodeStateSummary {
+    pub fn rollout_node<'a>(
+        &self,
+        name: &'a str,
+        node: Option<&NodeSummary>,
+        timeout: ProgressTimeout,
+        now: Timestamp,
+    ) -> RolloutNode<'a> {
+        view_node(node, self, Observer::Operator(timeout), now).without_holds(name)
     }
 }
 

@@ -2,19 +2,16 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{
-    input::Document,
-    progress::{is_degraded, reported_error},
-};
+use super::input::Document;
 use crate::{
     api::{
-        self, DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
-        SriovNetworkNodeStateStatus, SriovOperatorConfig,
+        self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
+        SriovOperatorConfig,
     },
     process::default_control_switches,
     rules::{
@@ -22,7 +19,10 @@ use crate::{
         model::{Cluster, NodeSummary, ReportedState, pool::Pool},
         node::config_daemon::ReportedNode,
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
-        rollout::stored::NodeStateSummary,
+        rollout::{
+            stored::NodeStateSummary,
+            view::{ObservedNode, Observer, view_node},
+        },
         validate::ResourceKind,
     },
     settings::Settings,
@@ -51,19 +51,10 @@ pub(crate) struct ClusterState {
     stored: HashMap<ResourceId, Value>,
     node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
     reported: HashMap<String, ReportedNode>,
-    daemons: HashMap<String, DaemonState>,
+    node_states: HashMap<String, NodeStateSummary>,
     pub(crate) nodes: HashMap<String, NodeSummary>,
     /// The objects that are malformed and were ignored, one line each.
     pub(crate) ignored: Vec<String>,
-}
-
-/// The parts of a node state that decide if the node may change.
-pub(crate) struct DaemonState {
-    pub(crate) summary: NodeStateSummary,
-    /// The error that the config daemon reports.
-    pub(crate) error: Option<String>,
-    /// True if the condition `Degraded` is True.
-    pub(crate) is_degraded: bool,
 }
 
 /// Kind, namespace and name of a custom resource.
@@ -89,7 +80,7 @@ impl ClusterState {
             stored: HashMap::new(),
             node_state_specs: HashMap::new(),
             reported: HashMap::new(),
-            daemons: HashMap::new(),
+            node_states: HashMap::new(),
             nodes: HashMap::new(),
             ignored: Vec::new(),
         }
@@ -161,8 +152,8 @@ impl ClusterState {
                 if let Some(status) = &status {
                     self.reported.insert(name.to_owned(), status.into());
                 }
-                if let Some(daemon) = DaemonState::new(object, status) {
-                    self.daemons.insert(name.to_owned(), daemon);
+                if let Ok(summary) = NodeStateSummary::of(object) {
+                    self.node_states.insert(name.to_owned(), summary);
                 }
             }
             kind => {
@@ -195,9 +186,15 @@ impl ClusterState {
         self.reported.get(node)
     }
 
-    /// Returns the progress of the config daemon of a node. `None` if there is no node state.
-    pub(crate) fn daemon(&self, node: &str) -> Option<&DaemonState> {
-        self.daemons.get(node)
+    /// Returns the view of a node. `None` if there is no node state.
+    pub(crate) fn view(&self, node: &str, now: Timestamp) -> Option<ObservedNode<'_>> {
+        let state = self.node_states.get(node)?;
+        Some(view_node(
+            self.nodes.get(node),
+            state,
+            Observer::Command,
+            now,
+        ))
     }
 
     /// Returns the stored custom resources of a kind.
@@ -240,21 +237,6 @@ impl ClusterState {
             .collect();
         pools.sort_by(|a, b| a.name().cmp(b.name()));
         pools
-    }
-}
-
-impl DaemonState {
-    fn new(object: &Value, status: Option<SriovNetworkNodeStateStatus>) -> Option<Self> {
-        let state = SriovNetworkNodeState {
-            metadata: ObjectMeta::deserialize(&object["metadata"]).unwrap_or_default(),
-            status,
-            ..SriovNetworkNodeState::default()
-        };
-        Some(Self {
-            summary: NodeStateSummary::of(object).ok()?,
-            error: reported_error(&state).map(str::to_owned),
-            is_degraded: is_degraded(&state),
-        })
     }
 }
 

@@ -1,7 +1,7 @@
 //! The nodes whose changes wait, and why. The commands compute this with the functions of the operator, because only its process knows the
 //! decisions.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use anyhow::Result;
 use jiff::Timestamp;
@@ -21,12 +21,12 @@ use crate::{
         node_state::hash_spec,
         rollout::{
             hold::{
-                CanaryProgress, CurrentHolds, HoldDecision, PendingChange, RolloutNode,
-                RolloutState, decide, is_drain_needed, rollout_settings,
+                CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState, decide,
+                is_drain_needed, rollout_settings,
             },
             plugin_map::{PluginEdit, PluginMap},
-            status::ProgressTimeout,
             stored::{NodeStateSummary, StoredPool},
+            view::{Observer, view_node},
         },
         validate::ResourceKind,
     },
@@ -83,33 +83,25 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
     let mut names: Vec<&str> = state.cluster.nodes().names().collect();
     names.sort_unstable();
     let nodes = names.into_iter().filter_map(|name| {
-        let node = state.cluster.nodes().get(name)?;
-        let pools = holds.pools_of(|key| node.label(key));
-        if let Some(known) = rollout_node(state, name, now) {
+        if let Some(view) = state.view(name, now) {
+            let known = view.rollout_node(name, &holds, &state.cluster)?;
             let change = pending_change(state, &planner, name);
-            return Some(RolloutNode {
-                pools,
-                change,
-                ..known
-            });
+            return Some(RolloutNode { change, ..known });
         }
         // The operator creates a deleted node state again at once, unless the node is held.
-        let had_state =
-            node.label(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_ENABLED) && planner.plan(name).is_some();
+        let node = state.nodes.get(name)?;
+        if node.labels.get(DEVICE_PLUGIN_LABEL) != Some(PLUGIN_ENABLED) {
+            return None;
+        }
+        planner.plan(name)?;
         let unknown = NodeStateSummary::unknown();
-        had_state.then(|| RolloutNode {
-            pools,
+        let view = view_node(Some(node), &unknown, Observer::Command, now);
+        Some(RolloutNode {
             change: Some(PendingChange {
                 has_new_spec: true,
                 needs_drain: Some(true),
             }),
-            policy_hold: unknown.written.policies.find_hold(&state.cluster),
-            ..unknown.rollout_node(
-                name,
-                state.nodes.get(name),
-                ProgressTimeout(Duration::MAX),
-                now,
-            )
+            ..view.rollout_node(name, &holds, &state.cluster)?
         })
     });
     let nodes: Vec<RolloutNode<'_>> = nodes.collect();
@@ -162,30 +154,6 @@ fn pending_change(
         needs_drain: reported
             .map(|reported| is_drain_needed(reported, stored, &plan.spec, settings)),
     })
-}
-
-/// Returns a node with the progress of its config daemon. `None` if it has no node state.
-fn rollout_node<'a>(
-    state: &ClusterState,
-    name: &'a str,
-    now: Timestamp,
-) -> Option<RolloutNode<'a>> {
-    let daemon = state.daemon(name)?;
-    // Only the operator knows its progress timeout. The condition `Degraded` shows if the timeout has expired.
-    let timeout = ProgressTimeout(if daemon.is_degraded {
-        Duration::ZERO
-    } else {
-        Duration::MAX
-    });
-    let mut node = daemon
-        .summary
-        .rollout_node(name, state.nodes.get(name), timeout, now);
-    node.policy_hold = daemon.summary.written.policies.find_hold(&state.cluster);
-    // The operator remembers a failure while the config daemon tries again.
-    if let Some(error) = &daemon.error {
-        node.progress = CanaryProgress::of_error(error);
-    }
-    Some(node)
 }
 
 #[cfg(test)]

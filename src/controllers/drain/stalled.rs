@@ -29,7 +29,11 @@ use crate::{
     rules::{
         drain::protocol::is_draining_or_drained,
         render::CONFIG_DAEMON,
-        rollout::{status::ProgressTimeout, stored::NodeStateSummary},
+        rollout::{
+            status::ProgressTimeout,
+            stored::NodeStateSummary,
+            view::{Observer, view_node},
+        },
     },
 };
 
@@ -105,10 +109,19 @@ impl StalledNodeFinder {
     pub(crate) async fn find(&self, now: Timestamp) -> StalledNodes {
         let mut found = StalledNodes::default();
         let mut stalled = Vec::new();
-        for (name, state, since) in self.busy_nodes() {
-            match self.timeout.time_left(since, now) {
-                None => stalled.push((name, state, since)),
-                Some(left) => found.check_in = found.check_in.into_iter().chain([left]).min(),
+        for (name, state) in self.unfinished_states() {
+            let Some(node) = self.caches.nodes.get("", &name) else {
+                continue;
+            };
+            let view = view_node(
+                Some(&node.body),
+                &state,
+                Observer::Operator(self.timeout),
+                now,
+            );
+            found.check_in = found.check_in.into_iter().chain(view.check_in).min();
+            if let Some(since) = view.stalled_since {
+                stalled.push((name, state, since));
             }
         }
         // List draining and drained nodes first, because other nodes wait for them.
@@ -145,22 +158,16 @@ impl StalledNodeFinder {
         found
     }
 
-    /// Returns the nodes whose config daemon has work to do, with the time of the last change.
-    fn busy_nodes(&self) -> Vec<(Box<str>, Arc<Cached<NodeStateSummary>>, Timestamp)> {
-        let unfinished = self.caches.states.read(|states| {
+    /// Returns the node states whose config daemon has not finished.
+    fn unfinished_states(&self) -> Vec<(Box<str>, Arc<Cached<NodeStateSummary>>)> {
+        self.caches.states.read(|states| {
             let unfinished = states
                 .iter()
                 .filter(|(_, state)| state.unfinished_since.is_some());
             unfinished
                 .map(|(key, state)| (key.name.clone(), Arc::clone(state)))
-                .collect::<Vec<_>>()
-        });
-        let working = unfinished.into_iter().filter_map(|(name, state)| {
-            let node = self.caches.nodes.get("", &name)?;
-            let since = state.idle_since(node.drain_request())?;
-            Some((name, state, since))
-        });
-        working.collect()
+                .collect()
+        })
     }
 
     fn find_waiting(&self, nodes: &[&str]) -> Vec<Arc<str>> {

@@ -29,6 +29,7 @@ use crate::{
             status::DaemonReport,
             stored::{NodeStateSummary, WrittenState},
             tracker::{ChangeRelease, RolloutEvent, RolloutTracker},
+            view::{Observer, view_node},
         },
     },
 };
@@ -169,16 +170,16 @@ impl PolicyController {
         now: Timestamp,
     ) -> Vec<RolloutNode<'a>> {
         let view = |name: &'a str| {
-            let pools = self.cluster.read(|cluster| {
-                let node = cluster.nodes().get(name)?;
-                Some(holds.pools_of(|key| node.label(key)))
-            })?;
             let waiting = self.delays.get(name).waiting;
             let state = self.last_state(name);
             // A new leader does not know the deleted node state of a node that waits.
-            let state = state.or_else(|| waiting.is_some().then(unknown_state));
-            // A node without the config daemon keeps its node state for some time, and never blocks a rollout.
-            let state = state.filter(|state| state.written.keep_until.is_none())?;
+            let state = state.or_else(|| waiting.is_some().then(unknown_state))?;
+            let node = self.nodes.get("", name);
+            let node = node.as_ref().map(|node| &node.body);
+            let observed = view_node(node, &state, Observer::Operator(self.progress_timeout), now);
+            let mut view = self
+                .cluster
+                .read(|cluster| observed.rollout_node(name, holds, cluster))?;
             let is_canary = waiting
                 .as_ref()
                 .is_some_and(|waiting| waiting.release == Some(ChangeRelease::Canary));
@@ -192,9 +193,6 @@ impl PolicyController {
                     needs_drain: Some(true),
                 });
             }
-            let node = self.nodes.get("", name);
-            let node = node.as_ref().map(|node| &node.body);
-            let mut view = state.rollout_node(name, node, self.progress_timeout, now);
             if let Some(mark) = mark {
                 let is_working = matches!(state.report, DaemonReport::InProgress(_));
                 self.queue.record(RolloutEvent::CanaryReported {
@@ -206,9 +204,7 @@ impl PolicyController {
                 view.progress = self.delays.get(name).canary_progress(view.progress);
             }
             Some(RolloutNode {
-                pools,
                 change,
-                policy_hold: self.find_policy_hold(&state),
                 canary: mark.or_else(|| is_canary.then(CanaryMark::default)),
                 ..view
             })

@@ -200,7 +200,7 @@ impl RolloutStatusController {
                 self.nodes.states.record(&self.object(name), written);
             }
         }
-        let again = [node.check_in, pause].into_iter().flatten();
+        let again = [node.check_in(), pause].into_iter().flatten();
         Ok(again
             .min()
             .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))

@@ -14,8 +14,9 @@ use crate::{
         model::NodeSummary,
         node::config_daemon::READ_WITHIN,
         rollout::{
-            status::{DaemonReport, DrainPhase, NodeProgress, NodeReadiness, ProgressTimeout},
+            status::{DaemonReport, NodeProgress, NodeReadiness, ProgressTimeout},
             stored::NodeStateSummary,
+            view::{DaemonPresence, ObservedNode, Observer, view_node},
         },
     },
 };
@@ -36,21 +37,30 @@ pub(super) struct NodeTable {
 /// The current state and progress of a node.
 pub(super) struct CurrentNode {
     pub(super) state: Arc<Cached<NodeStateSummary>>,
-    drain: DrainPhase,
-    /// The delay until the progress changes, even if no object changes.
-    pub(super) check_in: Option<Duration>,
+    node: Arc<Cached<NodeSummary>>,
+    timeout: ProgressTimeout,
+    now: Timestamp,
     report: DaemonReport,
-    stalled_since: Option<Timestamp>,
+    /// The time for which the config daemon may not have read the spec.
+    unread_for: Option<Duration>,
 }
 
 impl CurrentNode {
+    fn view(&self) -> ObservedNode<'_> {
+        let observer = Observer::Operator(self.timeout);
+        view_node(Some(&self.node.body), &self.state, observer, self.now)
+    }
+
     pub(super) fn progress<'a>(&'a self, name: &'a str) -> NodeProgress<'a> {
-        NodeProgress {
-            name,
-            report: &self.report,
-            drain: self.drain,
-            stalled_since: self.stalled_since,
-        }
+        self.view().node_progress(name, &self.report)
+    }
+
+    /// Returns the delay until the progress changes, even if no object changes.
+    pub(super) fn check_in(&self) -> Option<Duration> {
+        self.unread_for
+            .into_iter()
+            .chain(self.view().check_in)
+            .min()
     }
 }
 
@@ -114,10 +124,9 @@ impl NodeTable {
         self.known.lock().get(name).copied()
     }
 
-    /// Returns a node that exists and has a node state.
+    /// Returns a node that runs the config daemon.
     pub(super) fn get(&self, name: &str) -> Option<CurrentNode> {
-        let state = self.states.get(&self.namespace, name);
-        let state = state.filter(|state| state.written.keep_until.is_none())?;
+        let state = self.states.get(&self.namespace, name)?;
         let node = self.nodes.get("", name)?;
         let unread = self.unread.lock().get(name).copied();
         let unread_for = unread.map(|since| READ_WITHIN.saturating_sub(since.elapsed()));
@@ -126,14 +135,14 @@ impl NodeTable {
             DaemonReport::Applied if unread_for.is_some() => DaemonReport::Outdated,
             report => report.clone(),
         };
-        let idle_since = state.idle_since(node.drain_request());
-        let left = idle_since.and_then(|since| self.timeout.time_left(since, Timestamp::now()));
-        Some(CurrentNode {
-            drain: DrainPhase::new(node.drain_request(), state.drain_progress()),
-            check_in: [unread_for, left].into_iter().flatten().min(),
-            report,
-            stalled_since: idle_since.filter(|_| left.is_none()),
+        let current = CurrentNode {
             state,
-        })
+            node,
+            timeout: self.timeout,
+            now: Timestamp::now(),
+            report,
+            unread_for,
+        };
+        (current.view().daemon == DaemonPresence::Present).then_some(current)
     }
 }

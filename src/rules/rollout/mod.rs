@@ -1,5 +1,6 @@
 //! The way of a change to the nodes: [`plan`] sums up its effect, [`hold`] permits it, and [`status`] reports its progress.
-//! `tracker` remembers what waits.
+//! `view` is the one view of a node, which it computes from the objects in [`stored`]. `tracker` remembers what waits. `plugin_map` and
+//! `state_object` are the writes that carry a change to a node.
 
 pub mod hold;
 pub mod plan;
@@ -8,3 +9,4 @@ pub(crate) mod state_object;
 pub mod status;
 pub mod stored;
 pub(crate) mod tracker;
+pub(crate) mod view;

@@ -19,7 +19,7 @@ use crate::{
         },
     },
     rules::{
-        drain::{DrainRequest, protocol, queue::drain_queues},
+        drain::{DrainRequest, queue::drain_queues},
         model::daemon_settings::DaemonSettings,
         node::config_daemon::{
             NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, predict_changes,
@@ -155,10 +155,10 @@ impl RolloutReport {
 
 /// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
 fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
+    let now = Timestamp::now();
     let is_draining_or_drained = |node: &&&str| {
-        state
-            .daemon(node)
-            .is_some_and(|daemon| protocol::is_draining_or_drained(daemon.summary.drain_progress()))
+        let view = state.view(node, now);
+        view.is_some_and(|view| view.is_draining_or_drained())
     };
     let busy: ShortList = nodes.iter().filter(is_draining_or_drained).collect();
     (!busy.is_empty()).then(|| {

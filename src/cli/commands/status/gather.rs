@@ -30,7 +30,7 @@ use crate::{
         daemon_log::DaemonLog,
         held_nodes::{self, HeldGroup},
         lists::list,
-        progress::{DaemonProgress, is_degraded},
+        node::ReadNode,
         readable::Readable,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
@@ -174,7 +174,7 @@ async fn read_logs(
         return BTreeMap::new();
     };
     let is_stuck = |state: &&SriovNetworkNodeState| {
-        is_degraded(state) || DaemonProgress::new(state).is_stuck(now)
+        ReadNode::new(None, state).is_some_and(|node| node.view(now).is_stuck())
     };
     let stuck = states.iter().filter(is_stuck).filter_map(|state| {
         let node = state.metadata.name.as_deref()?;

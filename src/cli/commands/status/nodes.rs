@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::{
@@ -9,15 +10,19 @@ use crate::{
         SriovNetworkNodeState,
         node_state::{Interface, InterfaceStatus},
     },
-    base::text::{non_empty, shorten},
-    cli::snapshot::progress::reported_error,
-    rules::drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE},
+    base::{
+        text::{non_empty, shorten},
+        time::annotation_text,
+    },
+    cli::snapshot::node::{ReadNode, whole_error},
+    rules::{
+        drain::IDLE,
+        rollout::{status::DrainPhase, view::ObservedNode},
+    },
 };
 
 /// The longest state that is shown. A compromised node can write a megabyte.
 const MAX_STATE: usize = 64;
-/// The longest error that is shown.
-const MAX_ERROR: usize = 4096;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -78,29 +83,30 @@ pub(crate) struct DrainStatus {
 }
 
 impl NodesStatus {
-    pub(crate) fn new(reported: &[SriovNetworkNodeState]) -> Self {
+    pub(crate) fn new(reported: &[SriovNetworkNodeState], now: Timestamp) -> Self {
         let mut nodes = Self {
             total: reported.len(),
-            states: reported.iter().map(node).collect(),
             ..Self::default()
         };
-        for (state, node) in reported.iter().zip(&nodes.states) {
+        for state in reported {
+            let read = ReadNode::new(None, state);
+            let view = read.as_ref().map(|read| read.view(now));
+            let node = node(state, view.as_ref());
             *nodes
                 .by_sync_status
                 .entry(node.sync_status.clone())
                 .or_default() += 1;
-            if let Some(error) = reported_error(state) {
-                nodes
-                    .errors
-                    .insert(node.name.clone(), shorten(error, MAX_ERROR).into_owned());
+            if let Some(error) = view.and_then(|view| whole_error(state, &view)) {
+                nodes.errors.insert(node.name.clone(), error);
             }
+            nodes.states.push(node);
         }
         nodes.states.sort_by(|a, b| a.name.cmp(&b.name));
         nodes
     }
 }
 
-fn node(state: &SriovNetworkNodeState) -> NodeStatus {
+fn node(state: &SriovNetworkNodeState, view: Option<&ObservedNode<'_>>) -> NodeStatus {
     let status = state.status.as_ref();
     let found = status
         .and_then(|status| status.interfaces.as_deref())
@@ -116,7 +122,7 @@ fn node(state: &SriovNetworkNodeState) -> NodeStatus {
             .flatten()
             .map(|wanted| nic(wanted, found))
             .collect(),
-        drain: drain(state),
+        drain: view.and_then(drain),
     }
 }
 
@@ -138,14 +144,12 @@ fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
     }
 }
 
-fn drain(state: &SriovNetworkNodeState) -> Option<DrainStatus> {
-    let annotation = |key: &str| state.metadata.annotations.as_ref()?.get(key).cloned();
-    let or_idle = |key| annotation(key).unwrap_or_else(|| IDLE.to_owned());
-    let (asked, current) = (or_idle(DESIRED_STATE), or_idle(CURRENT_STATE));
-    (asked != IDLE || current != IDLE).then(|| DrainStatus {
-        asked: shorten(&asked, MAX_STATE).into_owned(),
-        current,
-        since: annotation(DRAIN_STARTED).filter(|time| !time.is_empty()),
-        external: annotation(EXTERNAL_DRAINER).as_deref() == Some("true"),
+fn drain(view: &ObservedNode<'_>) -> Option<DrainStatus> {
+    let state = view.state;
+    (view.drain != DrainPhase::Idle).then(|| DrainStatus {
+        asked: shorten(view.request.unwrap_or(IDLE), MAX_STATE).into_owned(),
+        current: state.drain_progress().unwrap_or(IDLE).to_owned(),
+        since: state.drain_started().map(annotation_text),
+        external: state.view().external,
     })
 }

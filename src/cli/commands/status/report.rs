@@ -92,7 +92,10 @@ impl StatusReport {
             certificate_mode: certificates::mode(gathered),
             certificates: certificates::all(gathered),
             policies: gathered.policies.as_ref().map(|it| PolicyStatus::all(it)),
-            nodes: gathered.node_states.as_ref().map(|it| NodesStatus::new(it)),
+            nodes: gathered
+                .node_states
+                .as_ref()
+                .map(|it| NodesStatus::new(it, now)),
             held_nodes: gathered.held_nodes.clone(),
             daemon_logs: gathered.daemon_logs.clone(),
             networks: networks::all(&gathered.networks, &gathered.nads),

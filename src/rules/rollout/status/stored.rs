@@ -110,6 +110,13 @@ impl StoredConditions {
         self.transitions.is_empty()
     }
 
+    /// Returns the time since which a condition of the operator has this status, or `None` if it has another one.
+    pub(crate) fn since(&self, kind: ConditionKind, status: bool) -> Option<Timestamp> {
+        let mut transitions = self.transitions.iter();
+        let found = transitions.find(|known| (known.0, known.1) == (kind, status));
+        found.map(|(_, _, since)| *since)
+    }
+
     /// Returns the conditions to apply. They keep the time of the last transition, and do not contain the types that belong to other
     /// field managers.
     pub fn next(
@@ -143,9 +150,6 @@ impl StoredConditions {
         generation: Option<i64>,
         now: Timestamp,
     ) -> Condition {
-        let mut transitions = self.transitions.iter();
-        let last =
-            transitions.find(|(kind, status, _)| (*kind, *status) == (wanted.kind, wanted.status));
         Condition::new(
             &[],
             wanted.kind.name(),
@@ -153,7 +157,7 @@ impl StoredConditions {
             wanted.reason,
             &wanted.message,
             generation,
-            last.map_or(now, |(_, _, since)| *since),
+            self.since(wanted.kind, wanted.status).unwrap_or(now),
         )
     }
 }

@@ -1,6 +1,5 @@
 //! Node states, policies and pools as they are stored in the cluster, cut down to the fields that the rules use.
 
-mod daemon_progress;
 mod node_state;
 mod policy;
 mod pool;

@@ -10,26 +10,33 @@ use serde::{Deserialize, Serialize};
 use super::reported_status::ReportedStatus;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
-    base::json_scan,
+    base::{json_scan, text::shorten},
     rules::{
         drain::{
             CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
-            StateView,
+            StateView, protocol::is_daemon_next,
         },
         model::{
+            NodeSummary,
             nic_selector::Nic,
             nics::{retain_usable, sorted},
         },
         node_state::hash_spec,
         rollout::{
             hold::{CanaryMark, UsedPolicies},
-            status::{DaemonReport, OwnedFields, StoredConditions, last_change},
+            status::{
+                ConditionKind, DaemonReport, OwnedFields, STATUS_MANAGER, StoredConditions,
+                last_change,
+            },
         },
     },
 };
 
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
 pub const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
+
+/// The longest request that is kept. A compromised node can write a megabyte.
+const MAX_REQUEST_BYTES: usize = 64;
 
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,6 +57,10 @@ pub struct NodeStateSummary {
     pub report: DaemonReport,
     /// The conditions of the status.
     pub conditions: StoredConditions,
+    /// The error that the config daemon reports, whatever its `syncStatus` is.
+    pub(crate) error: Option<Box<str>>,
+    /// The time of the last change, except for the conditions of the operator.
+    pub(crate) changed_at: Option<Timestamp>,
     drain: DrainAnnotations,
 }
 
@@ -75,6 +86,8 @@ pub struct WrittenState {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct DrainAnnotations {
     current: Option<Box<str>>,
+    /// The copy of the request on the Node, unless it is `Idle`.
+    request: Option<Box<str>>,
     has_desired: bool,
     external: bool,
     started: bool,
@@ -160,6 +173,16 @@ impl NodeStateMetadata {
         )
     }
 
+    /// Returns true unless the config daemon writes the condition `Degraded`. A config daemon that only copies the conditions of
+    /// the operator does not use server-side apply.
+    fn has_own_degraded(&self) -> bool {
+        let is_other = |(manager, fields): (&str, &OwnedFields)| {
+            manager != STATUS_MANAGER && fields.has_condition(ConditionKind::Degraded)
+        };
+        let mut entries = self.managed_fields.iter();
+        entries.any(|entry| &*entry.manager == STATUS_MANAGER) && !self.applied().any(is_other)
+    }
+
     /// Returns the fields of each field manager that uses server-side apply.
     fn applied(&self) -> impl Iterator<Item = (&str, &OwnedFields)> {
         let entries = self.managed_fields.iter();
@@ -173,6 +196,9 @@ impl DrainAnnotations {
         let time = |key| annotation(key)?.parse().ok();
         Self {
             current: annotation(CURRENT_STATE).map(Box::from),
+            request: annotation(DESIRED_STATE)
+                .filter(|request| *request != IDLE)
+                .map(|request| shorten(request, MAX_REQUEST_BYTES).into()),
             has_desired: annotation(DESIRED_STATE).is_some(),
             external: annotation(EXTERNAL_DRAINER) == Some("true"),
             started: annotation(DRAIN_STARTED).is_some(),
@@ -214,6 +240,8 @@ impl NodeStateSummary {
         Ok(Self {
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
             unfinished_since: metadata.last_change().filter(|_| is_unfinished),
+            error: status.error(metadata.has_own_degraded()),
+            changed_at: metadata.last_change(),
             generation: metadata.generation,
             conditions: StoredConditions::new(&status.conditions, metadata.applied()),
             report,
@@ -240,6 +268,8 @@ impl NodeStateSummary {
             nics: Arc::default(),
             is_in_progress: false,
             unfinished_since: None,
+            error: None,
+            changed_at: None,
             ignored_nics: 0,
             written,
             generation: None,
@@ -284,6 +314,18 @@ impl NodeStateSummary {
     /// Returns the annotation in which the operator records the progress of the drain.
     pub fn drain_progress(&self) -> Option<&str> {
         self.drain.current.as_deref()
+    }
+
+    /// Returns the request of the config daemon. The Node has the original, and the node state has a copy.
+    pub(crate) fn drain_request<'a>(&'a self, node: Option<&'a NodeSummary>) -> Option<&'a str> {
+        let original = node.and_then(NodeSummary::drain_request);
+        original.or(self.drain.request.as_deref())
+    }
+
+    /// Returns when the state has changed last, if the config daemon has to do the next step. `request` is its drain request.
+    pub fn idle_since(&self, request: Option<&str>) -> Option<Timestamp> {
+        self.unfinished_since
+            .filter(|_| is_daemon_next(request, self.drain_progress()))
     }
 
     /// Returns the time when the operator began to drain the node.

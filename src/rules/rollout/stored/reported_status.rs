@@ -10,7 +10,7 @@ use crate::{
     rules::{
         model::nic_selector::Nic,
         node::config_daemon::{ReportedNode, first_difference},
-        rollout::status::DaemonReport,
+        rollout::status::{ConditionKind, DaemonReport},
     },
 };
 
@@ -33,6 +33,18 @@ impl ReportedStatus {
         Ok(status.transpose()?.unwrap_or_default())
     }
 
+    /// Returns the error that the config daemon reports. Newer config daemons report it in the condition `Degraded`, which
+    /// otherwise belongs to the operator.
+    pub(super) fn error(&self, is_degraded_own: bool) -> Option<Box<str>> {
+        let degraded = find_degraded(&self.conditions).filter(|_| !is_degraded_own);
+        let errors = [Some(&self.last_sync_error), degraded.map(|it| &it.message)];
+        let error = errors
+            .into_iter()
+            .flatten()
+            .find(|error| !error.is_empty())?;
+        Some(shorten(&one_line(error), MAX_ERROR_BYTES).into())
+    }
+
     /// Returns what the config daemon reports about `spec`. `status` is the text of this status.
     pub(super) fn report(
         &self,
@@ -53,6 +65,11 @@ impl ReportedStatus {
             _ => DaemonReport::InProgress((!error.is_empty()).then_some(error)),
         }
     }
+}
+
+fn find_degraded(conditions: &[Condition]) -> Option<&Condition> {
+    let mut conditions = conditions.iter();
+    conditions.find(|one| one.type_ == ConditionKind::Degraded.name() && one.status == "True")
 }
 
 fn difference(spec: &SriovNetworkNodeStateSpec, status: Option<&str>) -> Option<String> {

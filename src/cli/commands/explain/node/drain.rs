@@ -7,9 +7,12 @@ use crate::{
         events::last_event,
         explanation::{Evidence, Explanation},
     },
-    rules::drain::{
-        CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAINING, EXTERNAL_DRAINER,
-        protocol::{has_drain_request, is_daemon_next},
+    rules::{
+        drain::{
+            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER,
+            protocol::has_drain_request,
+        },
+        rollout::status::DrainPhase,
     },
 };
 
@@ -28,8 +31,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
 fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let annotations = facts.state()?.metadata.annotations.as_ref()?;
     let annotation = |key: &str| annotations.get(key).map(String::as_str);
-    let (asked, current) = (annotation(DESIRED_STATE), annotation(CURRENT_STATE));
-    if !has_drain_request(asked) || is_daemon_next(asked, current) {
+    let (phase, has_request) = facts.view(|view| (view.drain, has_drain_request(view.request)))?;
+    if !has_request || phase == DrainPhase::Drained {
         return None;
     }
     let object = facts.state_name();
@@ -41,7 +44,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let mut text = if annotation(EXTERNAL_DRAINER) == Some("true") {
         evidence.push(show(EXTERNAL_DRAINER));
         "The node waits until another controller drains it"
-    } else if current == Some(DRAINING) {
+    } else if phase == DrainPhase::Draining {
         "The operator drains the node"
     } else {
         "The node waits until it may drain"
@@ -61,7 +64,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
             message,
         ));
     }
-    let next = if current == Some(DRAINING) {
+    let next = if phase == DrainPhase::Draining {
         let name = &facts.name;
         format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={name}")
     } else {
@@ -95,16 +98,14 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
     if node.spec.as_ref()?.unschedulable != Some(true) {
         return None;
     }
-    let annotations = facts.state()?.metadata.annotations.as_ref();
-    let current = annotations.and_then(|annotations| annotations.get(CURRENT_STATE));
     let mut annotations = node.metadata.annotations.iter().flatten();
     let is_cordoned_by_operator = annotations.any(|(key, _)| key == CORDONED_BY);
-    let (text, next) = match current.map(String::as_str) {
-        Some(DRAIN_COMPLETE) => (
+    let (text, next) = match facts.view(|view| view.drain)? {
+        DrainPhase::Drained => (
             "The node is drained, and stays cordoned until its config daemon has finished. Other nodes of its pool can wait for it.",
             facts.show_daemon_log(),
         ),
-        Some(DRAINING) => return None,
+        DrainPhase::Draining => return None,
         _ if is_cordoned_by_operator => return None,
         _ => (
             "The node is cordoned, but not by the operator. So the operator does not uncordon it.",
@@ -125,6 +126,7 @@ mod tests {
         commands::explain::node::tests::{change_node, change_state, facts, object, problem},
         snapshot::readable::Readable,
     };
+    use crate::rules::drain::DRAIN_COMPLETE;
 
     #[test]
     fn the_last_event_says_why_a_drain_waits() {

@@ -7,22 +7,21 @@ use k8s_openapi::api::{
     apps::v1::DaemonSet,
     core::v1::{ConfigMap, Event, Node, Pod},
 };
+use serde_json::json;
 
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState},
     cli::{
         commands::explain::explanation::Evidence,
         snapshot::{
-            daemon_log::DaemonLog,
-            held_nodes::HeldGroup,
-            progress::{DaemonProgress, changed_at},
-            readable::Readable,
+            daemon_log::DaemonLog, held_nodes::HeldGroup, node::ReadNode, readable::Readable,
         },
     },
     k8s::pod::find_pod,
     rules::{
         node::config_daemon::{ReportedNode, first_difference},
         render::CONFIG_DAEMON,
+        rollout::view::{DaemonProgress, ObservedNode},
     },
 };
 
@@ -63,13 +62,23 @@ impl NodeFacts {
         self.state.read()?.as_ref()
     }
 
+    /// Passes the view of the node to `read`. Returns `None` without a node state.
+    pub(super) fn view<T>(&self, read: impl FnOnce(&ObservedNode<'_>) -> T) -> Option<T> {
+        let node = self
+            .node()
+            .and_then(|node| serde_json::from_value(json!(node)).ok());
+        let node = ReadNode::new(node, self.state()?)?;
+        Some(read(&node.view(self.now)))
+    }
+
     /// Returns the node state if its config daemon has finished, and if nothing has changed for a while.
     pub(super) fn settled_state(&self) -> Option<&SriovNetworkNodeState> {
-        self.state().filter(|state| {
-            let changed = changed_at(&state.metadata);
-            DaemonProgress::new(state) == DaemonProgress::Finished
+        let is_settled = self.view(|view| {
+            let changed = view.state.changed_at;
+            view.progress == DaemonProgress::Finished
                 && changed.is_none_or(|changed| self.now.duration_since(changed) >= SETTLING)
-        })
+        })?;
+        self.state().filter(|_| is_settled)
     }
 
     /// Returns the pod of a DaemonSet for this node.

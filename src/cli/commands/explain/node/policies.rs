@@ -7,12 +7,7 @@ use crate::{
     api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{
-        model::{
-            ParsedPolicy, ReportedState,
-            nic_selector::Nic,
-            nics::{USABLE_NICS, retain_usable},
-            supported_nics::CONFIG_MAP,
-        },
+        model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
         node_state::waiting_nics,
     },
 };
@@ -55,8 +50,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             facts.kubectl("get sriovnetworknodepolicies -o yaml"),
         ));
     }
-    let mut nics = reported_nics(state);
-    let ignored = retain_usable(&mut nics);
+    let reported = facts.view(|view| (view.nics.to_vec(), view.state.ignored_nics));
+    let (nics, ignored) = reported.unwrap_or_default();
     if ignored > 0 {
         explanations.push(explain_ignored(facts, ignored));
     }
@@ -87,13 +82,6 @@ fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
     policy.name() != DEFAULT_POLICY_NAME
         && policy.vf_count() > 0
         && selector.all(|(key, value)| has(key, value))
-}
-
-/// Returns the NICs as the rules for policies read them.
-fn reported_nics(state: &SriovNetworkNodeState) -> Vec<Nic> {
-    let status = serde_json::to_value(&state.status).unwrap_or_default();
-    let reported: ReportedState = serde_json::from_value(status).unwrap_or_default();
-    reported.interfaces
 }
 
 fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {

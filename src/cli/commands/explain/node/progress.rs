@@ -5,14 +5,21 @@ use crate::{
     api::SriovNetworkNodeState,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::{daemon_log::DaemonLog, progress::DaemonProgress},
+        snapshot::{daemon_log::DaemonLog, node::whole_error},
     },
-    rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON},
+    rules::{
+        node::config_daemon::known_errors,
+        render::CONFIG_DAEMON,
+        rollout::view::{DaemonProgress, ObservedNode},
+    },
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     match (facts.state.read(), facts.pod(CONFIG_DAEMON)) {
-        (Some(Some(state)), _) => answer(facts, state).into_iter().collect(),
+        (Some(Some(state)), _) => {
+            let answer = facts.view(|view| answer(facts, state, view));
+            answer.flatten().into_iter().collect()
+        }
         (Some(None), Some(_)) => vec![Explanation::problem(
             "The config daemon runs, but the operator has not created the node state.",
             vec![Evidence::new(
@@ -26,14 +33,17 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     }
 }
 
-fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState) -> Option<Explanation> {
-    let progress = DaemonProgress::new(state);
+fn answer(
+    facts: &NodeFacts,
+    state: &SriovNetworkNodeState,
+    view: &ObservedNode<'_>,
+) -> Option<Explanation> {
     let status = state.status.as_ref();
     let sync_status = status.and_then(|status| status.sync_status.as_deref());
     let object = facts.state_name();
     let sync_status = sync_status.unwrap_or("missing");
     let mut evidence = vec![Evidence::new(&object, "status.syncStatus", sync_status)];
-    let (mut text, mut known) = match &progress {
+    let (mut text, mut known) = match view.progress {
         DaemonProgress::Finished | DaemonProgress::Waiting => return None,
         DaemonProgress::Working(since) => {
             if let Some(since) = since {
@@ -41,7 +51,11 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState) -> Option<Explanatio
             }
             ("The config daemon has not finished.".to_owned(), None)
         }
-        DaemonProgress::Failed(error) => {
+        DaemonProgress::Failed(_) => {
+            let error = whole_error(state, view);
+            let error = error
+                .as_deref()
+                .unwrap_or("the config daemon reports no reason");
             evidence.push(Evidence::new(&object, "status.lastSyncError", error));
             let text = "The config daemon failed to configure the node.".to_owned();
             (text, known_errors::find(error))
@@ -50,7 +64,7 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState) -> Option<Explanatio
     evidence.extend(facts.difference());
     let log = facts.log.as_ref();
     let errors = log.and_then(|log| log.errors.read()).into_iter().flatten();
-    let mut is_problem = progress.is_stuck(facts.now);
+    let mut is_problem = view.is_stuck();
     for error in errors {
         is_problem = true;
         known = known.or(error.known);

@@ -9,13 +9,13 @@ use crate::{
     api::SriovNetworkNodePolicy,
     cli::{
         commands::explain::events::read_events,
-        snapshot::{
-            daemon_log::DaemonLog, held_nodes, progress::DaemonProgress, readable::Readable,
-            reader::FactReader,
-        },
+        snapshot::{daemon_log::DaemonLog, held_nodes, readable::Readable, reader::FactReader},
     },
     k8s::{collection::Collection, pod::find_pod},
-    rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    rules::{
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+        rollout::view::DaemonProgress,
+    },
 };
 
 impl NodeFacts {
@@ -68,9 +68,13 @@ impl NodeFacts {
 
     /// Reads the log of the config daemon, if the config daemon has to do the next step.
     async fn read_log(&self, reader: &FactReader<'_>) -> Option<DaemonLog> {
-        if let DaemonProgress::Finished | DaemonProgress::Waiting =
-            DaemonProgress::new(self.state()?)
-        {
+        let has_no_work = self.view(|view| {
+            matches!(
+                view.progress,
+                DaemonProgress::Finished | DaemonProgress::Waiting
+            )
+        });
+        if has_no_work? {
             return None;
         }
         let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);
