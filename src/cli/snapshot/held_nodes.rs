@@ -8,13 +8,13 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::{
-    client::ConnectedCluster, cluster_state::ClusterState, live, operator_settings,
+    cluster_state::ClusterState, live::Snapshot, operator_settings, part::Part,
     planner::NodeStatePlanner,
 };
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy,
-        SriovNetworkNodeStateSpec, SriovNetworkPoolConfig, SriovOperatorConfig,
+        DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
+        SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     rules::{
         model::ParsedPolicy,
@@ -28,7 +28,6 @@ use crate::{
             stored::{NodeStateSummary, StoredPool},
             view::{Observer, view_node},
         },
-        validate::ResourceKind,
     },
     settings::GivenSettings,
 };
@@ -51,11 +50,22 @@ impl HeldGroup {
     }
 }
 
-/// Reads the cluster, and returns the nodes that wait. Reads the nodes only if an annotation or an invalid policy can hold them.
-pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
-    let config: Option<SriovOperatorConfig> = cluster.get(DEFAULT_CONFIG_NAME).await?;
-    let pools: Vec<SriovNetworkPoolConfig> = cluster.list().await?;
-    let policies: Vec<SriovNetworkNodePolicy> = cluster.list().await?;
+/// The parts that [`read`] uses twice, so that the snapshot has to keep them.
+pub(crate) const PARTS: [Part; 3] = [Part::Config, Part::POOLS, Part::POLICIES];
+/// The parts that [`read`] needs only if a node can be held.
+const NODE_PARTS: [Part; 5] = [
+    Part::SupportedNics,
+    Part::Nodes,
+    Part::NodeStates,
+    Part::ConfigDaemon,
+    Part::PluginConfig,
+];
+
+/// Returns the nodes that wait. Reads the nodes only if an annotation or an invalid policy can hold them.
+pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
+    let config: Option<SriovOperatorConfig> = snapshot.one(Part::Config).await?;
+    let pools: Vec<SriovNetworkPoolConfig> = snapshot.all(Part::POOLS).await?;
+    let policies: Vec<SriovNetworkNodePolicy> = snapshot.all(Part::POLICIES).await?;
     let mut pools = pools.into_iter().map(StoredPool::from);
     let can_hold = rollout_settings(config.as_ref()).can_hold()
         || policies
@@ -65,11 +75,14 @@ pub(crate) async fn read(cluster: &ConnectedCluster) -> Result<Vec<HeldGroup>> {
     if !can_hold {
         return Ok(Vec::new());
     }
-    let kinds = [ResourceKind::NodePolicy.as_str()].into();
     // The default settings are enough, because no setting affects a hold.
-    let settings = operator_settings::assume(&cluster.namespace, &GivenSettings::default())?;
+    let settings =
+        operator_settings::assume(&snapshot.cluster.namespace, &GivenSettings::default())?;
     let mut state = ClusterState::new(settings);
-    live::read_each(cluster, &kinds, |object| state.insert(&object)).await?;
+    let parts = [NODE_PARTS.as_slice(), &PARTS].concat();
+    snapshot
+        .for_each(&parts, |object| state.insert(&object))
+        .await?;
     Ok(find(&state, Timestamp::now()))
 }
 

@@ -24,17 +24,24 @@ pub(crate) async fn for_each<T: DeserializeOwned>(
     collection: &Collection,
     mut add: impl FnMut(T),
 ) -> Result<(), CallError> {
-    let listed = collection.list(client, |page| {
-        for object in &page {
-            match decode(object) {
-                Ok(object) => add(object),
-                Err(malformed) => {
-                    print_to_stderr(format!("{}: ignoring {malformed}", collection.name()));
-                }
+    let listed = collection.list(client, |page| decode_each(collection, &page, &mut add));
+    listed.await.map(drop)
+}
+
+/// Passes each of these objects of a collection to `add`. Ignores a malformed object with a warning.
+pub(super) fn decode_each<T: DeserializeOwned>(
+    collection: &Collection,
+    objects: &[RawObject],
+    mut add: impl FnMut(T),
+) {
+    for object in objects {
+        match decode(object) {
+            Ok(object) => add(object),
+            Err(malformed) => {
+                print_to_stderr(format!("{}: ignoring {malformed}", collection.name()));
             }
         }
-    });
-    listed.await.map(drop)
+    }
 }
 
 /// Returns all objects of a collection. Fails if one is malformed, because a report must not call it missing.
@@ -47,6 +54,21 @@ pub(crate) async fn list<T: DeserializeOwned>(
     let mut objects = Vec::new();
     let listed = collection.list(client, |page| objects.extend(page.iter().map(decode)));
     limit_time(LIST_TIMEOUT, "list", collection.name(), listed).await?;
+    all_or_error(collection, objects)
+}
+
+/// Decodes these objects of a collection. Fails if one is malformed.
+pub(super) fn decode_all<T: DeserializeOwned>(
+    collection: &Collection,
+    objects: &[RawObject],
+) -> Result<Vec<T>, CallError> {
+    all_or_error(collection, objects.iter().map(decode))
+}
+
+fn all_or_error<T>(
+    collection: &Collection,
+    objects: impl IntoIterator<Item = Result<T, String>>,
+) -> Result<Vec<T>, CallError> {
     let objects: Result<Vec<T>, String> = objects.into_iter().collect();
     objects.map_err(|malformed| {
         CallError::new(

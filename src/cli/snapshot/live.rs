@@ -1,27 +1,128 @@
-//! Reads the state of a running cluster: the objects that admission watches, in pages.
+//! Reads the parts of a running cluster, each of them once.
 
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use futures::future::join_all;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{
     client::ConnectedCluster,
     cluster_state::ClusterState,
-    lists::{allow_unknown_kind, for_each},
+    lists::{self, LIST_TIMEOUT, allow_unknown_kind},
     operator_settings,
-    schema::plural,
+    part::Part,
 };
 use crate::{
-    api::API_VERSION,
-    k8s::{apply::Kind, collection::Collection},
-    rules::{
-        model::supported_nics,
-        render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
-        validate::ResourceKind,
+    k8s::{
+        call::{CallError, limit_time},
+        collection::Collection,
+        object::RawObject,
     },
     settings::GivenSettings,
 };
+
+type PartObjects = Result<Vec<RawObject>, CallError>;
+
+/// The parts of a cluster that a command has read. All uses of a part see the same objects, so that a report does not mix moments.
+pub(crate) struct Snapshot<'a> {
+    pub(crate) cluster: &'a ConnectedCluster,
+    kept: Vec<(Part, PartObjects)>,
+}
+
+impl<'a> Snapshot<'a> {
+    /// Reads the parts that the command uses several times, and keeps them. An error affects only the uses of its part.
+    pub(crate) async fn read(cluster: &'a ConnectedCluster, parts: &[Part]) -> Self {
+        let kept = parts
+            .iter()
+            .map(async |part| (*part, read_part(cluster, *part).await));
+        Self {
+            cluster,
+            kept: join_all(kept).await,
+        }
+    }
+
+    /// Returns the objects of a part. Fails if one is malformed.
+    pub(crate) async fn all<T: DeserializeOwned>(&self, part: Part) -> Result<Vec<T>, CallError> {
+        let collection = self.collection(part);
+        match self.kept(part) {
+            Some(kept) => lists::decode_all(&collection, kept?),
+            None => lists::decode_all(&collection, &read_part(self.cluster, part).await?),
+        }
+    }
+
+    /// Returns the object of a part that has at most one.
+    pub(crate) async fn one<T: DeserializeOwned>(
+        &self,
+        part: Part,
+    ) -> Result<Option<T>, CallError> {
+        Ok(self.all(part).await?.pop())
+    }
+
+    /// Passes each object of these parts to `add`. Of a part that is not kept, only one page is in memory at a time.
+    pub(crate) async fn for_each(
+        &self,
+        parts: &[Part],
+        mut add: impl FnMut(Value),
+    ) -> Result<(), CallError> {
+        for part in parts {
+            let add = |mut item: Value| {
+                // The items of a list have a kind only if they are custom resources.
+                if item["kind"].is_null() {
+                    item["kind"] = part.kind().into();
+                    item["apiVersion"] = "v1".into();
+                }
+                add(item);
+            };
+            let collection = self.collection(*part);
+            let result = match self.kept(*part) {
+                Some(kept) => kept.map(|kept| lists::decode_each(&collection, kept, add)),
+                None if part.name().is_some() => {
+                    let objects = read_part(self.cluster, *part).await;
+                    objects.map(|objects| lists::decode_each(&collection, &objects, add))
+                }
+                None => lists::for_each(&self.cluster.client, &collection, add).await,
+            };
+            match allow_unknown_kind(result) {
+                Err(error) if error.is_forbidden() && part.is_optional() => {}
+                other => other?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the permission that a part needs, such as `list nodes`.
+    pub(crate) fn right(&self, part: Part) -> String {
+        let verb = part.name().map_or("list", |_| "get");
+        self.collection(part).right(verb)
+    }
+
+    fn collection(&self, part: Part) -> Collection {
+        part.collection(&self.cluster.namespace)
+    }
+
+    fn kept(&self, part: Part) -> Option<Result<&[RawObject], CallError>> {
+        let (_, objects) = self.kept.iter().find(|(kept, _)| *kept == part)?;
+        Some(objects.as_deref().map_err(CallError::clone))
+    }
+}
+
+async fn read_part(cluster: &ConnectedCluster, part: Part) -> PartObjects {
+    let collection = part.collection(&cluster.namespace);
+    let mut objects = Vec::new();
+    let Some(name) = part.name() else {
+        let listed = collection.list(&cluster.client, |page| objects.extend(page));
+        limit_time(LIST_TIMEOUT, "list", collection.name(), listed).await?;
+        return Ok(objects);
+    };
+    if let Some(object) = collection.get::<Value>(&cluster.client, name).await? {
+        let object = RawObject::parse(&object.to_string());
+        let error = |error| CallError::new("decode", name, kube::Error::SerdeError(error));
+        objects.push(object.map_err(error)?);
+    }
+    Ok(objects)
+}
 
 /// Reads the cluster state that is needed to check objects of these kinds.
 pub(crate) async fn read(
@@ -30,79 +131,10 @@ pub(crate) async fn read(
     kinds: &BTreeSet<&str>,
 ) -> Result<ClusterState> {
     let mut state = ClusterState::new(operator_settings::read(cluster, given).await?);
-    read_each(cluster, kinds, |object| state.insert(&object)).await?;
+    let snapshot = Snapshot::read(cluster, &[]).await;
+    let parts = Part::for_kinds(kinds);
+    snapshot
+        .for_each(&parts, |object| state.insert(&object))
+        .await?;
     Ok(state)
-}
-
-/// Passes each object that a check of these kinds needs to `add`. Reads no other objects, because the user may have no right to read
-/// them.
-pub(crate) async fn read_each(
-    cluster: &ConnectedCluster,
-    kinds: &BTreeSet<&str>,
-    mut add: impl FnMut(Value),
-) -> Result<()> {
-    let ConnectedCluster { client, namespace } = cluster;
-    let has = |kind: &str| kinds.contains(kind);
-    let config_map = |name: &str| {
-        let path = format!("/api/v1/namespaces/{namespace}/configmaps");
-        ("ConfigMap", Collection::new(path).named(name))
-    };
-    let own = |kind: &'static str, plural: &str| {
-        let path = format!("/apis/{API_VERSION}/namespaces/{namespace}/{plural}");
-        (kind, Collection::new(path))
-    };
-    let policy = ResourceKind::NodePolicy.as_str();
-    let mut collections = vec![
-        config_map(supported_nics::CONFIG_MAP),
-        ("Node", Collection::new("/api/v1/nodes")),
-        own("SriovNetworkNodeState", "sriovnetworknodestates"),
-        own(policy, &plural(ResourceKind::NodePolicy)),
-    ];
-    for kind in ResourceKind::ALL {
-        // The node states also depend on the config and the pools. The pools also limit the drains that a change of the config causes.
-        let has_effect = match kind {
-            ResourceKind::OperatorConfig => has(policy) || has(ResourceKind::PoolConfig.as_str()),
-            ResourceKind::PoolConfig => has(policy) || has(ResourceKind::OperatorConfig.as_str()),
-            _ => false,
-        };
-        if kind != ResourceKind::NodePolicy && has(kind.as_str()) {
-            let path = format!("/apis/{API_VERSION}/{}", plural(kind));
-            collections.push((kind.as_str(), Collection::new(path)));
-        } else if has_effect {
-            // A pod of the operator may read only these, and those of other namespaces have no effect.
-            collections.push(own(kind.as_str(), &plural(kind)));
-        }
-    }
-    if has("Pod") {
-        let path = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
-        collections.push(("NetworkAttachmentDefinition", Collection::new(path)));
-        collections.push(config_map(CONTROL_SWITCHES.name));
-    }
-    for (kind, collection) in collections {
-        let listed = for_each(client, &collection, |mut item: Value| {
-            // The items of a list have a kind only if they are custom resources.
-            if item["kind"].is_null() {
-                item["kind"] = kind.into();
-                item["apiVersion"] = "v1".into();
-            }
-            add(item);
-        });
-        allow_unknown_kind(listed.await)?;
-    }
-    for (kind, name) in [
-        (&Kind::DAEMON_SET, CONFIG_DAEMON),
-        (&Kind::CONFIG_MAP, DEVICE_PLUGIN_CONFIG.name),
-    ] {
-        match Collection::new(kind.path(namespace))
-            .get(client, name)
-            .await
-        {
-            Ok(Some(object)) => add(object),
-            // These objects are optional, because they only make the report more exact.
-            Ok(None) => {}
-            Err(error) if error.is_forbidden() => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(())
 }

@@ -1,4 +1,12 @@
 //! The input of the commands: a running cluster, a dump or files.
+//!
+//! ```text
+//! client -> live::Snapshot of the parts that a command names -+-> typed objects, node::ReadNode
+//! input: a dump or files -------------------------------------+-> cluster_state -> checker, planner, held_nodes
+//! ```
+//!
+//! A part that several commands need is a [`part::Part`]. A command reads its other objects with `lists` or `reader`. `readable` turns an
+//! error into a line of a report.
 
 pub(crate) mod checker;
 pub(crate) mod client;
@@ -12,6 +20,7 @@ pub(crate) mod lists;
 pub(crate) mod live;
 pub(crate) mod node;
 pub(crate) mod operator_settings;
+pub(crate) mod part;
 pub(crate) mod planner;
 pub(crate) mod readable;
 pub(crate) mod reader;

@@ -6,7 +6,7 @@ use kube::Resource;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
-use super::{client::ConnectedCluster, lists, readable::Readable};
+use super::{client::ConnectedCluster, lists, live::Snapshot, part::Part, readable::Readable};
 use crate::k8s::{
     call::{CallError, limit_time},
     collection::Collection,
@@ -52,6 +52,25 @@ impl<'a> FactReader<'a> {
         K: Resource<DynamicType = ()> + DeserializeOwned,
     {
         self.get(&self.cluster.collection::<K>(), name).await
+    }
+
+    /// Returns the objects of a part of a snapshot.
+    pub(crate) async fn all<T: DeserializeOwned>(
+        &self,
+        snapshot: &Snapshot<'_>,
+        part: Part,
+    ) -> Readable<Vec<T>> {
+        self.part(&snapshot.right(part), snapshot.all(part).await)
+    }
+
+    /// Returns the object of a part that has at most one.
+    pub(crate) async fn one<T: DeserializeOwned>(
+        &self,
+        snapshot: &Snapshot<'_>,
+        part: Part,
+    ) -> Readable<Option<T>> {
+        let object = lists::allow_unknown_kind(snapshot.one(part).await);
+        self.part(&snapshot.right(part), object)
     }
 
     /// Passes each object of a collection to `add`.

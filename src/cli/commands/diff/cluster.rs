@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use kube::Client;
 use serde_json::{Value, json};
 
@@ -13,8 +14,9 @@ use crate::{
         client::ConnectedCluster,
         cluster_state::ClusterState,
         input::Document,
-        lists::{allow_unknown_kind, for_each, list},
-        live::read_each,
+        lists::{allow_unknown_kind, list},
+        live::Snapshot,
+        part::Part,
     },
     k8s::collection::Collection,
     rules::{
@@ -35,6 +37,10 @@ pub(super) struct DiffCluster {
     pub(super) connected: ConnectedCluster,
     /// The state of the cluster for admission, with the objects of the files.
     pub(super) state: ClusterState,
+    /// The live DaemonSet of the config daemon.
+    pub(super) daemon: Option<DaemonSet>,
+    /// The live ConfigMap of the device plugin.
+    pub(super) plugins: Option<ConfigMap>,
     /// The facts about OpenShift.
     pub(super) platform: Platform,
     /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces, without their status.
@@ -48,21 +54,22 @@ impl DiffCluster {
         documents: Vec<Document>,
     ) -> Result<Self> {
         let client = &connected.client;
+        let snapshot = Snapshot::read(connected, &[Part::ConfigDaemon, Part::PluginConfig]).await;
         let mut cluster = Self {
+            daemon: snapshot.one(Part::ConfigDaemon).await?,
+            plugins: snapshot.one(Part::PluginConfig).await?,
             connected: connected.clone(),
             state: ClusterState::new(settings.clone()),
             platform: Platform::default(),
             live: BTreeMap::new(),
         };
-        // The kind `Pod` makes `read_each` read all `NetworkAttachmentDefinition`s.
+        // A check of pods needs all `NetworkAttachmentDefinition`s.
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
-        let kinds = kinds.into_iter().chain(["Pod"]).collect();
-        read_each(connected, &kinds, |object| cluster.insert(object)).await?;
-        let add = |mut namespace: Value| {
-            namespace["kind"] = "Namespace".into();
-            cluster.insert(namespace);
-        };
-        for_each(client, &Collection::new("/api/v1/namespaces"), add).await?;
+        let mut parts = Part::for_kinds(&kinds.into_iter().chain(["Pod"]).collect());
+        parts.push(Part::Namespaces);
+        snapshot
+            .for_each(&parts, |object| cluster.insert(object))
+            .await?;
         if settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(client).await?;
         }

@@ -2,7 +2,6 @@
 
 use anyhow::Result;
 use futures::{StreamExt, stream};
-use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::Value;
 
 use super::{cluster::DiffCluster, report::DiffReport};
@@ -17,8 +16,8 @@ use crate::{
         inject::{self, CONFIG_KEY, LoadedControlSwitches},
         model::daemon_nodes::default_daemon_nodes,
         render::{
-            self, CONFIG_DAEMON, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners,
-            RenderInput, WebhookRegistration, inventory,
+            self, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners, RenderInput,
+            WebhookRegistration, inventory,
         },
     },
     settings::{CertificateMode, Settings},
@@ -101,8 +100,7 @@ async fn deployment_steps(
     config: &SriovOperatorConfig,
     report: &mut DiffReport,
 ) -> Result<Vec<ObjectAction>> {
-    let daemon: Option<DaemonSet> = cluster.connected.get(CONFIG_DAEMON).await?;
-    let deployed = daemon.as_ref().and_then(node_selector);
+    let deployed = cluster.daemon.as_ref().and_then(node_selector);
     let [mutating, validating, injector] = registrations(cluster, settings).await?;
     let config_map = cluster.live(
         "ConfigMap",

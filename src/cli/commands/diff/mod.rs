@@ -106,10 +106,10 @@ impl DiffCommand {
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
         let connected = self.cluster.connect().await?;
         let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
-        let cluster = DiffCluster::read(&connected, &settings, documents).await?;
+        let cluster = Box::pin(DiffCluster::read(&connected, &settings, documents)).await?;
         let mut report = DiffReport::default();
         components::compare(&cluster, &settings, &mut report).await?;
-        nodes::compare(&cluster, &mut report).await?;
+        nodes::compare(&cluster, &mut report);
         networks::compare(&cluster, &settings, &mut report)?;
         pools::compare(&cluster, &settings, &mut report).await?;
         Ok(report)

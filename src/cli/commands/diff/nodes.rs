@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::Result;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::{cluster::DiffCluster, report::DiffReport};
@@ -31,15 +29,14 @@ use crate::{
 const NODE_STATE: &str = "SriovNetworkNodeState";
 
 /// Compares the objects of all nodes with what the policies, the pools and the config need.
-pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
+pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     let config = cluster.config();
     if let Some(Err(error)) = config.as_ref().map(daemon_selector) {
         report.warnings.push(format!("SriovOperatorConfig {error}"));
     }
     let pools = cluster.state.pools();
     let deployed = cluster.state.daemon_selector.as_ref();
-    let live: Option<ConfigMap> = cluster.connected.get(DEVICE_PLUGIN_CONFIG.name).await?;
-    let plugins = live.as_ref().map(PluginMap);
+    let plugins = cluster.plugins.as_ref().map(PluginMap);
     let plugins_of = |node: &str| plugins.and_then(|map| map.get(node));
 
     let configured = changed_nodes(plugins, None);
@@ -97,7 +94,6 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         }
         report.add(configured_plugins(cluster, config, plugins, &patch));
     }
-    Ok(())
 }
 
 /// Returns a Node before and after its label for the device plugin changes. Other parts of the Node do not matter.

@@ -20,8 +20,7 @@ use super::{
 };
 use crate::{
     api::{
-        API_VERSION, CA_SECRET, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
-        SriovOperatorConfig,
+        API_VERSION, CA_SECRET, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig,
     },
     caches::nad_collection,
     certs::published::WebhookConfiguration,
@@ -30,7 +29,9 @@ use crate::{
         daemon_log::DaemonLog,
         held_nodes::{self, HeldGroup},
         lists::list,
+        live::Snapshot,
         node::ReadNode,
+        part::Part,
         readable::Readable,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
@@ -96,16 +97,15 @@ pub(crate) async fn gather(
     let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
+    let parts = [held_nodes::PARTS.as_slice(), &[Part::NodeStates]].concat();
     let (
-        config,
+        snapshot,
         lease,
         daemon_sets,
         deployments,
         pods,
         network_policies,
         services,
-        policies,
-        node_states,
         secrets,
         configurations,
         missing_admission_policies,
@@ -113,12 +113,9 @@ pub(crate) async fn gather(
         nads,
         machine_pools,
         machine_configs,
-        held_nodes,
     ) = tokio::join!(
-        cluster.get(DEFAULT_CONFIG_NAME).map(Readable::from),
+        Snapshot::read(cluster, &parts),
         cluster.get(LEASE_NAME).map(Readable::from),
-        cluster.list().map(Readable::from),
-        cluster.list().map(Readable::from),
         cluster.list().map(Readable::from),
         cluster.list().map(Readable::from),
         cluster.list().map(Readable::from),
@@ -131,8 +128,9 @@ pub(crate) async fn gather(
         list(client, &nads).map(Readable::from),
         list(client, &pools).map(Readable::from),
         list(client, &machine_configs).map(Readable::from),
-        held_nodes::read(cluster),
     );
+    let held_nodes = held_nodes::read(&snapshot).await;
+    let node_states = snapshot.all(Part::NodeStates).await.into();
     let now = Timestamp::now();
     StatusObjects {
         now,
@@ -140,14 +138,14 @@ pub(crate) async fn gather(
         replica_nodes: replicas::read_nodes(client, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
         secret_names: secret_names.clone(),
-        config,
+        config: snapshot.one(Part::Config).await.into(),
         lease,
         daemon_sets,
         deployments,
         pods,
         network_policies,
         services,
-        policies,
+        policies: snapshot.all(Part::POLICIES).await.into(),
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
@@ -194,7 +192,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{k8s::fake_api::FakeApi, rules::network::OWNER_ANNOTATION};
+    use crate::{
+        k8s::fake_api::FakeApi,
+        rules::{model::rollout_settings::PAUSED, network::OWNER_ANNOTATION},
+    };
 
     async fn read(api: &FakeApi) -> StatusObjects {
         #[derive(Parser)]
@@ -215,6 +216,26 @@ mod tests {
         assert!(matches!(read(&api).await.config, Readable::Read(None)));
         api.set_unknown("sriovnetwork.openshift.io", true);
         assert!(read(&api).await.config.is_unknown_kind());
+    }
+
+    #[tokio::test]
+    async fn each_part_is_read_once_although_nodes_can_be_held() {
+        let api = FakeApi::default();
+        let annotations = json!({PAUSED: "true"});
+        api.put(
+            "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovoperatorconfigs",
+            json!({"metadata": {"name": "default", "namespace": "sriov", "annotations": annotations}}),
+        );
+        assert_eq!(read(&api).await.held_nodes, Readable::Read(Vec::new()));
+        for part in [
+            "/sriovoperatorconfigs",
+            "/sriovnetworknodepolicies",
+            "/sriovnetworkpoolconfigs",
+            "/sriovnetworknodestates",
+            "/v1/nodes",
+        ] {
+            assert_eq!(api.requests(part).len(), 1, "{part}");
+        }
     }
 
     #[tokio::test]

@@ -6,14 +6,16 @@ use k8s_openapi::api::core::v1::{Event, Node, Pod};
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
-    api::SriovNetworkNodePolicy,
     cli::{
         commands::explain::events::read_events,
-        snapshot::{daemon_log::DaemonLog, held_nodes, readable::Readable, reader::FactReader},
+        snapshot::{
+            daemon_log::DaemonLog, held_nodes, live::Snapshot, part::Part, readable::Readable,
+            reader::FactReader,
+        },
     },
     k8s::{collection::Collection, pod::find_pod},
     rules::{
-        render::{CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::view::DaemonProgress,
     },
 };
@@ -25,21 +27,23 @@ impl NodeFacts {
         let (nodes, pods) = (Collection::of::<Node>(None), cluster.collection::<Pod>());
         let daemons = format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})");
         let about = format!("involvedObject.kind=SriovNetworkNodeState,involvedObject.name={name}");
-        let (node, state, policies, daemon_set, plugin_config, placed, unplaced, events, held) = tokio::join!(
+        let parts = [
+            held_nodes::PARTS.as_slice(),
+            &[Part::ConfigDaemon, Part::PluginConfig],
+        ]
+        .concat();
+        let (snapshot, node, state, placed, unplaced, events) = tokio::join!(
+            Snapshot::read(cluster, &parts),
             reader.get(&nodes, name),
             reader.get_own(name),
-            reader.list(cluster.collection::<SriovNetworkNodePolicy>()),
-            reader.get_own(CONFIG_DAEMON),
-            reader.get_own(DEVICE_PLUGIN_CONFIG.name),
             reader.list(pods.clone().with_field("spec.nodeName", name)),
             reader.list(pods.with_field("spec.nodeName", "").selected_by(daemons)),
             read_events(reader, cluster.collection::<Event>().with_fields(about)),
-            held_nodes::read(cluster),
         );
         if let Readable::Read(None) = node {
             bail!("there is no node {name}. To see all nodes: kubectl get nodes");
         }
-        let held = held.unwrap_or_else(|error| {
+        let held = held_nodes::read(&snapshot).await.unwrap_or_else(|error| {
             reader.record(format!("held nodes: {error:#}"));
             Vec::new()
         });
@@ -49,9 +53,9 @@ impl NodeFacts {
             namespace: reader.cluster.namespace.clone(),
             node,
             state,
-            policies,
-            daemon_set,
-            plugin_config,
+            policies: reader.all(&snapshot, Part::POLICIES).await,
+            daemon_set: reader.one(&snapshot, Part::ConfigDaemon).await,
+            plugin_config: reader.one(&snapshot, Part::PluginConfig).await,
             pods: placed.and_then(|mut placed| {
                 unplaced.map(|unplaced| {
                     placed.extend(unplaced);

@@ -1,0 +1,123 @@
+//! The parts of a cluster that a command can name.
+
+use std::collections::BTreeSet;
+
+use super::schema::plural;
+use crate::{
+    api::{API_VERSION, DEFAULT_CONFIG_NAME},
+    k8s::{apply::Kind, collection::Collection},
+    rules::{
+        model::supported_nics,
+        render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        validate::ResourceKind,
+    },
+};
+
+/// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the comment says otherwise.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Part {
+    /// The `SriovOperatorConfig` named `default`.
+    Config,
+    /// The DaemonSet of the config daemon.
+    ConfigDaemon,
+    ControlSwitches,
+    /// The custom resources of a kind in all namespaces.
+    Everywhere(ResourceKind),
+    /// The `NetworkAttachmentDefinition`s of all namespaces.
+    Nads,
+    Namespaces,
+    NodeStates,
+    Nodes,
+    /// The custom resources of a kind.
+    Own(ResourceKind),
+    /// The ConfigMap of the device plugin.
+    PluginConfig,
+    SupportedNics,
+}
+
+impl Part {
+    pub(crate) const POLICIES: Self = Self::Own(ResourceKind::NodePolicy);
+    pub(crate) const POOLS: Self = Self::Own(ResourceKind::PoolConfig);
+
+    /// Returns the parts that a check of objects of these kinds needs. The user may have no permission to read other parts.
+    pub(crate) fn for_kinds(kinds: &BTreeSet<&str>) -> Vec<Self> {
+        let has = |kind: ResourceKind| kinds.contains(kind.as_str());
+        let has_policy = has(ResourceKind::NodePolicy);
+        let mut parts = vec![
+            Self::SupportedNics,
+            Self::Nodes,
+            Self::NodeStates,
+            Self::POLICIES,
+        ];
+        for kind in ResourceKind::ALL {
+            // The node states also depend on the config and the pools. The pools also limit the drains that a change of the config causes.
+            let has_effect = match kind {
+                ResourceKind::OperatorConfig => has_policy || has(ResourceKind::PoolConfig),
+                ResourceKind::PoolConfig => has_policy || has(ResourceKind::OperatorConfig),
+                _ => false,
+            };
+            if kind != ResourceKind::NodePolicy && has(kind) {
+                parts.push(Self::Everywhere(kind));
+            } else if has_effect {
+                // A pod of the operator may read only these, and those of other namespaces have no effect.
+                parts.push(Self::Own(kind));
+            }
+        }
+        if kinds.contains("Pod") {
+            parts.extend([Self::Nads, Self::ControlSwitches]);
+        }
+        parts.extend([Self::ConfigDaemon, Self::PluginConfig]);
+        parts
+    }
+
+    /// Returns the collection that contains the objects of the part.
+    pub(super) fn collection(self, namespace: &str) -> Collection {
+        let own = |plural: &str| format!("/apis/{API_VERSION}/namespaces/{namespace}/{plural}");
+        let config_maps = || Collection::new(Kind::CONFIG_MAP.path(namespace));
+        match self {
+            Self::Config => Collection::new(own(&plural(ResourceKind::OperatorConfig))),
+            Self::ConfigDaemon => Collection::new(Kind::DAEMON_SET.path(namespace)),
+            Self::ControlSwitches => config_maps().named(CONTROL_SWITCHES.name),
+            Self::Everywhere(kind) => {
+                Collection::new(format!("/apis/{API_VERSION}/{}", plural(kind)))
+            }
+            Self::Nads => {
+                Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions")
+            }
+            Self::Namespaces => Collection::new("/api/v1/namespaces"),
+            Self::NodeStates => Collection::new(own("sriovnetworknodestates")),
+            Self::Nodes => Collection::new("/api/v1/nodes"),
+            Self::Own(kind) => Collection::new(own(&plural(kind))),
+            Self::PluginConfig => config_maps(),
+            Self::SupportedNics => config_maps().named(supported_nics::CONFIG_MAP),
+        }
+    }
+
+    /// Returns the name of the object, if the part is read with the verb `get`.
+    pub(super) fn name(self) -> Option<&'static str> {
+        match self {
+            Self::Config => Some(DEFAULT_CONFIG_NAME),
+            Self::ConfigDaemon => Some(CONFIG_DAEMON),
+            Self::PluginConfig => Some(DEVICE_PLUGIN_CONFIG.name),
+            _ => None,
+        }
+    }
+
+    pub(super) fn kind(self) -> &'static str {
+        match self {
+            Self::Config => ResourceKind::OperatorConfig.as_str(),
+            Self::ConfigDaemon => "DaemonSet",
+            Self::ControlSwitches | Self::PluginConfig | Self::SupportedNics => "ConfigMap",
+            Self::Everywhere(kind) | Self::Own(kind) => kind.as_str(),
+            Self::Nads => "NetworkAttachmentDefinition",
+            Self::Namespaces => "Namespace",
+            Self::NodeStates => "SriovNetworkNodeState",
+            Self::Nodes => "Node",
+        }
+    }
+
+    /// Returns true if the part only makes a report more exact, so that the user needs no permission for it.
+    pub(super) fn is_optional(self) -> bool {
+        matches!(self, Self::ConfigDaemon | Self::PluginConfig)
+    }
+}
