@@ -32,8 +32,13 @@ test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs
 	$(CARGO) test --test suite --no-run; \
 	exec tests/on-loopback.sh $(CARGO) test --test suite -- --test-threads 4 --skip offline:: --skip timed:: $(TESTS)
 
-e2e: ## test an installation on the cluster that KUBECONFIG names; without KUBECONFIG, print how to create one
+# Other programs set NODE in the environment, so there it does not select the test of a NIC.
+e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead
+ifneq ($(NIC)$(filter command,$(origin NODE) $(origin NIC)),)
+	@PYTHONPATH=tests/e2e exec python3 -B -m hardware
+else
 	@exec tests/e2e/run.sh
+endif
 
 bench: tools ## measure speed and memory and compare them with the limits (15 minutes); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
 	@$(control_plane); \
