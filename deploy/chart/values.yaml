@@ -203,8 +203,8 @@ imagePullPolicy: IfNotPresent
 images:
   # -- The operator. Empty: `sriov-operator` with the `appVersion` of the chart, which is the name that `make image` uses.
   operator: ""
-  # -- The config daemon. This is a build of the main branch, because release v1.6.0 has no command `wait-for-config`. To use
-  # v1.6.0, turn off the feature gate `blockDevicePluginUntilConfigured`.
+  # -- The config daemon. This is a build of the main branch, because release v1.6.0 has no command `wait-for-config`. With
+  # that release, the chart turns off the feature gate `blockDevicePluginUntilConfigured` in the config that it creates.
   sriovConfigDaemon: ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:249e20012faf17b4f38057f29608bde2b21c5c9a
   # -- The SR-IOV CNI plugin.
   sriovCni: ghcr.io/k8snetworkplumbingwg/sriov-cni:v2.10.0@sha256:0f225c399f080445c70ff6ca5c8439c607f515688a24c7a65b733cf758e76376
@@ -251,5 +251,9 @@ cleanup:
   # -- Time limit of this cleanup.
   timeout: 5m
 
-# -- More objects to create, exactly as they are here.
+# -- More objects to create, each as a mapping or as text. They can be templates, see `extraDeployTemplates`.
 extraDeploy: []
+
+# -- The entries of `extraDeploy` that Helm renders as templates: `always` all, `never` none, and `auto` texts and the objects that use
+# Helm's data, such as `.Release`. With `auto`, the templates of other programs stay, such as those in a Prometheus alert.
+extraDeployTemplates: auto

@@ -1,12 +1,6 @@
 {{/* Fails with an explanation if the values cannot work. With "helm template", the lookups find nothing. */}}
 {{- define "sriov-operator.checkValues" -}}
 {{- $certificates := .Values.operator.admissionControllers.certificates -}}
-{{- if and $certificates.certManager.enabled $certificates.custom.enabled -}}
-{{- fail "operator.admissionControllers.certificates: certManager.enabled and custom.enabled are both true. Turn one of them off" -}}
-{{- end -}}
-{{- if and $certificates.certManager.generateSelfSigned (not $certificates.certManager.enabled) -}}
-{{- fail "operator.admissionControllers.certificates.certManager.generateSelfSigned is true, but certManager.enabled is not. Set both, or none" -}}
-{{- end -}}
 {{- if eq $certificates.secretNames.operator $certificates.secretNames.injector -}}
 {{- fail (printf "operator.admissionControllers.certificates.secretNames: both are %q. Each webhook needs its own Secret" $certificates.secretNames.operator) -}}
 {{- end -}}

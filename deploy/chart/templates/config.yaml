@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.sriovOperatorConfig.deploy }}
 {{- $config := .Values.sriovOperatorConfig }}
 apiVersion: sriovnetwork.openshift.io/v1

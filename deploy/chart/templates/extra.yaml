@@ -1,4 +1,10 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- range .Values.extraDeploy }}
 ---
-{{ toYaml . }}
+{{- $text := ternary (toString .) (toYaml .) (kindIs "string" .) }}
+{{- if include "sriov-operator.isTemplate" (list $ .) }}
+{{ tpl $text $ }}
+{{- else }}
+{{ $text }}
+{{- end }}
 {{- end }}

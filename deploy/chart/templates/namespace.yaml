@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- include "sriov-operator.checkValues" . -}}
 {{- if .Values.namespace.create }}
 apiVersion: v1

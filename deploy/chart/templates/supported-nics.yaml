@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 # The NICs that policies can select: vendor, device id of the physical function, device id of its virtual functions. Each key is only a
 # name for people.
 apiVersion: v1
@@ -56,6 +57,11 @@ data:
   Marvell_octep_b900: "177d b900 b903"
   Marvell_octep_ba00: "177d ba00 ba03"
   Amazon_ena_ec20: "1d0f ec20 ec20"
-  {{- range .Values.supportedExtraNICs }}
-  {{ . }}
+  {{- range $line := .Values.supportedExtraNICs }}
+  {{- range $name, $ids := regexReplaceAll "(?m)^ +" $line "" | fromYaml }}
+  {{- if not (regexMatch "^[0-9a-fA-F]{4} [0-9a-fA-F]{4} [0-9a-fA-F]{4}$" (toString $ids)) }}
+  {{- fail (printf "supportedExtraNICs: %q must be a name and three PCI ids, such as 'MyNIC: \"8086 1521 1520\"'" $line) }}
+  {{- end }}
+  {{ $name | quote }}: {{ $ids | quote }}
+  {{- end }}
   {{- end }}

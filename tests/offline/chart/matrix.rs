@@ -147,16 +147,6 @@ fn helm_explains_invalid_values() -> Result<()> {
     let certificates = |certificates: Value| json!({ "operator": { "admissionControllers": { "certificates": certificates } } });
     for (values, words) in [
         (
-            certificates(
-                json!({ "certManager": { "enabled": true }, "custom": { "enabled": true } }),
-            ),
-            "certManager.enabled and custom.enabled are both true",
-        ),
-        (
-            certificates(json!({ "certManager": { "generateSelfSigned": true } })),
-            "generateSelfSigned is true, but certManager.enabled is not",
-        ),
-        (
             certificates(json!({ "secretNames": { "operator": "one", "injector": "one" } })),
             "Each webhook needs its own Secret",
         ),
@@ -174,6 +164,7 @@ fn helm_explains_invalid_values() -> Result<()> {
             json!({ "operator": { "metricsBindAddress": "0" }, "monitoring": { "serviceMonitor": { "enabled": true } } }),
             "operator.metricsBindAddress turns the metrics off",
         ),
+        (json!({ "cleanup": null }), "--reset-then-reuse-values"),
         (json!({ "operator": { "replica": 3 } }), "replica"),
         (json!({ "operator": { "replicas": "two" } }), "replicas"),
         (

@@ -6,3 +6,4 @@ mod object_rights;
 mod objects;
 mod ports;
 pub(crate) mod rights;
+mod upstream_values;

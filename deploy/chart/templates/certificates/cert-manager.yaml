@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- $certificates := .Values.operator.admissionControllers.certificates }}
 {{- if and (eq (include "sriov-operator.certificateMode" .) "cert-manager") $certificates.certManager.generateSelfSigned }}
 # The same as certs/cert-manager. The CA keeps the bundle valid while cert-manager renews the certificates.

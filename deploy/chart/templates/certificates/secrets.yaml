@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- $certificates := .Values.operator.admissionControllers.certificates }}
 {{- if eq (include "sriov-operator.certificateMode" .) "provided" }}
 {{- range $name := list "operator" "injector" }}

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- $certificates := .Values.operator.admissionControllers.certificates }}
 {{- if and .Values.cleanup.enabled (eq (include "sriov-operator.certificateMode" .) "cert-manager") $certificates.certManager.generateSelfSigned }}
 {{- $name := printf "%s-secrets" (include "sriov-operator.cleanupName" . | trunc 54 | trimSuffix "-") }}

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.cleanup.enabled }}
 # Deletes the deployed components while the operator still runs, because Helm deletes the operator and its config together.
 apiVersion: batch/v1

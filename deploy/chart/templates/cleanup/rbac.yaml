@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.cleanup.enabled }}
 {{- $name := include "sriov-operator.cleanupName" . }}
 # The account of the cleanup exists only while Helm deletes the release. It has the roles of the operator, because the operator may be

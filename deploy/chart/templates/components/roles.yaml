@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- $openshift := eq .Values.operator.clusterType "openshift" }}
 {{- $secrets := .Values.operator.admissionControllers.certificates.secretNames }}
 # The roles of the components that the operator deploys. The operator binds them, and has no right to change a role. Their names

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 # The tokens of the config daemon and of the device plugin are on every node. With this policy, an attacker on one node cannot
 # use them to change other nodes, to run another image in a pod of the operator's namespace, or to replace the operator's pods.
 apiVersion: admissionregistration.k8s.io/v1

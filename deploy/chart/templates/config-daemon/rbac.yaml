@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 # The rights that the config daemon uses, from version 1.5 on.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 # The chart creates the account of the config daemon, because the operator must not give rights on nodes.
 apiVersion: v1
 kind: ServiceAccount

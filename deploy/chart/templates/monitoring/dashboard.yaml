@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.monitoring.grafanaDashboard.enabled }}
 apiVersion: v1
 kind: ConfigMap

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.monitoring.prometheusRule.enabled }}
 {{- $here := printf "namespace=%q" .Release.Namespace }}
 {{- $webhooks := "name=~\"operator-webhook[.]sriovnetwork[.]openshift[.]io|network-resources-injector-config[.]k8s[.]io\"" }}

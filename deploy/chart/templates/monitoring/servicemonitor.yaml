@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.monitoring.serviceMonitor.enabled }}
 {{- $port := include "sriov-operator.metricsPort" . }}
 {{- if not $port }}

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
 # with its own rights, so this policy asks for the rights of the user. It only looks at changes that reach that object:
 # finalizers, deletions, and labels and annotations that the object does not get need no more rights than before.

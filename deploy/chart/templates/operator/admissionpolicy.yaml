@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- /* During an uninstallation, the cleanup has the roles of the operator. */ -}}
 {{- $prefix := printf "system:serviceaccount:%s:" .Release.Namespace -}}
 {{- $isOperator := printf "request.userInfo.username in ['%s%s', '%s%s']" $prefix (include "sriov-operator.fullname" .) $prefix (include "sriov-operator.cleanupName" .) -}}

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- $metricsPort := include "sriov-operator.metricsPort" . }}
 apiVersion: apps/v1
 kind: Deployment
@@ -6,6 +7,11 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
+  {{- /* Users of a subchart, of "helm template" or of GitOps do not see NOTES.txt. */}}
+  {{- with .UnknownValues }}
+  annotations:
+    sriovnetwork.openshift.io/unknown-values: {{ join ", " . | quote }}
+  {{- end }}
 spec:
   replicas: {{ .Values.operator.replicas }}
   # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.

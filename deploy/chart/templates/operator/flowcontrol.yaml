@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if .Values.flowControl.enabled }}
 {{- $name := include "sriov-operator.fullname" . }}
 {{- $accounts := list $name (include "sriov-operator.cleanupName" .) }}

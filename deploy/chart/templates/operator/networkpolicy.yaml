@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if and .Values.networkPolicy.enabled (not .Values.operator.hostNetwork) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- if gt (int .Values.operator.replicas) 1 }}
 # A drain evicts one replica at a time. The operator drains nodes itself.
 apiVersion: policy/v1

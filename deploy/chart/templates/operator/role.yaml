@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 {{- $secrets := .Values.operator.admissionControllers.certificates.secretNames }}
 # The operator's rights in its namespace. Each rule names its use. Writes have the names of the objects where these are known.
 apiVersion: rbac.authorization.k8s.io/v1

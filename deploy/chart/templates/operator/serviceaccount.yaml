@@ -1,3 +1,4 @@
+{{- include "sriov-operator.readValues" . -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
