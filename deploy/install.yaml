@@ -17,13 +17,13 @@ spec:
   policyTypes:
     - Ingress
   # No rule for the probes: a NetworkPolicy never blocks the node on which the pod runs, and the kubelet probes from there.
-  # The ports have the names of the pods' ports, because old and new pods listen on different ports while an upgrade changes one.
+  # The ports are numbers, because OVN-Kubernetes does not support names.
   ingress:
     - ports:
-        - port: webhook
+        - port: 6443
           protocol: TCP
     - ports:
-        - port: metrics
+        - port: 8080
           protocol: TCP
       from:
         - namespaceSelector: {}

@@ -39,6 +39,26 @@ annotations:
 {{- .Values.operator.admissionControllers.port | default (ternary 9643 6443 .Values.operator.hostNetwork) -}}
 {{- end -}}
 
+{{/*
+The ports that the NetworkPolicy opens for the webhooks, between spaces. Takes the context and the Deployment in the cluster. Its port
+stays open until the next upgrade, because the old pods answer on it while an upgrade changes the port.
+*/}}
+{{- define "sriov-operator.openWebhookPorts" -}}
+{{- $root := first . -}}
+{{- $pod := dig "spec" "template" "spec" dict (last .) -}}
+{{- $ports := list (include "sriov-operator.webhookPort" $root) -}}
+{{- $otherPorts := list (include "sriov-operator.probePort" $root) (include "sriov-operator.metricsPort" $root) -}}
+{{- range $pod.containers -}}
+{{- range .ports -}}
+{{- $port := toString .containerPort -}}
+{{- if and (eq (get . "name") "webhook") (not $pod.hostNetwork) (not (has $port $otherPorts)) -}}
+{{- $ports = append $ports $port -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- $ports | uniq | join " " -}}
+{{- end -}}
+
 {{- define "sriov-operator.probePort" -}}
 {{- ternary 9644 8081 .Values.operator.hostNetwork -}}
 {{- end -}}

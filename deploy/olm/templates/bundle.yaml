@@ -22,6 +22,13 @@ metadata:
     containerImage: {{ $container.image }}
     description: SR-IOV networking for Kubernetes and OpenShift
     operatorframework.io/suggested-namespace: openshift-sriov-network-operator
+    {{- /* The console creates the namespace from this template. Without its labels, Pod Security can reject the config daemon. */}}
+    {{- range $objects }}
+    {{- if eq .kind "Namespace" }}
+    {{- $labels := omit .metadata.labels "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/version" }}
+    operatorframework.io/suggested-namespace-template: {{ set (pick . "apiVersion" "kind") "metadata" (dict "name" .metadata.name "labels" $labels) | toJson | quote }}
+    {{- end }}
+    {{- end }}
   labels:
     operatorframework.io/arch.amd64: supported
     operatorframework.io/arch.arm64: supported

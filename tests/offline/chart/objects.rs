@@ -177,9 +177,9 @@ fn environment_container_and_network_policy_have_the_same_ports() -> Result<()> 
                 .map(|rule| &rule["ports"][0]["port"])
                 .cloned()
                 .collect();
-            // A number would keep the API server from the old pods while an upgrade changes the port.
+            // OVN-Kubernetes does not support the names of ports.
             ensure!(
-                allowed == json!(["webhook", "metrics"]),
+                allowed == json!([webhook, metrics]),
                 "the kubelet needs no rule for the probes: {policy}"
             );
             ensure!(
@@ -535,6 +535,35 @@ fn the_olm_bundle_turns_the_networks_of_users_off() -> Result<()> {
     ensure!(
         deployments.to_string().contains(&variable.to_string()),
         "{deployments}"
+    );
+    Ok(())
+}
+
+#[test]
+fn the_olm_bundle_suggests_a_namespace_for_privileged_pods() -> Result<()> {
+    let chart = render(
+        &json!({ "namespace": { "create": true }, "operator": { "clusterType": "openshift" } }),
+    )?;
+    let objects = [
+        chart.get("Deployment", RELEASE)?,
+        chart.get("Namespace", NAMESPACE)?,
+    ];
+    let values = values_file(&json!({ "objects": objects }))?;
+    let (bundle, file) = (path(&root().join("deploy/olm")), path(values.path()));
+    let bundle = Objects::parse(&Helm::Four.run(&["template", &bundle, "--values", &file])?)?;
+    ensure!(bundle.0.len() == 1, "OLM does not install a Namespace");
+    let annotation = "/metadata/annotations/operatorframework.io~1suggested-namespace-template";
+    let namespace: Value = serde_json::from_str(text(&bundle.0[0], annotation))?;
+    let labels = json!({
+        "pod-security.kubernetes.io/enforce": "privileged",
+        "pod-security.kubernetes.io/warn": "privileged",
+        "pod-security.kubernetes.io/audit": "privileged",
+        "security.openshift.io/scc.podSecurityLabelSync": "false",
+    });
+    let metadata = json!({ "name": NAMESPACE, "labels": labels });
+    ensure!(
+        namespace == json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": metadata }),
+        "{namespace}"
     );
     Ok(())
 }

@@ -17,11 +17,14 @@ spec:
     - Egress
     {{- end }}
   # No rule for the probes: a NetworkPolicy never blocks the node on which the pod runs, and the kubelet probes from there.
-  # The ports have the names of the pods' ports, because old and new pods listen on different ports while an upgrade changes one.
+  # The ports are numbers, because OVN-Kubernetes does not support names.
   ingress:
     - ports:
-        - port: webhook
+        {{- $live := lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .) }}
+        {{- range include "sriov-operator.openWebhookPorts" (list . $live) | splitList " " }}
+        - port: {{ . }}
           protocol: TCP
+        {{- end }}
       {{- with .Values.networkPolicy.webhookClients }}
       from:
         {{- toYaml . | nindent 8 }}
@@ -33,7 +36,7 @@ spec:
     {{- if .Values.networkPolicy.metricsClients }}
     {{- if include "sriov-operator.metricsPort" . }}
     - ports:
-        - port: metrics
+        - port: {{ include "sriov-operator.metricsPort" . }}
           protocol: TCP
       from:
         {{- toYaml $.Values.networkPolicy.metricsClients | nindent 8 }}
