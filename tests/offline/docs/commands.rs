@@ -115,6 +115,30 @@ fn documented_commands_are_valid() -> Result<()> {
     Ok(())
 }
 
+/// Without a cluster, Helm 3.14 assumes Kubernetes 1.29, and rejects the chart.
+#[test]
+fn documented_commands_tell_helm_the_version_of_kubernetes() -> Result<()> {
+    let mut found = 0;
+    // The reference of the commands is a copy of their help texts.
+    for page in pages::all()?
+        .iter()
+        .filter(|page| !page.path.ends_with("cli.md"))
+    {
+        for block in page.blocks()? {
+            for line in block.text.replace("\\\n", " ").lines() {
+                let words = words(line);
+                let has = |word: &str| words.iter().any(|it| it == word);
+                if has("helm") && has("template") {
+                    found += 1;
+                    ensure!(has("--kube-version"), "{}: {line}", page.path.display());
+                }
+            }
+        }
+    }
+    ensure!(found >= 4, "found {found} commands");
+    Ok(())
+}
+
 /// As with `env -i`: there are no variables and no kubeconfig. A command that needs a cluster says how to name one.
 #[test]
 fn documented_commands_need_no_variables() -> Result<()> {
