@@ -6,8 +6,13 @@
 # The image does not comply with FIPS, because it contains AWS-LC without its validated module. A compliant image needs another build,
 # with the feature "fips" of aws-lc-rs.
 
-ARG RUST_IMAGE=rust:1.90-trixie@sha256:e227f20ec42af3ea9a3c9c1dd1b2012aa15f12279b5e9d5fb890ca1c2bb5726c
-ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot@sha256:08476c244888bfb425bae1ae4dd7c17f093e972aab8426883d97f3c6f280f7c1
+# Set these arguments to build from other images, such as those of a mirror.
+ARG RUST_IMAGE=default-rust
+ARG BASE_IMAGE=default-base
+
+# The defaults are stages, because Dependabot updates only the images that a FROM line names.
+FROM --platform=$BUILDPLATFORM rust:1.90-trixie@sha256:e227f20ec42af3ea9a3c9c1dd1b2012aa15f12279b5e9d5fb890ca1c2bb5726c AS default-rust
+FROM gcr.io/distroless/cc-debian13:nonroot@sha256:08476c244888bfb425bae1ae4dd7c17f093e972aab8426883d97f3c6f280f7c1 AS default-base
 
 FROM --platform=$BUILDPLATFORM ${RUST_IMAGE} AS build
 ARG BUILDARCH

@@ -13,7 +13,7 @@ updates:
     groups:
       actions: { patterns: ["*"] }
   - package-ecosystem: docker
-    directory: /
+    directories: [/, /tests/e2e/node]
     schedule: { interval: weekly }
   - package-ecosystem: gomod
     directories: [/tests/control-plane, /tests/helm]

@@ -3,13 +3,18 @@
 #
 #   release.sh version TAG       checks that everything names this version, and prints it
 #   release.sh image IMAGE       sets the image of the operator in the chart. Run this before the other steps.
-#   release.sh binary [TARGET]   builds the program for a platform (default: this machine)
+#   release.sh binary [TARGET]   builds the program for a platform (default: this machine), and checks that it starts on RHEL 8
 #   release.sh manifests         writes the chart, the manifests, the OLM bundle, the list of images and the SBOM
 #   release.sh checksums         writes SHA256SUMS of all files
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 sbom_version=0.10.0
+zig_version=0.17.1
+zigbuild_version=0.24.1
+# The glibc of RHEL 8.
+glibc=2.28
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/sriov-operator
 files=target/release-files
 version=$(awk -F '"' '/^version = / { print $2; exit }' Cargo.toml)
 
@@ -32,10 +37,23 @@ check_version() {
 }
 
 set_image() {
-  local values=deploy/chart/values.yaml changed
+  local values=deploy/chart/values.yaml shared=deploy/chart/files/shared-values.yaml changed
   # sed --in-place differs on macOS.
   changed=$(sed "/^images:/,/^[a-z]*:/ s|^  operator: .*|  operator: $1|" "$values")
   echo "$changed" >"$values"
+  # The chart uses this default if the values name the image of the upstream operator.
+  changed=$(sed "s|^  images\.operator: { type: text, default: \"[^\"]*\"|  images.operator: { type: text, default: \"$1\"|" "$shared")
+  echo "$changed" >"$shared"
+}
+
+# The linker of the machine would require the glibc of the machine. Zig compiles and links for an older one. Needs Python 3.
+build_for_linux() {
+  local tools=$cache/zig-$zig_version-zigbuild-$zigbuild_version
+  if [[ ! -x $tools/bin/cargo-zigbuild ]]; then
+    python3 -m venv "$tools"
+    "$tools/bin/pip" install --quiet --only-binary :all: "ziglang==$zig_version" "cargo-zigbuild==$zigbuild_version"
+  fi
+  PATH=$tools/bin:$PATH "$tools/bin/cargo-zigbuild" zigbuild --profile dist --locked --bin sriov-operator --target "$1.$glibc"
 }
 
 binary() {
@@ -47,7 +65,10 @@ binary() {
     aarch64-apple-darwin) platform=darwin-arm64 ;;
     *) fail "$target is not a platform of the releases" ;;
   esac
-  cargo build --profile dist --locked --bin sriov-operator --target "$target"
+  case $platform in
+    linux-*) build_for_linux "$target" ;;
+    *) cargo build --profile dist --locked --bin sriov-operator --target "$target" ;;
+  esac
   folder=sriov-operator-$version-$platform
   mkdir -p "$files" "target/$folder"
   cp "target/$target/dist/sriov-operator" LICENSE "target/$folder/"
@@ -57,6 +78,7 @@ binary() {
   ln -sf sriov-operator "target/$folder/kubectl_complete-sriov"
   tar -C target -czf "$files/$folder.tar.gz" "$folder"
   rm -r "target/$folder"
+  [[ $platform != linux-* ]] || deploy/check-glibc.sh "$files/$folder.tar.gz"
 }
 
 manifests() {
@@ -69,7 +91,7 @@ manifests() {
   deploy/olm/bundle.sh target/olm-bundle
   tar -C target/olm-bundle -czf "$files/sriov-operator-$version-olm-bundle.tgz" .
   sed -n 's/^      image: //p' target/olm-bundle/manifests/clusterserviceversion-*.yaml >"$files/images.txt"
-  sbom=${XDG_CACHE_HOME:-$HOME/.cache}/sriov-operator/cargo-sbom-$sbom_version
+  sbom=$cache/cargo-sbom-$sbom_version
   [[ -x $sbom/bin/cargo-sbom ]] || cargo install --quiet --locked --version "$sbom_version" --root "$sbom" cargo-sbom
   "$sbom/bin/cargo-sbom" --output-format spdx_json_2_3 >"$files/sriov-operator-$version.spdx.json"
 }

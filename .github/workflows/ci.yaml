@@ -86,3 +86,7 @@ jobs:
           cache: false
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       - run: make release
+      - name: Start the program on RHEL 8
+        run: |
+          tar -C "$RUNNER_TEMP" --strip-components 1 -xzf target/release-files/sriov-operator-*-linux-*.tar.gz
+          docker run --rm --volume "$RUNNER_TEMP/sriov-operator:/sriov-operator:ro" registry.access.redhat.com/ubi8/ubi-minimal /sriov-operator --version

@@ -98,6 +98,11 @@ jobs:
         env:
           IMAGE: ${{ needs.version.outputs.registry }}/sriov-operator:${{ needs.version.outputs.version }}
           TARGET: ${{ matrix.target }}
+      - name: Start the program on RHEL 8
+        if: runner.os == 'Linux'
+        run: |
+          tar -C "$RUNNER_TEMP" --strip-components 1 -xzf target/release-files/sriov-operator-*-linux-*.tar.gz
+          docker run --rm --volume "$RUNNER_TEMP/sriov-operator:/sriov-operator:ro" registry.access.redhat.com/ubi8/ubi-minimal /sriov-operator --version
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: files-${{ matrix.target }}

@@ -5,5 +5,6 @@ pub(crate) mod chart;
 pub(crate) mod docs;
 mod image;
 mod layers;
+mod release;
 mod released_paths;
 mod settings;
