@@ -1,4 +1,4 @@
-//! The ports that the chart reserves for the webhooks, and the ports in NetworkPolicies.
+//! The ports that the chart reserves for the webhooks, and the ports in each NetworkPolicy.
 
 use crate::cluster::install::service_addresses::PORTS_POLICY;
 use crate::support::helm::{Objects, RELEASE, everything, render};
