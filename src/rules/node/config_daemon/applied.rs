@@ -34,6 +34,34 @@ pub fn first_difference(
     nic.or_else(|| rdma_difference(reported, spec))
 }
 
+/// Returns all settings of a node that differ from its spec, such as `ens1f0 numVfs: 0 -> 8, mtu: 1500 -> 9000`. After a failure, the config
+/// daemon deletes the VFs, so the first difference is rarely the cause.
+pub(crate) fn all_differences(
+    reported: &ReportedNode,
+    spec: &SriovNetworkNodeStateSpec,
+) -> Option<String> {
+    let interfaces = spec
+        .interfaces
+        .iter()
+        .flatten()
+        .filter(|settings| !is_external(settings));
+    let nics = interfaces.filter_map(|settings| {
+        let mut pfs = reported.pfs.iter();
+        let pf = pfs.find(|pf| *pf.pci_address == *settings.pci_address)?;
+        let (first, mut found) = (nic_difference(pf, settings)?, differences(pf, settings));
+        if !found.contains(&first) {
+            found.insert(0, first);
+        }
+        let name = non_empty(settings.name.as_ref()).unwrap_or(&settings.pci_address);
+        Some(format!("{name} {}", found.join(", ")))
+    });
+    let nics: Vec<String> = nics.collect();
+    if nics.is_empty() {
+        return first_difference(reported, spec);
+    }
+    Some(nics.join("; "))
+}
+
 fn nic_difference(pf: &ReportedPf, settings: &Interface) -> Option<String> {
     let num_vfs = settings.num_vfs.unwrap_or_default();
     if pf.is_virtual {

@@ -46,6 +46,16 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
         remedy: "Delete the file of the NIC in /etc/sriov-operator/pci on the node",
     },
     KnownError {
+        text: "fail to set mtu",
+        cause: "The NIC does not accept the MTU",
+        remedy: "Decrease mtu in the policy. `ip -details link` on the node shows the limit as maxmtu",
+    },
+    KnownError {
+        text: "failed to apply configuration",
+        cause: "With configurationMode: systemd, a service has failed to configure the node, and the error does not contain the cause",
+        remedy: "On the node, run `journalctl -u sriov-config.service -u sriov-config-post-network.service`",
+    },
+    KnownError {
         text: "operation not supported",
         cause: "The driver or the firmware of the NIC does not support a setting, often with InfiniBand",
         remedy: "Update the driver and the firmware of the NIC, and check linkType in the policy",

@@ -23,13 +23,17 @@
 
 mod applied;
 mod change;
+pub(crate) mod failures;
 mod firmware;
 pub mod known_errors;
+pub(crate) mod link;
+pub(crate) mod log;
 mod nics;
 mod node;
 mod reported;
 mod view;
 
+pub(crate) use applied::all_differences;
 pub use applied::{READ_WITHIN, first_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};

@@ -1,0 +1,29 @@
+//! The errors of CNI plugins with a known cause. The kubelet quotes them in the Event `FailedCreatePodSandBox`.
+
+use super::config_daemon::known_errors::KnownError;
+
+/// The errors of libcni, the IPAM plugin host-local, and sriov-cni v2.10.0.
+const SANDBOX_ERRORS: &[KnownError] = &[
+    KnownError {
+        text: "failed to find plugin",
+        cause: "The directory of the CNI plugins on the node lacks a plugin that the network names",
+        remedy: "Install the plugin, for example that of spec.ipam. For the plugins of the operator, set SRIOV_CNI_BIN_PATH to the directory that Multus uses",
+    },
+    KnownError {
+        text: "no IP addresses available in range set",
+        cause: "The IPAM range of the network has no free address on the node",
+        remedy: "Enlarge the range in spec.ipam of the network",
+    },
+    KnownError {
+        text: "is already allocated",
+        cause: "The CNI plugin still reserves the VF for an earlier pod or for another network of this pod",
+        remedy: "Wait until the earlier pod is gone. The kubelet tries again",
+    },
+];
+
+/// Returns the known error that the message of an Event contains.
+pub(crate) fn find(message: &str) -> Option<&'static KnownError> {
+    SANDBOX_ERRORS
+        .iter()
+        .find(|known| message.contains(known.text))
+}
