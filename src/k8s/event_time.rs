@@ -13,6 +13,15 @@ pub(crate) fn last_seen(event: &Event) -> Option<Timestamp> {
     precise.max(last).or(created.map(|created| created.0))
 }
 
+/// Returns when an Event happened last, and how often.
+pub(crate) fn occurrences(event: &Event) -> (Option<Timestamp>, u32) {
+    let repeated = event.series.as_ref().and_then(|series| series.count);
+    let count = repeated
+        .max(event.count)
+        .and_then(|count| u32::try_from(count).ok());
+    (last_seen(event), count.unwrap_or_default().max(1))
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

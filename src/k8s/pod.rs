@@ -9,6 +9,9 @@ use crate::base::text::{one_line, shorten};
 /// The longest reason of a pod, in bytes.
 const MAX_REASON_BYTES: usize = 200;
 
+/// The reason of a container that waits for its first start.
+pub(crate) const CREATING: &str = "ContainerCreating";
+
 /// Returns the pod of a DaemonSet for a node. `app` is the value of the label `app`.
 pub(crate) fn find_pod<'a>(pods: &'a [Pod], app: &str, node: &str) -> Option<&'a Pod> {
     pods.iter().find(|pod| {

@@ -86,7 +86,7 @@ metrics! {
     store_unavailable: Gauge[store], "sriov_operator_store_unavailable", "1 while the API server does not show the objects of a store, for example because of a missing right";
     store_ignored: Counter[store], "sriov_operator_store_ignored", "Versions of objects that a store ignored, completely or in part, because they were malformed";
 
-    stalled_nodes: Gauge[], "sriov_operator_stalled_nodes", "Nodes whose config daemon has made no progress for the time of --node-progress-timeout";
+    stalled_nodes: Gauge[], "sriov_operator_stalled_nodes", "Nodes whose config daemon keeps failing or makes no progress";
     nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled", "Nodes that cannot drain because they wait for a stalled node";
     held_nodes: Gauge[reason], "sriov_operator_held_nodes", "Nodes whose change or drain waits because of a pause, a canary, a maintenance window or an invalid object, by reason";
 

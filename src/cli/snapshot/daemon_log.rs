@@ -1,4 +1,4 @@
-//! The last errors in the log of a config daemon, read with the rights of the user.
+//! The errors of the last attempt of a config daemon, read from its log with the rights of the user.
 
 use std::{pin::pin, time::Duration};
 
@@ -6,14 +6,16 @@ use futures::AsyncReadExt;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, Client, api::LogParams};
 use serde::Serialize;
-use serde_json::Value;
 
 use super::readable::Readable;
 use crate::{
-    base::text::{one_line, shorten},
+    base::text::shorten,
     k8s::call::call_within,
     rules::{
-        node::config_daemon::known_errors::{self, KnownError},
+        node::config_daemon::{
+            known_errors::{self, KnownError},
+            log::LastAttempt,
+        },
         render::CONFIG_DAEMON,
     },
 };
@@ -24,18 +26,19 @@ const LOG_TIMEOUT: Duration = Duration::from_secs(10);
 const LINES: i64 = 500;
 /// The most bytes that are read.
 const MAX_BYTES: u32 = 1 << 20;
-/// The number of different errors that are shown.
-const MAX_ERRORS: usize = 3;
 /// The longest error, in bytes.
 const MAX_ERROR_BYTES: usize = 300;
 
-/// The last errors of a config daemon.
+/// The errors of the last attempt of a config daemon.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct DaemonLog {
     /// The name of the pod.
     pub(crate) pod: String,
-    /// The last different errors. The latest one comes first.
+    /// The first different errors of the attempt. The first one is usually the cause.
     pub(crate) errors: Readable<Vec<LoggedError>>,
+    /// The attempt has ended with a failure.
+    #[serde(skip)]
+    pub(crate) has_failed: bool,
 }
 
 /// An error in a log.
@@ -47,8 +50,13 @@ pub(crate) struct LoggedError {
 }
 
 impl DaemonLog {
-    /// Reads the end of the log of a pod.
-    pub(crate) async fn read(client: &Client, namespace: &str, pod: &str) -> Self {
+    /// Reads the end of the log of a pod. `generation` is that of its node state.
+    pub(crate) async fn read(
+        client: &Client,
+        namespace: &str,
+        pod: &str,
+        generation: Option<i64>,
+    ) -> Self {
         let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
         let params = LogParams {
             container: Some(CONFIG_DAEMON.to_owned()),
@@ -64,48 +72,36 @@ impl DaemonLog {
             log.read_to_end(&mut text)
                 .await
                 .map_err(kube::Error::ReadEvents)?;
-            Ok::<_, kube::Error>(last_errors(&String::from_utf8_lossy(&text)))
+            Ok::<_, kube::Error>(LastAttempt::new(
+                &String::from_utf8_lossy(&text),
+                generation,
+            ))
         };
-        let errors = call_within(LOG_TIMEOUT, "read the log of", pod, read).await;
+        let attempt = call_within(LOG_TIMEOUT, "read the log of", pod, read).await;
+        let has_failed = attempt.as_ref().is_ok_and(|attempt| attempt.has_failed);
+        let errors = attempt.map(|attempt| {
+            attempt
+                .errors
+                .iter()
+                .map(|text| LoggedError::new(text))
+                .collect()
+        });
         Self {
+            has_failed,
             pod: pod.to_owned(),
             errors: Readable::with_right(&format!("get pods/log in namespace {namespace}"), errors),
         }
     }
 }
 
-/// Returns the last different errors. The latest one comes first.
-fn last_errors(log: &str) -> Vec<LoggedError> {
-    let mut errors = Vec::new();
-    for error in log.lines().rev().filter_map(parse) {
-        if !errors.contains(&error) {
-            errors.push(error);
-        }
-        if errors.len() == MAX_ERRORS {
-            break;
+impl LoggedError {
+    fn new(text: &str) -> Self {
+        Self {
+            // The end of a long message can contain the known part.
+            known: known_errors::find(text),
+            text: shorten(text, MAX_ERROR_BYTES).into_owned(),
         }
     }
-    errors
-}
-
-/// Parses a line with the level ERROR. Tabs separate its fields. The last fields are the message and, as a JSON object, the details.
-fn parse(line: &str) -> Option<LoggedError> {
-    let (_, fields) = line.split_once("\tERROR\t")?;
-    let (fields, details) = match fields.rsplit_once('\t') {
-        Some((before, last)) if last.starts_with('{') => (before, last),
-        _ => (fields, ""),
-    };
-    let message = fields.rsplit('\t').next().unwrap_or_default();
-    let details: Value = serde_json::from_str(details).unwrap_or_default();
-    let text = match details["error"].as_str() {
-        Some(error) => one_line(&format!("{message}: {error}")),
-        None => one_line(message),
-    };
-    Some(LoggedError {
-        // The end of a long message can contain the known part.
-        known: known_errors::find(&text),
-        text: shorten(&text, MAX_ERROR_BYTES).into_owned(),
-    })
 }
 
 #[cfg(test)]
@@ -123,18 +119,23 @@ mod tests {
         2027-01-15T08:00:03.1Z\tERROR\tapply\tdaemon/daemon.go:380\tfailed to apply\t{\"error\": \"write /sys/x/sriov_numvfs: cannot allocate memory\"}\n\
         2027-01-15T08:00:04.1Z\tERROR\tmain.go:1\tbroken\t{\"error\": ";
 
+    fn last_errors(log: &str) -> Vec<LoggedError> {
+        let errors = LastAttempt::new(log, None).errors;
+        errors.iter().map(|text| LoggedError::new(text)).collect()
+    }
+
     #[test]
-    fn the_last_different_errors_are_found_with_their_remedy() {
+    fn the_errors_of_the_last_attempt_are_found_with_their_remedy() {
         let errors = last_errors(LOG);
         let texts: Vec<&str> = errors.iter().map(|error| &*error.text).collect();
         let expected = [
-            "broken",
             "failed to apply: write /sys/x/sriov_numvfs: cannot allocate memory",
             "Reconciler error: x y",
         ];
         assert_eq!(texts, expected);
-        assert_eq!(errors[1].known, known_errors::find(expected[1]));
-        assert!(errors[1].known.is_some() && errors[2].known.is_none());
+        assert_eq!(errors[0].known, known_errors::find(expected[0]));
+        assert!(errors[0].known.is_some() && errors[1].known.is_none());
+        assert_eq!(last_errors(LOG.lines().last().unwrap())[0].text, "broken");
         let long = format!(
             "t\tERROR\tm\t{{\"error\": \"{}: cannot allocate memory\"}}",
             "x".repeat(1 << 16)
@@ -159,11 +160,11 @@ mod tests {
     #[tokio::test]
     async fn a_log_is_read_up_to_the_limit_even_if_the_node_sends_more() {
         let endless = client(|| {
-            let end = "\nt\tERROR\tm\ttoo late\n";
+            let end = "\nt\tERROR\tm\tReconciler error\n";
             let more = "x".repeat(2 << 20);
             (StatusCode::OK, format!("{LOG}\n{more}{end}").into_bytes())
         });
-        let log = DaemonLog::read(&endless, "ns", "daemon-x").await;
+        let log = DaemonLog::read(&endless, "ns", "daemon-x", None).await;
         assert_eq!(log.errors, Readable::Read(last_errors(LOG)));
     }
 
@@ -173,7 +174,7 @@ mod tests {
             let status = json!({"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
             (StatusCode::FORBIDDEN, status.to_string().into_bytes())
         });
-        let log = DaemonLog::read(&denying, "ns", "daemon-x").await;
+        let log = DaemonLog::read(&denying, "ns", "daemon-x", None).await;
         let unreadable = "you have no right to get pods/log in namespace ns".to_owned();
         let cause = crate::cli::snapshot::readable::UnreadableCause::Forbidden;
         assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use futures::future::join_all;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{
     client::ConnectedCluster,
@@ -112,7 +112,9 @@ async fn read_part(cluster: &ConnectedCluster, part: Part) -> PartObjects {
     let collection = part.collection(&cluster.namespace);
     let mut objects = Vec::new();
     let Some(name) = part.name() else {
-        let listed = collection.list(&cluster.client, |page| objects.extend(page));
+        let listed = collection.list(&cluster.client, |page| {
+            objects.extend(page.into_iter().map(|object| shrink(part, object)));
+        });
         limit_time(LIST_TIMEOUT, "list", collection.name(), listed).await?;
         return Ok(objects);
     };
@@ -122,6 +124,18 @@ async fn read_part(cluster: &ConnectedCluster, part: Part) -> PartObjects {
         objects.push(object.map_err(error)?);
     }
     Ok(objects)
+}
+
+/// Removes the largest fields of a Node, which no command uses.
+fn shrink(part: Part, mut object: RawObject) -> RawObject {
+    if part == Part::Nodes
+        && let Ok(mut node) = serde_json::from_str::<Value>(&object.text)
+    {
+        let unused = json!({"metadata": {"managedFields": null}, "status": {"images": null}});
+        json_patch::merge(&mut node, &unused);
+        object.text = node.to_string().into();
+    }
+    object
 }
 
 /// Reads the cluster state that is needed to check objects of these kinds.

@@ -37,6 +37,7 @@ use parking_lot::Mutex;
 use tokio::{sync::watch, time::sleep};
 
 pub use self::key::ConfigKey;
+pub(super) use self::pods::follow_plugin_pods;
 use self::{
     caches::{ConfigCaches, ConfigGoal},
     certificates::CertificateReconciler,

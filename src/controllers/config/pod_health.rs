@@ -14,7 +14,7 @@ use crate::{
         time::after,
     },
     k8s::pod::waiting_cause,
-    rules::render::Component,
+    rules::render::{Component, DEVICE_PLUGIN},
 };
 
 /// The time for which a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new
@@ -25,14 +25,32 @@ const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// The longest reason and message of a pod, in bytes.
 pub(super) const MAX_CAUSE_BYTES: usize = 300;
 
-/// A pod of a component. `None` if the pod does not count for the readiness of its component.
+/// A pod of a component.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Pod")]
-pub(super) struct ComponentPod(pub(super) Option<PodHealth>);
+pub(super) struct ComponentPod {
+    /// `None` if the pod does not count for the readiness of its component.
+    pub(super) health: Option<PodHealth>,
+    pub(super) node: Option<Box<str>>,
+    /// The time of its creation, if it is a pod of the device plugin.
+    pub(super) plugin_since: Option<Timestamp>,
+}
 
 impl From<Pod> for ComponentPod {
     fn from(pod: Pod) -> Self {
-        Self(PodHealth::new(&pod))
+        let is_plugin = pod
+            .labels()
+            .get("app")
+            .is_some_and(|app| app == DEVICE_PLUGIN);
+        Self {
+            health: PodHealth::new(&pod),
+            node: pod.spec.and_then(|spec| spec.node_name).map(Box::from),
+            plugin_since: pod
+                .metadata
+                .creation_timestamp
+                .filter(|_| is_plugin)
+                .map(|time| time.0),
+        }
     }
 }
 
@@ -103,6 +121,11 @@ impl PodHealth {
         })
     }
 
+    /// Returns true if a reboot of the node explains why the pod is not ready.
+    pub(super) fn is_starting(&self) -> bool {
+        !self.is_ready && !self.is_crashing
+    }
+
     /// Returns when the pod counts as failing. `None` if it is healthy.
     fn fails_from(&self, was_ready: bool) -> Option<Timestamp> {
         match (self.is_ready, self.is_crashing) {
@@ -129,7 +152,12 @@ fn is_crashing(container: &ContainerStatus) -> bool {
             let ran = started
                 .zip(finished)
                 .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
-            last.exit_code != 0 && ran.is_none_or(|ran| ran < CRASH_LOOP)
+            // A reboot of the node ends each container with an error, for which the container runtime knows no reason.
+            let is_reboot = matches!(
+                last.reason.as_deref(),
+                Some("Unknown" | "ContainerStatusUnknown")
+            );
+            last.exit_code != 0 && !is_reboot && ran.is_none_or(|ran| ran < CRASH_LOOP)
         })
 }
 
@@ -224,7 +252,7 @@ mod tests {
             "status": status,
         });
         let pod: ComponentPod = serde_json::from_value(pod).unwrap();
-        pod.0
+        pod.health
     }
 
     fn check(
@@ -293,6 +321,15 @@ mod tests {
     }
 
     #[test]
+    fn repeated_reboots_of_the_node_are_no_crash_loop() {
+        let mut status = crashing(true, "");
+        assert!(text(&[status.clone()], true, 1).contains("CrashLoopBackOff"));
+        let last = &mut status["containerStatuses"][0]["lastState"]["terminated"];
+        (last["exitCode"], last["reason"]) = (255.into(), "Unknown".into());
+        assert_eq!(text(&[status], true, 1), "");
+    }
+
+    #[test]
     fn a_pod_in_a_crash_loop_is_not_healthy_while_it_runs() {
         let expected = "1 of 1 pods are not ready: CrashLoopBackOff: back-off 10s";
         assert_eq!(text(&[crashing(false, "back-off 10s")], true, 0), expected);
@@ -325,7 +362,7 @@ mod tests {
             });
             serde_json::from_value::<ComponentPod>(pod)
                 .unwrap()
-                .0
+                .health
                 .is_some()
         };
         assert!(is_counted(json!({})));

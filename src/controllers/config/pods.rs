@@ -4,7 +4,10 @@
 //! the operator reads the Events of that pod. If a DaemonSet has no pod, for example because of Pod Security, the operator reads the Events
 //! of the DaemonSet. For healthy pods, it sends no request.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, Pod};
@@ -31,7 +34,7 @@ use crate::{
         collection::Collection,
         event_time::last_seen,
     },
-    rules::render::Component,
+    rules::{drain::REBOOT_REQUIRED, model::NodeSummary, render::Component},
 };
 
 /// The time for which the operator waits after a change, since many pods can change at the same time.
@@ -54,6 +57,32 @@ fn has_no_pods(live: &LiveObject) -> bool {
         })
 }
 
+fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
+    let apps: Vec<&str> = Component::ALL
+        .into_iter()
+        .filter_map(Component::daemon_set)
+        .collect();
+    // A compromised node can collect many large pods.
+    let pods = Collection::of::<Pod>(Some(caches.namespace())).in_small_pages();
+    let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
+    caches.get_with(pods, decode_limited)
+}
+
+/// Calls `on_pod` once for each pod of the device plugin that has a node, with the node and the time of the creation.
+pub(crate) fn follow_plugin_pods(
+    caches: &Caches,
+    on_pod: impl Fn(&str, Timestamp) + Send + Sync + 'static,
+) -> Subscription {
+    component_pods(caches).subscribe(move |change| {
+        let is_new = change.before.is_none_or(|before| before.node.is_none());
+        if let Some(pod) = change.after.filter(|_| is_new)
+            && let (Some(node), Some(created)) = (&pod.node, pod.plugin_since)
+        {
+            on_pod(node, created);
+        }
+    })
+}
+
 /// The problems of the components' pods.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct PodFindings {
@@ -67,6 +96,7 @@ pub(crate) struct PodFindings {
 pub(crate) struct ComponentPods {
     cache: Cache<ComponentPod>,
     daemon_sets: Cache<LiveObject>,
+    nodes: Cache<NodeSummary>,
     namespace: String,
     client: Client,
     /// The causes that the condition shows.
@@ -78,14 +108,7 @@ impl ComponentPods {
     /// Watches the pods, and triggers [`ConfigKey::Status`] after a change.
     pub(crate) fn new(client: &Client, caches: &Caches, queue: Queue<ConfigKey>) -> Self {
         let namespace = caches.namespace();
-        let apps: Vec<&str> = Component::ALL
-            .into_iter()
-            .filter_map(Component::daemon_set)
-            .collect();
-        // A compromised node can collect many large pods.
-        let pods = Collection::of::<Pod>(Some(namespace)).in_small_pages();
-        let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
-        let cache: Cache<ComponentPod> = caches.get_with(pods, decode_limited);
+        let cache = component_pods(caches);
         let daemon_sets = caches.daemon_sets();
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();
@@ -104,6 +127,7 @@ impl ComponentPods {
             _subscriptions: [follow_daemon_sets, follow_pods],
             cache,
             daemon_sets,
+            nodes: caches.nodes(),
             namespace: namespace.to_owned(),
             client: client.clone(),
             causes: Mutex::default(),
@@ -123,15 +147,29 @@ impl ComponentPods {
     /// Returns which components have pods that are not ready. If the condition `Ready` is True for this generation of the config,
     /// each pod has some time to become ready.
     pub(crate) async fn check(&self, was_ready: bool, now: Timestamp) -> PodFindings {
+        let rebooting: BTreeSet<Box<str>> = self.nodes.read(|nodes| {
+            let rebooting = nodes.iter().filter(|(_, node)| {
+                node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED)
+            });
+            rebooting.map(|(key, _)| key.name.clone()).collect()
+        });
         let (failing, changes_at) = self.cache.read(|pods| {
-            let pods = pods.iter();
-            let pods = pods.filter_map(|(key, pod)| Some((&*key.name, pod.0.as_ref()?)));
+            let pods = pods.iter().filter_map(|(key, pod)| {
+                // The conditions of the node state show if such a reboot takes too long.
+                let reboots = pod
+                    .node
+                    .as_ref()
+                    .is_some_and(|node| rebooting.contains(node));
+                let health = pod.health.as_ref()?;
+                (!reboots || !health.is_starting()).then_some((&*key.name, health))
+            });
             find_failing(&pods, was_ready, now)
         });
         let before = std::mem::take(&mut *self.causes.lock());
         let mut findings = PodFindings::default();
         let mut causes = BTreeMap::new();
-        let mut is_unexplained = false;
+        // The end of a reboot changes no pod that stays not ready.
+        let mut is_unexplained = !rebooting.is_empty();
         for mut pods in failing {
             pods.keep_message(before.get(&pods.component));
             if pods.cause.message.is_empty() {

@@ -195,7 +195,7 @@ fn on_state(
     budget: &Mutex<DrainBudget>,
     queue: &Queue<DrainKey>,
 ) {
-    if change.has_changed(|state| (state.view(), state.unfinished_since)) {
+    if change.has_changed(|state| (state.view(), state.unfinished_since, state.stored_failure())) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
     if change.has_changed(|state| (state.view(), &state.written.owner)) {

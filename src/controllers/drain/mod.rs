@@ -21,6 +21,7 @@ mod evictions;
 mod key;
 mod machine_pools;
 mod pod_calls;
+mod reboot_loops;
 mod stalled;
 mod time_limits;
 mod writer;
@@ -40,6 +41,7 @@ use self::{
     key::BATCH_DELAY,
     machine_pools::{MachinePools, PoolPause},
     pod_calls::PodCalls,
+    reboot_loops::RebootLoops,
     stalled::StalledNodeFinder,
     writer::DrainWriter,
 };
@@ -78,6 +80,7 @@ pub struct DrainController {
     events: DrainEvents,
     stalled_nodes: StalledNodeFinder,
     delays: NodeDelays,
+    reboot_loops: RebootLoops,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     new_leader: NewLeader,
 }
@@ -107,6 +110,7 @@ impl Controller for DrainController {
             events: DrainEvents::new(context, queue),
             stalled_nodes: StalledNodeFinder::new(context, &caches),
             delays: context.delays.clone(),
+            reboot_loops: RebootLoops::new(&context.caches, inputs),
             evictions: Mutex::default(),
             new_leader: NewLeader::new(context),
             caches,
@@ -252,6 +256,14 @@ impl DrainController {
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, note);
             return Ok(ReconcileOutcome::RequeueAfter(OUTDATED_CHECK));
+        }
+        if request == DrainRequest::Reboot
+            && let Some(note) = self.reboot_loops.find_cause(name, state)
+        {
+            self.caches.record_held(name);
+            self.events
+                .record_cause(name, state, Reason::DrainBlocked, &note);
+            return Ok(ReconcileOutcome::Done);
         }
         self.caches.held.lock().remove(name);
         let given_up = state.drain_given_up();

@@ -1,7 +1,7 @@
 //! Finds nodes whose config daemon makes no progress, or reports success although the NICs have other settings.
 //!
 //! Since version 1.6, the config daemon does not report its errors: the node state stays in progress, and the other nodes of the pool
-//! wait. So the operator checks when the node state has changed last. If a node is stalled, the operator reads the pod of its config
+//! wait. The view of a node says if it is stalled. If a node is stalled, the operator reads the pod of its config
 //! daemon, because the pod may say why it does not run. Otherwise, the operator sends no request.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -119,9 +119,9 @@ impl StalledNodeFinder {
                 Observer::Operator(self.timeout),
                 now,
             );
-            found.check_in = found.check_in.into_iter().chain(view.check_in).min();
-            if let Some(since) = view.stalled_since {
-                stalled.push((name, state, since));
+            match view.trouble.failure {
+                Some(failure) => stalled.push((name, Arc::clone(&state), failure.text)),
+                None => found.check_in = found.check_in.into_iter().chain(view.check_in).min(),
             }
         }
         // List draining and drained nodes first, because other nodes wait for them.
@@ -134,9 +134,9 @@ impl StalledNodeFinder {
         self.reasons
             .lock()
             .retain(|known, _| stalled.iter().any(|(name, ..)| name == known));
-        for (name, state, since) in stalled {
+        for (name, state, failure) in stalled {
             let reason = self.reason(&name).await;
-            let mut description = format!("{} ({reason})", state.report.stalled_text(since));
+            let mut description = format!("{failure} ({reason})");
             let waiting = self.find_waiting(&[&*name]);
             if !waiting.is_empty() {
                 let mut names = ShortList::new(LISTED_NODES);
@@ -161,9 +161,9 @@ impl StalledNodeFinder {
     /// Returns the node states whose config daemon has not finished.
     fn unfinished_states(&self) -> Vec<(Box<str>, Arc<Cached<NodeStateSummary>>)> {
         self.caches.states.read(|states| {
-            let unfinished = states
-                .iter()
-                .filter(|(_, state)| state.unfinished_since.is_some());
+            let unfinished = states.iter().filter(|(_, state)| {
+                state.unfinished_since.is_some() || state.stored_failure().is_some()
+            });
             unfinished
                 .map(|(key, state)| (key.name.clone(), Arc::clone(state)))
                 .collect()

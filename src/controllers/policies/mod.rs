@@ -135,7 +135,7 @@ impl Controller for PolicyController {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             // With other labels, one of the first nodes of a pool can leave the pool.
-            if change.has_changed(|node| (&node.labels, node.drain_request(), node.is_down)) {
+            if change.has_changed(parts_for_holds) {
                 queue.decide_soon();
             }
         });
@@ -260,6 +260,16 @@ fn nodes_of<'a>(
         nodes.dedup();
         nodes
     })
+}
+
+/// Returns the parts of a Node that affect the holds.
+fn parts_for_holds(node: &NodeSummary) -> impl PartialEq + use<'_> {
+    (
+        &node.labels,
+        node.drain_request(),
+        node.is_down,
+        &node.devices,
+    )
 }
 
 /// Returns the parts of the config that affect nodes.

@@ -2,7 +2,7 @@
 //! pools.
 //!
 //! ```text
-//! node states, Nodes -> NodeTable: readiness by node -+-> conditions of the node state --+
+//! node states, Nodes -> NodeTable: history by node ---+-> conditions of the node state --+
 //! held nodes, blocked drains -------------------------+-> nodes that a policy or a pool -+-> RolloutStatusWriter: what differs
 //!                                                         selects: counts, conditions
 //! ```
@@ -23,10 +23,12 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::Instant;
+use tracing::debug;
 
 use self::{nodes::NodeTable, writer::RolloutStatusWriter};
 use super::{
     calls::NODE_STATE,
+    config::follow_plugin_pods,
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     leader::NewLeader,
@@ -36,14 +38,11 @@ use super::{
 use crate::{
     api::SriovOperatorConfig,
     caches::{Cache, ClusterStores, ObjectKey},
-    rules::{
-        model::NodeSummary,
-        rollout::{
-            hold::Hold,
-            status::{NodeHold, ProgressTimeout, StoredConditions},
-            stored::{StoredPolicy, StoredPool},
-            tracker::RolloutTracker,
-        },
+    rules::rollout::{
+        hold::Hold,
+        status::{NodeHold, ProgressTimeout, StoredConditions},
+        stored::{StoredPolicy, StoredPool},
+        tracker::RolloutTracker,
     },
 };
 
@@ -87,7 +86,11 @@ impl Controller for RolloutStatusController {
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
         let caches = &context.caches;
         let timeout = ProgressTimeout(context.settings.components.node_progress_timeout);
-        let nodes = Arc::new(NodeTable::new(caches, timeout));
+        let nodes = Arc::new(NodeTable::new(
+            caches,
+            timeout,
+            &context.settings.components.resource_prefix,
+        ));
         let selecting = SelectingObjects {
             cluster: Arc::clone(&context.cluster),
             policies: caches.policies(),
@@ -106,18 +109,36 @@ impl Controller for RolloutStatusController {
             let (nodes, selecting) = (Arc::clone(&nodes), selecting.clone());
             move |change, queue| {
                 let name = &change.key.name;
-                let is_changed = nodes.refresh(name);
+                let is_changed = nodes.record_node(name);
                 if change.before.is_some() && change.has_changed(|node| &node.labels) {
                     // The policies that selected the node before are not known.
                     selecting.add_all(queue);
                 } else if is_changed {
                     selecting.add_of(name, queue);
                 }
-                if change.has_changed(NodeSummary::drain_request) {
+                if is_changed
+                    || change.has_changed(|node| {
+                        (node.drain_request(), node.boot, node.is_down, &node.devices)
+                    })
+                {
                     queue.add_after(StatusKey::NodeState(name.clone()), BATCH_DELAY);
                 }
             }
         });
+        let plugin_pods = follow_plugin_pods(caches, {
+            let (nodes, selecting, queue) = (
+                Arc::clone(&nodes),
+                selecting.clone(),
+                inputs.queue().clone(),
+            );
+            move |name, created| {
+                if nodes.record_plugin_pod(name, created) {
+                    selecting.add_of(name, &queue);
+                    queue.add_after(StatusKey::NodeState(name.into()), BATCH_DELAY);
+                }
+            }
+        });
+        inputs.subscriptions.push(plugin_pods);
         inputs.watch(caches.policies(), |change, queue| {
             queue.add_after(StatusKey::Policy(change.key.name.clone()), BATCH_DELAY);
         });
@@ -166,6 +187,7 @@ impl Controller for RolloutStatusController {
 
 impl RolloutStatusController {
     async fn reconcile_node_state(&self, name: &str) -> Result<ReconcileOutcome, Error> {
+        self.recover_reboots(name).await;
         // The operator deletes the state of a node that does not exist or does not run the config daemon.
         let Some(node) = self.nodes.get(name) else {
             return Ok(ReconcileOutcome::Done);
@@ -182,8 +204,11 @@ impl RolloutStatusController {
             self.selecting.add_of(name, &self.queue);
         }
         let hold = delay.hold.as_ref().map(node_hold);
-        let progress = node.progress(name);
-        let wanted = progress.conditions(hold, delay.blocked_drain.as_deref());
+        let view = node.view();
+        let blocked = delay.blocked_drain.as_deref();
+        let wanted = view
+            .node_progress(name)
+            .conditions_with(&view.trouble, hold, blocked);
         let stored = &node.state.conditions;
         let conditions = stored.next(&wanted, node.state.generation, Timestamp::now());
         let pause = self.nodes.pause(name);
@@ -200,10 +225,29 @@ impl RolloutStatusController {
                 self.nodes.states.record(&self.object(name), written);
             }
         }
-        let again = [node.check_in(), pause].into_iter().flatten();
+        let again = [view.check_in, pause].into_iter().flatten();
         Ok(again
             .min()
             .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+    }
+
+    /// Counts the reboots of a node that happened before this replica became the leader.
+    async fn recover_reboots(&self, name: &str) {
+        let Some(node) = self
+            .nodes
+            .get(name)
+            .filter(|_| self.nodes.take_needs_events(name))
+        else {
+            return;
+        };
+        let config = self.config.current();
+        let skips_drains = config.is_some_and(|config| config.spec.disable_drain == Some(true));
+        if skips_drains || node.view().is_draining_or_drained() {
+            match self.writer.read_reboot_events(name).await {
+                Ok(events) => self.nodes.record_reboot_events(name, &node, events),
+                Err(error) => debug!(node = name, %error, "failed to list the reboots of a node"),
+            }
+        }
     }
 
     /// Returns how long an object keeps its conditions, because this replica is a new leader.

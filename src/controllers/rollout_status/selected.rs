@@ -14,9 +14,10 @@ use crate::{
     k8s::apply::Kind,
     rules::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
-        node_state::{placement::daemon_selector, waiting_nics},
+        node_state::placement::daemon_selector,
         rollout::{
-            status::{NodeReadiness, SelectedNodes},
+            selection::NodeSelection,
+            status::SelectedNodes,
             stored::{StoredPolicy, StoredPool, StoredStatus},
         },
     },
@@ -37,6 +38,8 @@ struct StatusSelection {
     has_pending: bool,
     /// The reason why the object has no effect.
     invalid: Option<String>,
+    /// The reason why the policy lacks its VFs.
+    missing_vfs: Option<String>,
 }
 
 impl RolloutStatusController {
@@ -100,7 +103,11 @@ impl RolloutStatusController {
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.read(|cluster| {
             let selected = nodes.selected_nodes(cluster.nodes());
-            self.selection(selected.map(Node::name))
+            self.selection(
+                NodeSelection::default(),
+                selected.map(Node::name).collect(),
+                cluster,
+            )
         });
         let selection = StatusSelection {
             invalid: nodes.selector_problem(),
@@ -122,54 +129,38 @@ impl RolloutStatusController {
         let nodes = cluster.nodes();
         let selection = nodes.selection(policy.node_selector());
         let selected = selection.map_or_else(Vec::new, |selection| nodes.selected(&selection));
-        let names = selected.iter().map(|node| node.name());
-        let mut nics = names
-            .clone()
-            .filter_map(|name| cluster.nics(name))
-            .peekable();
-        // A config daemon that starts reports no NICs.
-        let has_nic = nics.peek().is_none()
-            || nics
-                .any(|nics| nics.is_empty() || nics.iter().any(|nic| policy.nics().is_match(nic)));
-        let no_nic =
-            (!has_nic).then(|| "spec.nicSelector selects no NIC of the selected nodes".to_owned());
-        // The node states do not contain these NICs, so that the nodes are ready without them.
-        let mut external = names.clone().filter(|_| policy.is_externally_managed());
-        let waiting = external.find_map(|name| {
-            let waiting = waiting_nics(cluster.nics(name)?, &[policy]);
-            Some(format!("node {name}: {}", waiting.first()?))
-        });
-        StatusSelection {
-            invalid: no_nic.or(waiting),
-            ..self.selection(names)
-        }
+        let names: Vec<&str> = selected.iter().map(|node| node.name()).collect();
+        self.selection(NodeSelection::of_policy(policy), names, cluster)
     }
 
     /// Collects the progress of the nodes that run the config daemon.
-    fn selection<'a>(&self, names: impl Iterator<Item = &'a str>) -> StatusSelection {
-        let mut selection = StatusSelection::default();
-        let mut names: Vec<&str> = names.collect();
+    fn selection(
+        &self,
+        mut selection: NodeSelection<'_>,
+        mut names: Vec<&str>,
+        cluster: &Cluster,
+    ) -> StatusSelection {
+        let (mut has_pending, mut nics) = (false, Vec::new());
         names.sort_unstable();
         for name in names {
             // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
             let (delay, is_pending) = self.delays.get_with_pending(name);
-            let hold = delay.hold;
+            let hold = delay.hold.as_ref().map(node_hold);
             let is_pending = is_pending && hold.is_none();
+            let standing = self.nodes.standing(name);
             // A deleted node state does not return during a hold.
-            let without_state = hold.as_ref().map(|_| NodeReadiness::UNCHECKED);
-            let Some(readiness) = self.nodes.readiness(name).or(without_state) else {
-                continue;
-            };
-            selection.has_pending |= is_pending;
-            let readiness = if is_pending && readiness.is_ready() {
-                NodeReadiness::UNCHECKED
-            } else {
-                readiness
-            };
-            let hold = hold.as_ref().map(node_hold);
-            selection.nodes.add(name, readiness, hold);
+            if standing.is_some() || hold.is_some() {
+                has_pending |= is_pending;
+                selection.add(name, standing.as_deref(), hold, is_pending);
+                nics.extend(cluster.nics(name).map(|nics| (name, nics)));
+            }
         }
-        selection
+        StatusSelection {
+            invalid: None,
+            missing_vfs: selection.missing_vfs(&nics),
+            nodes: selection.nodes,
+            has_pending,
+        }
     }
 
     /// Writes the status of a policy or a pool if it differs. Returns the new version of the object and its status.
@@ -195,7 +186,7 @@ impl RolloutStatusController {
         };
         let nodes = &selection.nodes;
         let invalid = selection.invalid.clone().or_else(|| self.config_error());
-        let wanted = nodes.conditions(invalid.as_deref());
+        let wanted = nodes.conditions(invalid.as_deref().or(selection.missing_vfs.as_deref()));
         let now = Timestamp::now();
         let conditions = stored.conditions.next(&wanted, stored.generation, now);
         let status = stored.with(nodes, &conditions);

@@ -1,14 +1,25 @@
 //! Nodes as admission and the controllers use them.
 
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::LabelList;
-use crate::base::text::shorten;
+use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shorten};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
 /// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review would search for each NIC.
 const MAX_PROVIDER_ID: usize = 512;
+
+/// The most extended resources that are kept, and their longest name. A kubelet can report thousands.
+const MAX_RESOURCES: usize = 256;
+const MAX_RESOURCE_NAME: usize = 317;
+
+/// The number of devices of each extended resource that has some.
+type Devices = Box<[(Box<str>, u32)]>;
 
 /// The parts of a Node that are used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -19,6 +30,12 @@ pub struct NodeSummary {
     pub provider_id: Box<str>,
     /// True if the condition `Ready` is False or Unknown.
     pub is_down: bool,
+    /// The time of the last transition of the condition `Ready`.
+    pub(crate) ready_changed_at: Option<Timestamp>,
+    /// The fingerprint of the boot ID.
+    pub(crate) boot: Option<u64>,
+    /// The allocatable devices. `None` if no kubelet has written the status.
+    pub(crate) devices: Option<Devices>,
     unschedulable: bool,
     /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
     annotations: Option<Box<NodeAnnotations>>,
@@ -58,33 +75,75 @@ struct NodeSpecFields {
 }
 
 #[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct KubeletStatus {
     conditions: Option<Vec<KubeletCondition>>,
+    allocatable: Option<BTreeMap<String, Value>>,
+    node_info: Option<KubeletInfo>,
+}
+
+#[derive(Deserialize)]
+struct KubeletInfo {
+    #[serde(rename = "bootID")]
+    boot_id: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct KubeletCondition {
     r#type: String,
     status: String,
+    /// A text, because the API server accepts later times than the library for times.
+    last_transition_time: Option<String>,
 }
 
 impl From<NodeBody> for NodeSummary {
     fn from(body: NodeBody) -> Self {
         let (metadata, spec) = (body.metadata, body.spec);
-        let mut conditions = body.status.conditions.iter().flatten();
+        let status = body.status;
+        let mut conditions = status.conditions.iter().flatten();
+        let ready = conditions.find(|one| one.r#type == "Ready");
+        let boot_id = status.node_info.and_then(|info| info.boot_id);
+        let has_kubelet = ready.is_some() || status.allocatable.is_some();
         let annotations = metadata.annotations.unwrap_or_default();
         Self {
             labels: metadata.labels,
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
-            is_down: conditions.any(|one| one.r#type == "Ready" && one.status != "True"),
+            is_down: ready.is_some_and(|ready| ready.status != "True"),
+            ready_changed_at: ready
+                .and_then(|ready| ready.last_transition_time.as_ref()?.parse().ok()),
+            boot: boot_id.filter(|id| !id.is_empty()).map(fingerprint),
+            devices: has_kubelet.then(|| devices(status.allocatable.unwrap_or_default())),
             unschedulable: spec.unschedulable.unwrap_or_default(),
             annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
         }
     }
 }
 
+fn devices(allocatable: BTreeMap<String, Value>) -> Devices {
+    let extended = allocatable
+        .into_iter()
+        .filter(|(name, _)| name.contains('/') && name.len() <= MAX_RESOURCE_NAME);
+    let counted = extended.filter_map(|(name, quantity)| {
+        let count = ParsedQuantity::parse(quantity.as_str()?)?.count()?;
+        let count = u32::try_from(count).unwrap_or(u32::MAX);
+        (count > 0).then(|| (name.into(), count))
+    });
+    counted.take(MAX_RESOURCES).collect()
+}
+
 impl NodeSummary {
+    /// Returns the number of devices that the node offers of a resource, or `None` if no kubelet has reported. Without `prefix`, any
+    /// prefix matches.
+    pub(crate) fn offered(&self, prefix: Option<&str>, resource: &str) -> Option<u32> {
+        let matching = self.devices.as_ref()?.iter().filter(|(name, _)| {
+            name.split_once('/').is_some_and(|(own, name)| {
+                name == resource && prefix.is_none_or(|prefix| own == prefix)
+            })
+        });
+        Some(matching.map(|(_, count)| *count).max().unwrap_or_default())
+    }
+
     /// The request of the config daemon.
     pub fn drain_request(&self) -> Option<&str> {
         self.annotations.as_ref()?.wanted.as_deref()

@@ -1,12 +1,16 @@
 //! The way of a change to the nodes: [`plan`] sums up its effect, [`hold`] permits it, and [`status`] reports its progress.
-//! `view` is the one view of a node, which it computes from the objects in [`stored`]. `tracker` remembers what waits. `plugin_map` and
+//! `view` is the one view of a node, which it computes from the objects in [`stored`]. `selection` sums up the views for a policy
+//! or a pool. `tracker` remembers what waits. `plugin_map` and
 //! `state_object` are the writes that carry a change to a node.
 
 pub mod hold;
 pub mod plan;
 pub(crate) mod plugin_map;
+pub(crate) mod selection;
 pub(crate) mod state_object;
 pub mod status;
 pub mod stored;
+#[cfg(test)]
+pub(crate) mod testing;
 pub(crate) mod tracker;
 pub(crate) mod view;

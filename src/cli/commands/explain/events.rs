@@ -34,6 +34,7 @@ impl From<Event> for ShortEvent {
             event_time: event.event_time,
             last_timestamp: event.last_timestamp,
             series: event.series,
+            count: event.count,
             ..Event::default()
         })
     }

@@ -11,6 +11,7 @@ use k8s_openapi::api::{
     networking::v1::NetworkPolicy,
 };
 use kube::api::{DynamicObject, PartialObjectMeta};
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
@@ -35,12 +36,19 @@ use crate::{
         readable::Readable,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
-    rules::{network::NetworkKind, render::CONFIG_DAEMON},
+    rules::{
+        model::NodeSummary,
+        network::NetworkKind,
+        render::CONFIG_DAEMON,
+        rollout::{status::NodePower, view::DaemonProgress},
+    },
     settings::SecretNames,
 };
 
 /// The most config daemons whose log is read.
 const MAX_LOGS: usize = 5;
+
+pub(crate) type NodesByName = BTreeMap<String, NodeSummary>;
 
 /// The objects from which the report is created. Namespaced objects are from the namespace of the operator, unless the comment of the
 /// field says otherwise.
@@ -58,6 +66,8 @@ pub(crate) struct StatusObjects {
     pub(crate) services: Readable<Vec<Service>>,
     pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(crate) node_states: Readable<Vec<SriovNetworkNodeState>>,
+    /// All Nodes, by name.
+    pub(crate) nodes: Readable<NodesByName>,
     /// The Secrets with the serving certificates and the CA, by name.
     pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
@@ -74,6 +84,20 @@ pub(crate) struct StatusObjects {
     pub(crate) replica_nodes: NodeLabels,
     /// The nodes whose changes wait.
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
+}
+
+/// A Node with its name.
+#[derive(Deserialize)]
+#[serde(try_from = "Value")]
+struct NamedNode(String, NodeSummary);
+
+impl TryFrom<Value> for NamedNode {
+    type Error = serde_json::Error;
+
+    fn try_from(node: Value) -> Result<Self, Self::Error> {
+        let name = String::deserialize(&node["metadata"]["name"])?;
+        Ok(Self(name, NodeSummary::deserialize(node)?))
+    }
 }
 
 /// Reads all objects that the report needs.
@@ -97,7 +121,11 @@ pub(crate) async fn gather(
     let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
-    let parts = [held_nodes::PARTS.as_slice(), &[Part::NodeStates]].concat();
+    let parts = [
+        held_nodes::PARTS.as_slice(),
+        &[Part::NodeStates, Part::Nodes],
+    ]
+    .concat();
     let (
         snapshot,
         lease,
@@ -131,10 +159,13 @@ pub(crate) async fn gather(
     );
     let held_nodes = held_nodes::read(&snapshot).await;
     let node_states = snapshot.all(Part::NodeStates).await.into();
+    let nodes = Readable::from(snapshot.all::<NamedNode>(Part::Nodes).await);
+    let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
     let now = Timestamp::now();
     StatusObjects {
         now,
-        daemon_logs: read_logs(cluster, now, &node_states, &pods).await,
+        daemon_logs: read_logs(cluster, now, &node_states, &nodes, &pods).await,
+        nodes,
         replica_nodes: replicas::read_nodes(client, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
         secret_names: secret_names.clone(),
@@ -161,29 +192,48 @@ pub(crate) async fn gather(
     }
 }
 
-/// Reads the logs of the config daemons that have failed or make no progress.
+/// Returns the logs of the config daemons that have failed or make no progress. Only the log shows the first failed attempts, so the
+/// config daemons that are working come next.
 async fn read_logs(
     cluster: &ConnectedCluster,
     now: Timestamp,
     states: &Readable<Vec<SriovNetworkNodeState>>,
+    nodes: &Readable<NodesByName>,
     pods: &Readable<Vec<Pod>>,
 ) -> BTreeMap<String, DaemonLog> {
     let (Some(states), Some(pods)) = (states.read(), pods.read()) else {
         return BTreeMap::new();
     };
-    let is_stuck = |state: &&SriovNetworkNodeState| {
-        ReadNode::new(None, state).is_some_and(|node| node.view(now).is_stuck())
-    };
-    let stuck = states.iter().filter(is_stuck).filter_map(|state| {
-        let node = state.metadata.name.as_deref()?;
-        let pod = find_pod(pods, CONFIG_DAEMON, node)?;
-        Some((node, pod.metadata.name.as_deref()?))
+    let unfinished = states.iter().filter_map(|state| {
+        let name = state.metadata.name.as_deref()?;
+        let node = ReadNode::new(
+            nodes.read().and_then(|nodes| nodes.get(name)).cloned(),
+            state,
+        )?;
+        let view = node.view(now);
+        let is_working = matches!(view.progress, DaemonProgress::Working(_))
+            && view.trouble.power == NodePower::Up;
+        let (is_stuck, state) = (view.is_stuck(), view.state);
+        (is_stuck || is_working).then_some((name, is_stuck, state.changed_at, state.generation))
     });
-    let logs = stuck.take(MAX_LOGS).map(|(node, pod)| async move {
-        let log = DaemonLog::read(&cluster.client, &cluster.namespace, pod).await;
-        (node.to_owned(), log)
-    });
-    join_all(logs).await.into_iter().collect()
+    let mut unfinished: Vec<_> = unfinished.collect();
+    unfinished.sort_by_key(|(_, is_stuck, changed_at, _)| (!is_stuck, *changed_at));
+    let with_pod = unfinished
+        .into_iter()
+        .filter_map(|(node, is_stuck, _, generation)| {
+            let pod = find_pod(pods, CONFIG_DAEMON, node)?
+                .metadata
+                .name
+                .as_deref()?;
+            Some((node, is_stuck, generation, pod))
+        });
+    let logs = with_pod
+        .take(MAX_LOGS)
+        .map(|(node, is_stuck, generation, pod)| async move {
+            let log = DaemonLog::read(&cluster.client, &cluster.namespace, pod, generation).await;
+            (is_stuck || log.has_failed).then(|| (node.to_owned(), log))
+        });
+    join_all(logs).await.into_iter().flatten().collect()
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ mod components;
 mod gather;
 mod machine_pools;
 mod networks;
+mod node_findings;
 mod nodes;
 mod problems;
 mod replicas;

@@ -1,10 +1,11 @@
 //! The status of the nodes: the wanted and the reported virtual functions, and the drains.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
+use kube::ResourceExt;
 use serde::Serialize;
 
+use super::{gather::StatusObjects, node_findings::NodeFindings};
 use crate::{
     api::{
         SriovNetworkNodeState,
@@ -14,9 +15,11 @@ use crate::{
         text::{non_empty, shorten},
         time::annotation_text,
     },
-    cli::snapshot::node::{ReadNode, whole_error},
+    cli::snapshot::node::{ReadNode, is_pod_new, resource_prefix, whole_error},
     rules::{
         drain::IDLE,
+        model::NodeSummary,
+        render::DEVICE_PLUGIN,
         rollout::{status::DrainPhase, view::ObservedNode},
     },
 };
@@ -33,6 +36,9 @@ pub(crate) struct NodesStatus {
     /// `status.lastSyncError` by node.
     pub errors: BTreeMap<String, String>,
     pub states: Vec<NodeStatus>,
+    /// The output shows them as problems.
+    #[serde(skip)]
+    pub findings: NodeFindings,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -42,6 +48,9 @@ pub(crate) struct NodeStatus {
     pub sync_status: String,
     /// The NICs that the node state configures.
     pub interfaces: Vec<NicStatus>,
+    /// The number of devices that the node offers of each resource in its spec. `None` if this is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub offered: Option<BTreeMap<String, u32>>,
     /// `None` if the config daemon requests no drain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain: Option<DrainStatus>,
@@ -83,15 +92,37 @@ pub(crate) struct DrainStatus {
 }
 
 impl NodesStatus {
-    pub(crate) fn new(reported: &[SriovNetworkNodeState], now: Timestamp) -> Self {
+    pub(crate) fn new(reported: &[SriovNetworkNodeState], gathered: &StatusObjects) -> Self {
         let mut nodes = Self {
             total: reported.len(),
             ..Self::default()
         };
+        let mut daemon_sets = gathered.daemon_sets.read().into_iter().flatten();
+        let plugin = daemon_sets.find(|it| it.metadata.name.as_deref() == Some(DEVICE_PLUGIN));
+        let prefix =
+            resource_prefix(plugin.and_then(|plugin| plugin.spec.as_ref()?.template.spec.as_ref()));
+        let pods = gathered.pods.read().into_iter().flatten();
+        let new_plugins = pods.filter(|pod| {
+            pod.labels()
+                .get("app")
+                .is_some_and(|app| app == DEVICE_PLUGIN)
+                && is_pod_new(pod, gathered.now)
+        });
+        let new_plugins: BTreeSet<&str> = new_plugins
+            .filter_map(|pod| pod.spec.as_ref()?.node_name.as_deref())
+            .collect();
         for state in reported {
-            let read = ReadNode::new(None, state);
-            let view = read.as_ref().map(|read| read.view(now));
-            let node = node(state, view.as_ref());
+            let name = state.metadata.name.as_deref().unwrap_or_default();
+            let summary = gathered.nodes.read().and_then(|nodes| nodes.get(name));
+            let read = ReadNode::new(summary.cloned(), state);
+            let view = read.as_ref().map(|read| read.view(gathered.now));
+            let mut node = node(state, view.as_ref());
+            if let Some(view) = &view {
+                node.offered = summary.and_then(|summary| offered(summary, view, prefix));
+                nodes
+                    .findings
+                    .add(name, view, prefix, new_plugins.contains(name));
+            }
             *nodes
                 .by_sync_status
                 .entry(node.sync_status.clone())
@@ -122,8 +153,20 @@ fn node(state: &SriovNetworkNodeState, view: Option<&ObservedNode<'_>>) -> NodeS
             .flatten()
             .map(|wanted| nic(wanted, found))
             .collect(),
+        offered: None,
         drain: view.and_then(drain),
     }
+}
+
+fn offered(
+    node: &NodeSummary,
+    view: &ObservedNode<'_>,
+    prefix: Option<&str>,
+) -> Option<BTreeMap<String, u32>> {
+    let resources = view.state.vfs.iter();
+    resources
+        .map(|(resource, _)| Some((resource.to_string(), node.offered(prefix, resource)?)))
+        .collect()
 }
 
 fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {

@@ -1,20 +1,17 @@
 //! Finds the problems of an installation, and says what the user can do. The most important problems come first. A part that the user
 //! may not read is no problem.
 
-use std::collections::BTreeSet;
-
 use super::{
     certificates::CertificateStatus,
+    components::WorkloadStatus,
     replicas::MisplacedPod,
     report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
 use crate::{
-    cli::snapshot::{
-        daemon_log::DaemonLog,
-        readable::{Readable, UnreadableCause},
-    },
-    rules::{model::node_policy::EFFECT_OF_INVALID, node::config_daemon::known_errors},
+    cli::snapshot::readable::{Readable, UnreadableCause},
+    k8s::pod::CREATING,
+    rules::{model::node_policy::EFFECT_OF_INVALID, render::Component},
 };
 
 /// Returns the problems that a report shows.
@@ -47,6 +44,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
     problems.check_admission_policies();
     problems.check_policies();
     problems.check_networks();
+    problems.check_network_resources();
     problems.check_nodes();
     problems.found
 }
@@ -326,7 +324,8 @@ impl Problems<'_> {
             }
             // The old pods stay ready if a new pod cannot start.
             let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
-            if component.enabled != Some(false) && (ready < desired || is_update_waiting) {
+            let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
+            if component.enabled != Some(false) && (lacks_pods || is_update_waiting) {
                 let mut what = if ready < desired {
                     format!("{name}: {ready} of {desired} pods are ready")
                 } else {
@@ -353,6 +352,11 @@ impl Problems<'_> {
                         "SriovNetworkNodePolicy {name} is invalid: {error}; {EFFECT_OF_INVALID}"
                     ),
                     format!("{kubectl} edit sriovnetworknodepolicy {name}"),
+                );
+            } else if policy.needs_help {
+                self.add(
+                    format!("SriovNetworkNodePolicy {} is not ready: {}", policy.name, policy.message),
+                    "fix the problem in the message. For one node: sriov-operator explain node/NAME",
                 );
             }
         }
@@ -399,41 +403,64 @@ impl Problems<'_> {
         }
     }
 
-    fn check_nodes(&mut self) {
-        let (nodes, logs) = (self.report.nodes.read(), &self.report.daemon_logs);
-        let reported = nodes.into_iter().flat_map(|nodes| nodes.errors.keys());
-        let failed: BTreeSet<&String> = reported.chain(logs.keys()).collect();
-        for node in failed {
-            let error = nodes.and_then(|nodes| nodes.errors.get(node));
-            self.check_config_daemon(node, error, logs.get(node));
+    /// Finds networks whose pods would stay pending. Another device plugin can offer a resource without a policy.
+    fn check_network_resources(&mut self) {
+        let (Some(policies), Some(offered)) = (
+            self.report.policies.read(),
+            self.report.offered_resources.read(),
+        ) else {
+            return;
+        };
+        for network in self.report.networks.read().into_iter().flatten() {
+            let (kind, namespace, name) = (network.kind, &network.namespace, &network.name);
+            let resource = &network.resource_name;
+            let is_created = policies
+                .iter()
+                .any(|policy| policy.resource_name == *resource);
+            if !resource.is_empty() && !is_created && !offered.contains(resource) {
+                self.add(
+                    format!("{kind} {namespace}/{name} has no VFs: no policy creates the resource {resource}"),
+                    "correct spec.resourceName of the network, or create a policy with this resourceName",
+                );
+            }
         }
     }
 
-    /// Quotes the error that the config daemon reports, and the errors in its log.
-    fn check_config_daemon(&mut self, node: &str, error: Option<&String>, log: Option<&DaemonLog>) {
-        let mut what = match error {
-            Some(error) => {
-                format!("the config daemon failed to configure the node {node}: {error}")
-            }
-            None => format!("the config daemon of the node {node} makes no progress"),
-        };
-        let mut known = error.and_then(|error| known_errors::find(error));
-        match log.map(|log| &log.errors) {
-            Some(Readable::Read(errors)) if errors.is_empty() && error.is_none() => return,
-            Some(Readable::Read(errors)) if !errors.is_empty() => {
-                let texts: Vec<&str> = errors.iter().map(|error| &*error.text).collect();
-                what = format!("{what}. Its log says: {}", texts.join("; "));
-                known = known.or_else(|| errors.iter().find_map(|error| error.known));
-            }
-            Some(Readable::Unreadable { unreadable, .. }) => {
-                what = format!("{what}. Its log is not shown: {unreadable}");
-            }
-            Some(Readable::Read(_)) | None => {}
+    fn check_nodes(&mut self) {
+        if let Some(failure) = self.report.offered_resources.failure() {
+            self.add(
+                format!("failed to list the nodes: {failure}"),
+                "kubectl get nodes",
+            );
         }
-        let remedy = match known {
-            Some(known) => known.advice(),
-            None => format!("sriov-operator explain node/{node}"),
-        };
-        self.add(what, remedy);
+        if let Some(nodes) = self.report.nodes.read() {
+            for (what, remedy) in nodes
+                .findings
+                .problems(&nodes.errors, &self.report.daemon_logs)
+            {
+                self.add(what, remedy);
+            }
+        }
+    }
+
+    /// Returns the number of pods of a component that a reboot or a change of a node keeps from being ready.
+    fn excused_pods(&self, component: &str, workload: &WorkloadStatus) -> i32 {
+        let reason = workload
+            .failing_pod
+            .as_ref()
+            .and_then(|pod| pod.reason.as_ref());
+        let nodes = self
+            .report
+            .nodes
+            .read()
+            .filter(|_| reason.is_none_or(|reason| reason.starts_with(CREATING)));
+        let count = nodes.map_or(0, |nodes| match component {
+            "operator" => 0,
+            name if name == Component::DevicePlugin.name() => {
+                nodes.findings.starting + nodes.findings.changing
+            }
+            _ => nodes.findings.starting,
+        });
+        i32::try_from(count).unwrap_or(i32::MAX)
     }
 }

@@ -1,6 +1,6 @@
 //! The report of `sriov-operator status`, which is also the format of `--output json`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use k8s_openapi::api::{coordination::v1::Lease, core::v1::Pod};
@@ -22,7 +22,10 @@ use crate::{
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
     k8s::lease::current_holder,
-    rules::{model::ParsedPolicy, rollout::hold::rollout_settings},
+    rules::{
+        model::ParsedPolicy,
+        rollout::{hold::rollout_settings, status::ConditionKind},
+    },
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -59,6 +62,9 @@ pub(crate) struct StatusReport {
     /// The result of the list of NetworkAttachmentDefinitions. The output shows a failure as a problem.
     #[serde(skip)]
     pub(crate) nad_list: Readable<()>,
+    /// The resources that a Node offers, without their prefixes. The output shows a failure as a problem.
+    #[serde(skip)]
+    pub(crate) offered_resources: Readable<BTreeSet<String>>,
     /// `None` outside of OpenShift.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) machine_config_pools: Option<Readable<Vec<MachinePoolStatus>>>,
@@ -95,11 +101,19 @@ impl StatusReport {
             nodes: gathered
                 .node_states
                 .as_ref()
-                .map(|it| NodesStatus::new(it, now)),
+                .map(|it| NodesStatus::new(it, gathered)),
             held_nodes: gathered.held_nodes.clone(),
             daemon_logs: gathered.daemon_logs.clone(),
             networks: networks::all(&gathered.networks, &gathered.nads),
             nad_list: gathered.nads.as_ref().map(drop),
+            offered_resources: gathered.nodes.as_ref().map(|nodes| {
+                let devices = nodes
+                    .values()
+                    .flat_map(|node| node.devices.iter().flatten());
+                devices
+                    .filter_map(|(name, _)| Some(name.split_once('/')?.1.to_owned()))
+                    .collect()
+            }),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
         }
@@ -225,7 +239,7 @@ impl LeaderStatus {
 pub(crate) struct PolicyStatus {
     pub(crate) name: String,
     priority: i64,
-    resource_name: String,
+    pub(crate) resource_name: String,
     num_vfs: i64,
     /// The selector of the NICs.
     pub(crate) nics: String,
@@ -234,6 +248,13 @@ pub(crate) struct PolicyStatus {
     /// The reason why the policy cannot be parsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error: Option<String>,
+    /// The status of the condition `Ready`. Empty if the operator has not reconciled this version of the policy.
+    ready: String,
+    /// The message of the condition `Ready`.
+    pub(crate) message: String,
+    /// The policy is not ready, and neither the rollout nor the end of a hold changes this.
+    #[serde(skip)]
+    pub(crate) needs_help: bool,
 }
 
 impl PolicyStatus {
@@ -269,7 +290,21 @@ impl PolicyStatus {
                 "" => key.clone(),
                 value => format!("{key}={value}"),
             });
+        let condition = |kind: ConditionKind| {
+            let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
+            conditions.find(|it| {
+                it.type_ == kind.name() && it.observed_generation == policy.metadata.generation
+            })
+        };
+        let ready = condition(ConditionKind::Ready);
+        let is_resting =
+            condition(ConditionKind::Progressing).is_some_and(|it| it.reason == "NotProgressing");
+        let is_degraded = condition(ConditionKind::Degraded).is_some_and(|it| it.status == "True");
         Self {
+            ready: ready.map(|ready| ready.status.clone()).unwrap_or_default(),
+            message: ready.map(|ready| ready.message.clone()).unwrap_or_default(),
+            needs_help: ready.is_some_and(|ready| ready.status == "False")
+                && (is_resting || is_degraded),
             name: policy.metadata.name.clone().unwrap_or_default(),
             priority: spec.priority.unwrap_or_default(),
             resource_name: spec.resource_name,

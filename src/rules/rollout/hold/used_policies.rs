@@ -28,6 +28,11 @@ impl UsedPolicies {
         }
     }
 
+    /// Returns true if a policy has virtual functions on both nodes.
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        self.names.iter().any(|name| other.names.contains(name))
+    }
+
     /// The policies of a node state that was deleted before this leader saw it. It may have used each policy.
     pub fn unknown() -> Self {
         Self {
@@ -36,11 +41,15 @@ impl UsedPolicies {
         }
     }
 
+    /// Returns true if the node has virtual functions of a policy, or may have some.
+    pub(crate) fn contains(&self, policy: &str) -> bool {
+        self.is_unknown || self.names.contains(&fingerprint(policy))
+    }
+
     /// Returns the hold of the node if one of its policies is invalid.
     pub fn find_hold(&self, cluster: &Cluster) -> Option<Hold> {
         let mut invalid = cluster.invalid_policies();
-        let (name, error) =
-            invalid.find(|(name, _)| self.is_unknown || self.names.contains(&fingerprint(name)))?;
+        let (name, error) = invalid.find(|(name, _)| self.contains(name))?;
         Some(Hold::paused(format!(
             "the rollout waits until you correct or delete SriovNetworkNodePolicy {name}: {error}"
         )))

@@ -8,10 +8,10 @@
 //!
 //! # The rules
 //!
-//! - A node is ready if its config daemon reports success, the NICs have the settings of the spec, and no drain runs.
-//! - A node whose config daemon fails or makes no progress is degraded.
+//! - A node is ready if it is up, its config daemon reports success for this spec, the NICs have its settings, and no drain runs.
+//! - A node whose config daemon fails, reboots it in a loop or makes no progress is degraded.
 //! - A held node waits for an administrator: it is neither ready nor progressing. A change that runs already continues.
-//! - A policy or a pool is ready if it selects nodes and all of them are ready. It is progressing or degraded if one of them is.
+//! - A policy or a pool is ready if it selects nodes and all of them are ready. `selection` adds the rules for resources. It is progressing or degraded if one of them is.
 //! - A condition that another field manager applies belongs to that field manager.
 
 mod condition;
@@ -19,12 +19,15 @@ mod node;
 mod progress_timeout;
 mod selected_nodes;
 mod stored;
+mod trouble;
 
 pub use condition::{ConditionKind, WantedCondition};
 pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
+pub(crate) use progress_timeout::changed_at;
 pub use progress_timeout::{ProgressTimeout, last_change};
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
+pub(crate) use trouble::{NodeFailure, NodePower, NodeTrouble};
 
 /// The field manager of the conditions and counts. It is not the field manager of the specs, because an apply removes the fields that
 /// it leaves out.

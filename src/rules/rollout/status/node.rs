@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::{
     ConditionKind::{Degraded, DrainComplete, DrainDegraded, DrainProgressing, Progressing, Ready},
     WantedCondition,
+    trouble::{APPLYING, NodePower, NodeTrouble, REBOOT_LOOP, SEE, SPEC_NOT_READ},
 };
 use crate::rules::drain::{DRAIN_COMPLETE, protocol};
 
@@ -97,7 +98,7 @@ pub struct NodeReadiness {
 enum NodePhase {
     Ready,
     Progressing,
-    /// The config daemon has failed or makes no progress.
+    /// The config daemon has failed or makes no progress, or the node is down.
     Stopped,
 }
 
@@ -106,6 +107,13 @@ impl NodeReadiness {
     pub const UNCHECKED: Self = Self {
         phase: NodePhase::Progressing,
         is_degraded: false,
+        is_begun: false,
+    };
+
+    /// The readiness of a node that has not got something in time.
+    pub(crate) const OVERDUE: Self = Self {
+        phase: NodePhase::Stopped,
+        is_degraded: true,
         is_begun: false,
     };
 
@@ -120,12 +128,17 @@ impl NodeReadiness {
 
 impl NodeProgress<'_> {
     pub fn readiness(&self) -> NodeReadiness {
-        let is_stopped =
-            self.stalled_since.is_some() || matches!(self.report, DaemonReport::Failed(_));
+        self.readiness_with(&NodeTrouble::default())
+    }
+
+    pub(crate) fn readiness_with(&self, trouble: &NodeTrouble) -> NodeReadiness {
+        let is_stopped = self.stalled_since.is_some()
+            || trouble.failure.is_some()
+            || matches!(self.report, DaemonReport::Failed(_));
         let has_error = matches!(self.report, DaemonReport::InProgress(Some(_)));
         let is_idle = self.drain == DrainPhase::Idle;
         NodeReadiness {
-            phase: if is_stopped {
+            phase: if is_stopped || trouble.power == NodePower::Down {
                 NodePhase::Stopped
             } else if is_idle && *self.report == DaemonReport::Applied {
                 NodePhase::Ready
@@ -148,12 +161,24 @@ impl NodeProgress<'_> {
         hold: Option<NodeHold<'_>>,
         blocked: Option<&str>,
     ) -> Vec<WantedCondition> {
-        let readiness = self.readiness();
+        self.conditions_with(&NodeTrouble::default(), hold, blocked)
+    }
+
+    pub(crate) fn conditions_with(
+        &self,
+        trouble: &NodeTrouble,
+        hold: Option<NodeHold<'_>>,
+        blocked: Option<&str>,
+    ) -> Vec<WantedCondition> {
+        let readiness = self.readiness_with(trouble);
         let hold = hold.filter(|_| !readiness.is_begun);
         let is_ready = readiness.is_ready() && hold.is_none();
-        let text = hold.map_or_else(|| self.text(), |hold| hold.text.to_owned());
+        let own_text = self.text_with(trouble);
+        let text = hold.map_or(own_text.as_str(), |hold| hold.text);
         let ready = if is_ready {
             "NodeConfigurationReady"
+        } else if trouble.is_spec_unread {
+            SPEC_NOT_READ
         } else {
             "NotReady"
         };
@@ -163,27 +188,40 @@ impl NodeProgress<'_> {
             None if !is_progressing => "NotProgressing",
             None if self.drain != DrainPhase::Idle => "DrainingNode",
             None if readiness.is_begun => "ConfiguringNode",
-            None => "ApplyingConfiguration",
+            None => APPLYING,
         };
-        let degraded = if readiness.is_degraded {
+        let degraded = if trouble
+            .failure
+            .as_ref()
+            .is_some_and(|failure| failure.is_reboot_loop)
+        {
+            REBOOT_LOOP
+        } else if readiness.is_degraded {
             "ConfigurationFailed"
         } else {
             "NotDegraded"
         };
-        let text_if = |shown: bool| if shown { text.as_str() } else { "" };
         let mut conditions = vec![
-            WantedCondition::new(Ready, is_ready, ready, text.as_str()),
+            WantedCondition::new(Ready, is_ready, ready, text),
             WantedCondition::new(
                 Progressing,
                 is_progressing,
                 progressing,
-                text_if(is_progressing || hold.is_some()),
+                if is_progressing || hold.is_some() {
+                    text
+                } else {
+                    ""
+                },
             ),
             WantedCondition::new(
                 Degraded,
                 readiness.is_degraded,
                 degraded,
-                text_if(readiness.is_degraded),
+                if readiness.is_degraded {
+                    own_text.as_str()
+                } else {
+                    ""
+                },
             ),
         ];
         conditions.extend(self.drain_conditions(blocked));
@@ -219,11 +257,35 @@ impl NodeProgress<'_> {
         ]
     }
 
-    /// Describes the progress for users.
+    /// Describes the progress for users, with the most important cause first.
+    pub(crate) fn text_with(&self, trouble: &NodeTrouble) -> String {
+        if let Some(failure) = &trouble.failure {
+            return format!(
+                "{}{SEE}sriov-operator explain node/{}",
+                failure.text, self.name
+            );
+        }
+        let text = self.text();
+        match (trouble.power, &trouble.without_link) {
+            (NodePower::Rebooting, _) => "the config daemon reboots the node".to_owned(),
+            (NodePower::Down, _) if self.readiness().is_degraded => {
+                format!("the node is NotReady, and {text}")
+            }
+            (NodePower::Down, _) => "the node is NotReady".to_owned(),
+            (NodePower::Up, Some(nics)) => format!("{text}, but {nics} has no link"),
+            (NodePower::Up, None)
+                if trouble.is_spec_unread && *self.report != DaemonReport::Outdated =>
+            {
+                format!("the config daemon has not read the new settings yet, and {text}")
+            }
+            (NodePower::Up, None) => text,
+        }
+    }
+
     fn text(&self) -> String {
         if let Some(since) = self.stalled_since {
             let (text, node) = (self.report.stalled_text(since), self.name);
-            return format!("{text}; see: sriov-operator explain node/{node}");
+            return format!("{text}{SEE}sriov-operator explain node/{node}");
         }
         let text = match (self.report, self.drain) {
             (DaemonReport::Failed(error), _) if error.is_empty() => "the config daemon has failed",

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use kube::core::ObjectMeta;
 
 use super::STATUS_MANAGER;
 use crate::base::time::span;
@@ -27,6 +28,19 @@ pub fn last_change<'a>(
 ) -> Option<Timestamp> {
     let changes = changes.filter(|(manager, _)| *manager != STATUS_MANAGER);
     changes.filter_map(|(_, time)| time).max().or(created)
+}
+
+/// Returns when an object was changed last, except for the conditions of the operator.
+pub(crate) fn changed_at(metadata: &ObjectMeta) -> Option<Timestamp> {
+    let entries = metadata.managed_fields.iter().flatten();
+    let changes = entries.map(|entry| {
+        let manager = entry.manager.as_deref().unwrap_or_default();
+        (manager, entry.time.as_ref().map(|time| time.0))
+    });
+    last_change(
+        metadata.creation_timestamp.as_ref().map(|time| time.0),
+        changes,
+    )
 }
 
 #[cfg(test)]

@@ -17,6 +17,10 @@ pub struct SelectedNodes {
     degraded: usize,
     /// The first of the degraded nodes.
     listed: ShortList,
+    /// The cause of the first degraded node.
+    first_failure: Option<String>,
+    /// The first of the other nodes that are not ready, each with what it lacks.
+    lacking: ShortList,
     held: BTreeMap<&'static str, HeldCount>,
 }
 
@@ -45,6 +49,26 @@ impl SelectedNodes {
                 text: hold.text.to_owned(),
             });
             held.nodes += 1;
+        }
+    }
+
+    /// Adds a node like [`Self::add`], with a text that says what the node lacks if it is not ready.
+    pub(crate) fn add_with_text(
+        &mut self,
+        name: &str,
+        readiness: NodeReadiness,
+        hold: Option<NodeHold<'_>>,
+        text: &str,
+    ) {
+        self.add(name, readiness, hold);
+        if readiness.is_degraded {
+            self.first_failure
+                .get_or_insert_with(|| format!("{name}: {text}"));
+        } else if let Some(hold) = hold.filter(|_| !readiness.is_begun) {
+            self.lacking
+                .add(|| format!("{name}: the change waits ({})", hold.reason));
+        } else if !readiness.is_ready() {
+            self.lacking.add(|| format!("{name}: {text}"));
         }
     }
 
@@ -105,7 +129,11 @@ impl SelectedNodes {
             self.ready,
             node_count(self.matched)
         )];
-        texts.extend([self.progress_text(), self.failure_text()]);
+        texts.extend([
+            self.progress_text(),
+            self.lacking.join("; "),
+            self.failure_text(),
+        ]);
         texts.retain(|text| !text.is_empty());
         texts.join("; ")
     }
@@ -128,7 +156,11 @@ impl SelectedNodes {
             return String::new();
         }
         let names = self.listed.join(", ");
-        format!("{} failed or stalled: {names}", node_count(self.degraded))
+        let text = format!("{} failed or stalled: {names}", node_count(self.degraded));
+        match &self.first_failure {
+            Some(failure) => format!("{text}; {failure}"),
+            None => text,
+        }
     }
 }
 

@@ -5,11 +5,20 @@ use std::collections::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::{ConditionKind, STATUS_MANAGER, WantedCondition};
+use super::{
+    ConditionKind, STATUS_MANAGER, WantedCondition,
+    trouble::{APPLYING, NodeFailure, REBOOT_LOOP, SEE, SPEC_NOT_READ},
+};
 use crate::{
     api::{Condition, UPSTREAM_FIELD_MANAGER},
-    base::fingerprint::fingerprint,
+    base::{
+        fingerprint::fingerprint,
+        text::{one_line, shorten},
+    },
 };
+
+/// The longest failure that is kept. A compromised node can write its conditions.
+const MAX_FAILURE_BYTES: usize = 1024;
 
 /// The conditions of an object in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +29,34 @@ pub struct StoredConditions {
     transitions: Box<[(ConditionKind, bool, Timestamp)]>,
     /// The types that belong to other field managers.
     others: Box<[ConditionKind]>,
+    pub(crate) verdict: StoredVerdict,
+}
+
+/// The findings in the conditions of a node state. Only the leader sees the history of a node, so the commands and the next leader take
+/// them from here.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StoredVerdict {
+    /// The generation that the conditions describe.
+    pub(crate) generation: Option<i64>,
+    /// The config daemon had not begun to configure the node.
+    pub(crate) is_applying: bool,
+    pub(crate) is_spec_unread: bool,
+    pub(crate) failure: Option<Box<NodeFailure>>,
+}
+
+impl StoredVerdict {
+    fn add(&mut self, kind: ConditionKind, condition: &Condition) {
+        self.generation = self.generation.or(condition.observed_generation);
+        self.is_applying |= condition.reason == APPLYING;
+        self.is_spec_unread |= condition.reason == SPEC_NOT_READ;
+        if kind == ConditionKind::Degraded && condition.status == "True" {
+            let text = condition.message.split(SEE).next().unwrap_or_default();
+            self.failure = Some(Box::new(NodeFailure {
+                is_reboot_loop: condition.reason == REBOOT_LOOP,
+                text: shorten(&one_line(text), MAX_FAILURE_BYTES).into_owned(),
+            }));
+        }
+    }
 }
 
 /// The conditions that a field manager owns, from an entry of `managedFields`.
@@ -79,12 +116,14 @@ impl StoredConditions {
     fn with_others(conditions: &[Condition], others: Box<[ConditionKind]>) -> Self {
         let mut content = Vec::new();
         let mut transitions = Vec::new();
+        let mut verdict = StoredVerdict::default();
         for kind in ConditionKind::ALL {
             let mut conditions = conditions.iter();
             let condition = conditions.find(|condition| condition.type_ == kind.name());
             let Some(condition) = condition.filter(|_| !others.contains(&kind)) else {
                 continue;
             };
+            verdict.add(kind, condition);
             let Condition {
                 type_,
                 status,
@@ -102,6 +141,7 @@ impl StoredConditions {
             content: fingerprint(content),
             transitions: transitions.into(),
             others,
+            verdict,
         }
     }
 

@@ -5,6 +5,7 @@ mod policy;
 mod pool;
 mod reported_status;
 mod status;
+mod write_times;
 
 pub use node_state::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use policy::StoredPolicy;

@@ -7,7 +7,10 @@ use jiff::Timestamp;
 use kube::core::ObjectMeta;
 use serde::{Deserialize, Serialize};
 
-use super::reported_status::ReportedStatus;
+use super::{
+    reported_status::{NodeDetails, ReportedStatus},
+    write_times::WriteTimes,
+};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
     base::{json_scan, text::shorten},
@@ -21,12 +24,13 @@ use crate::{
             nic_selector::Nic,
             nics::{retain_usable, sorted},
         },
+        node::resources::existing_vfs,
         node_state::hash_spec,
         rollout::{
             hold::{CanaryMark, UsedPolicies},
             status::{
-                ConditionKind, DaemonReport, OwnedFields, STATUS_MANAGER, StoredConditions,
-                last_change,
+                ConditionKind, DaemonReport, NodeFailure, OwnedFields, STATUS_MANAGER,
+                StoredConditions, changed_at, last_change,
             },
         },
     },
@@ -61,6 +65,10 @@ pub struct NodeStateSummary {
     pub(crate) error: Option<Box<str>>,
     /// The time of the last change, except for the conditions of the operator.
     pub(crate) changed_at: Option<Timestamp>,
+    pub(crate) times: WriteTimes,
+    pub(crate) details: NodeDetails,
+    /// The number of existing VFs of each resource in the spec.
+    pub(crate) vfs: Box<[(Box<str>, u32)]>,
     drain: DrainAnnotations,
 }
 
@@ -118,6 +126,7 @@ struct NodeStateMetadata {
 struct FieldsEntry {
     manager: Box<str>,
     operation: Box<str>,
+    subresource: Box<str>,
     /// The time when the manager changed one of its fields last.
     time: Option<Timestamp>,
     fields_v1: OwnedFields,
@@ -171,6 +180,11 @@ impl NodeStateMetadata {
             self.creation_timestamp,
             entries.map(|entry| (&*entry.manager, entry.time)),
         )
+    }
+
+    fn write_times(&self) -> WriteTimes {
+        let entries = self.managed_fields.iter();
+        WriteTimes::new(entries.map(|entry| (&*entry.manager, &*entry.subresource, entry.time)))
     }
 
     /// Returns true unless the config daemon writes the condition `Degraded`. A config daemon that only copies the conditions of
@@ -227,7 +241,7 @@ impl NodeStateSummary {
         let (spec, owner) = (spec.unwrap_or_default(), metadata.owner());
         let text = json_scan::member(text, "status");
         let mut status = ReportedStatus::decode(text).map_err(|error| error.to_string())?;
-        let report = status.report(&spec, text);
+        let (report, details) = status.compare(&spec, text);
         let is_unfinished = match report {
             // No config daemon runs for a node state that is only kept.
             DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
@@ -242,6 +256,9 @@ impl NodeStateSummary {
             unfinished_since: metadata.last_change().filter(|_| is_unfinished),
             error: status.error(metadata.has_own_degraded()),
             changed_at: metadata.last_change(),
+            times: metadata.write_times(),
+            details,
+            vfs: existing_vfs(&spec, &status.interfaces),
             generation: metadata.generation,
             conditions: StoredConditions::new(&status.conditions, metadata.applied()),
             report,
@@ -270,6 +287,9 @@ impl NodeStateSummary {
             unfinished_since: None,
             error: None,
             changed_at: None,
+            times: WriteTimes::default(),
+            details: NodeDetails::default(),
+            vfs: Box::default(),
             ignored_nics: 0,
             written,
             generation: None,
@@ -292,6 +312,7 @@ impl NodeStateSummary {
         Self {
             written,
             generation: answer.generation,
+            changed_at: changed_at(answer).or(self.changed_at),
             drain: DrainAnnotations::read(|key| annotations?.get(key).map(String::as_str)),
             report: if is_new {
                 DaemonReport::Outdated
@@ -314,6 +335,15 @@ impl NodeStateSummary {
     /// Returns the annotation in which the operator records the progress of the drain.
     pub fn drain_progress(&self) -> Option<&str> {
         self.drain.current.as_deref()
+    }
+
+    /// Returns the failure in the condition `Degraded`, if that is about the current spec.
+    pub(crate) fn stored_failure(&self) -> Option<&NodeFailure> {
+        let verdict = &self.conditions.verdict;
+        verdict
+            .failure
+            .as_deref()
+            .filter(|_| verdict.generation == self.generation)
     }
 
     /// Returns the request of the config daemon. The Node has the original, and the node state has a copy.

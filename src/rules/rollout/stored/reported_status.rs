@@ -6,16 +6,35 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus},
-    base::text::{one_line, shorten},
+    base::{
+        fingerprint::fingerprint,
+        json_scan,
+        text::{ShortList, one_line, shorten},
+    },
     rules::{
         model::nic_selector::Nic,
-        node::config_daemon::{ReportedNode, first_difference},
+        node::config_daemon::{
+            ReportedNode, all_differences, failures::RebootCauses, first_difference,
+            link::nics_without_link,
+        },
         rollout::status::{ConditionKind, DaemonReport},
     },
 };
 
 /// The longest error of a config daemon that the operator keeps.
 const MAX_ERROR_BYTES: usize = 300;
+
+/// The results of the comparison of a node with its spec that explain why the node is not ready.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct NodeDetails {
+    /// The fingerprint of the parts of the status that the config daemon writes.
+    pub(crate) report_id: u64,
+    /// The settings that the NICs lack.
+    pub(crate) differences: Option<Box<str>>,
+    /// The names of the NICs that have no link.
+    pub(crate) without_link: Option<Box<str>>,
+    pub(crate) reboot_causes: RebootCauses,
+}
 
 /// The parts of the status that are used.
 #[derive(Default, Deserialize)]
@@ -45,17 +64,39 @@ impl ReportedStatus {
         Some(shorten(&one_line(error), MAX_ERROR_BYTES).into())
     }
 
-    /// Returns what the config daemon reports about `spec`. `status` is the text of this status.
-    pub(super) fn report(
+    /// Compares the node with its spec. `status` is the text of this status.
+    pub(super) fn compare(
         &self,
         spec: &SriovNetworkNodeStateSpec,
         status: Option<&str>,
-    ) -> DaemonReport {
+    ) -> (DaemonReport, NodeDetails) {
+        let whole = whole_status(spec, status);
+        let reported = whole.as_ref().map(ReportedNode::from);
+        let nics = status.and_then(|status| json_scan::member(status, "interfaces"));
+        let mut details = NodeDetails {
+            report_id: fingerprint((&self.sync_status, &self.last_sync_error, nics)),
+            ..NodeDetails::default()
+        };
+        let short = |text: String| Box::from(shorten(&one_line(&text), MAX_ERROR_BYTES));
+        if let (Some(whole), Some(reported)) = (&whole, &reported) {
+            let without_link = nics_without_link(spec, whole);
+            let names: ShortList = without_link
+                .map(|nic| nic.name.as_ref().unwrap_or(&nic.pci_address))
+                .collect();
+            details.without_link = (!names.is_empty()).then(|| short(names.join(", ")));
+            details.differences = all_differences(reported, spec).map(short);
+            details.reboot_causes = RebootCauses::new(reported, spec);
+        }
+        let difference = reported.and_then(|reported| first_difference(&reported, spec));
+        (self.report(difference), details)
+    }
+
+    fn report(&self, difference: Option<String>) -> DaemonReport {
         let error = one_line(&self.last_sync_error);
         let error = Box::from(&*shorten(&error, MAX_ERROR_BYTES));
         match &*self.sync_status {
             "" => DaemonReport::Missing,
-            "Succeeded" => match difference(spec, status) {
+            "Succeeded" => match difference {
                 Some(difference) => {
                     DaemonReport::Differing(shorten(&difference, MAX_ERROR_BYTES).into())
                 }
@@ -72,12 +113,15 @@ fn find_degraded(conditions: &[Condition]) -> Option<&Condition> {
     conditions.find(|one| one.type_ == ConditionKind::Degraded.name() && one.status == "True")
 }
 
-fn difference(spec: &SriovNetworkNodeStateSpec, status: Option<&str>) -> Option<String> {
+/// Decodes the status with its VFs, if the spec has settings to compare.
+fn whole_status(
+    spec: &SriovNetworkNodeStateSpec,
+    status: Option<&str>,
+) -> Option<SriovNetworkNodeStateStatus> {
     let has_interfaces = spec.interfaces.as_ref().is_some_and(|i| !i.is_empty());
     let has_rdma_mode = spec.system.as_ref().is_some_and(|s| s.rdma_mode.is_some());
     if !has_interfaces && !has_rdma_mode {
         return None;
     }
-    let status: SriovNetworkNodeStateStatus = serde_json::from_str(status?).ok()?;
-    first_difference(&ReportedNode::from(&status), spec)
+    serde_json::from_str(status?).ok()
 }

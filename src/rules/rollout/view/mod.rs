@@ -1,24 +1,42 @@
 //! The view of a node: its NICs, its drain, its hold, its progress and its config daemon.
 //!
-//! The controllers and all commands call [`view_node`], so that they give the same answer about a node.
+//! The controllers and all commands call [`view_node`], so that they give the same answer about a node. The leader also follows the
+//! [`NodeHistory`], and the others recover it from the conditions.
+
+mod history;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 
 use jiff::Timestamp;
 
+pub(crate) use self::history::NodeHistory;
+use self::history::SpecAnswer;
 use super::{
     hold::{CanaryProgress, CurrentHolds, RolloutNode},
-    status::{ConditionKind, DaemonReport, DrainPhase, NodeProgress, ProgressTimeout},
+    status::{
+        ConditionKind, DaemonReport, DrainPhase, NodeFailure, NodePower, NodeProgress, NodeTrouble,
+        ProgressTimeout,
+    },
     stored::NodeStateSummary,
 };
-use crate::rules::{
-    drain::protocol::is_daemon_next,
-    model::{Cluster, NodeSummary, nic_selector::Nic},
+use crate::{
+    base::time::span,
+    rules::{
+        drain::{REBOOT_REQUIRED, protocol::is_daemon_next},
+        model::{Cluster, NodeSummary, nic_selector::Nic},
+        node::config_daemon::{
+            READ_WITHIN,
+            failures::{FAILED_ATTEMPTS, LOOP_REBOOTS, SETTLING, STEP_WITHIN},
+        },
+    },
 };
 
-/// The time without progress after which the commands report a config daemon. It is longer than the reboot of a node. It is shorter
-/// than the operator's default timeout, because a command fires no alert.
-const QUIET: ProgressTimeout = ProgressTimeout(Duration::from_secs(600));
+/// The time without progress after which a command reports a node that has no conditions of the operator.
+const QUIET: Duration = Duration::from_secs(600);
+/// The default of the progress timeout. A longer timeout applies to each step.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// The program that looks at a node.
 #[derive(Clone, Copy, Debug)]
@@ -27,6 +45,17 @@ pub(crate) enum Observer {
     Operator(ProgressTimeout),
     /// A command. It does not know the timeout, but the condition `Degraded` shows if the timeout has expired.
     Command,
+}
+
+impl Observer {
+    /// Returns the time limit for a step that does not depend on the hardware.
+    fn step_limit(self) -> Duration {
+        match self {
+            Self::Operator(ProgressTimeout(timeout)) if timeout > DEFAULT_TIMEOUT => timeout,
+            Self::Operator(ProgressTimeout(timeout)) => timeout.min(STEP_WITHIN),
+            Self::Command => STEP_WITHIN,
+        }
+    }
 }
 
 /// Says if a node runs the config daemon.
@@ -42,13 +71,13 @@ pub(crate) enum DaemonPresence {
 /// The progress of the config daemon of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DaemonProgress<'a> {
-    /// The config daemon reports success.
+    /// The config daemon reports success for this spec.
     Finished,
     /// The next step is that of the operator, for example a drain.
     Waiting,
-    /// The next step is that of the config daemon. Contains the time of the last change.
+    /// The next step is that of the config daemon. Contains the time of the last step.
     Working(Option<Timestamp>),
-    /// The config daemon reports an error, which can be empty.
+    /// The config daemon reports an error about this spec. The error can be empty.
     Failed(&'a str),
 }
 
@@ -61,14 +90,18 @@ pub(crate) struct ObservedNode<'a> {
     /// The drain that the config daemon requests.
     pub(crate) request: Option<&'a str>,
     pub(crate) drain: DrainPhase,
+    /// The report of the config daemon, without the parts that are about an earlier spec.
+    pub(crate) report: DaemonReport,
     pub(crate) progress: DaemonProgress<'a>,
-    /// The time of the last change, if the progress timeout has expired.
-    pub(crate) stalled_since: Option<Timestamp>,
+    pub(crate) trouble: NodeTrouble,
     /// The delay until the view changes, even if no object changes.
     pub(crate) check_in: Option<Duration>,
     node: Option<&'a NodeSummary>,
+    /// The time since the last step.
+    quiet_for: Option<Duration>,
+    /// The time until the node is stalled.
+    stalls_in: Option<Duration>,
     observer: Observer,
-    timeout: ProgressTimeout,
     now: Timestamp,
 }
 
@@ -79,15 +112,56 @@ pub(crate) fn view_node<'a>(
     observer: Observer,
     now: Timestamp,
 ) -> ObservedNode<'a> {
-    let timeout = match observer {
-        Observer::Operator(timeout) => timeout,
-        Observer::Command if is_degraded(state) => ProgressTimeout(Duration::ZERO),
-        Observer::Command => ProgressTimeout(Duration::MAX),
-    };
+    view_with_history(
+        node,
+        state,
+        &NodeHistory::recover(node, state),
+        observer,
+        now,
+    )
+}
+
+/// Returns the view of a node for a caller that knows more of its history than the objects show.
+pub(crate) fn view_with_history<'a>(
+    node: Option<&'a NodeSummary>,
+    state: &'a NodeStateSummary,
+    history: &NodeHistory,
+    observer: Observer,
+    now: Timestamp,
+) -> ObservedNode<'a> {
     let request = state.drain_request(node);
-    let idle_since = state.idle_since(request);
-    let left = idle_since.and_then(|since| timeout.time_left(since, now));
-    ObservedNode {
+    let drain = DrainPhase::new(request, state.drain_progress());
+    let read_in = match history.answer {
+        SpecAnswer::Missing(at) | SpecAnswer::Reported(at) => left_of(READ_WITHIN, span(at, now)),
+        SpecAnswer::Read => None,
+    };
+    let has_report = !state.is_in_progress && state.report != DaemonReport::Missing;
+    let is_unanswered = has_report && matches!(history.answer, SpecAnswer::Missing(_));
+    let report = match &state.report {
+        DaemonReport::Applied | DaemonReport::Failed(_) if is_unanswered => DaemonReport::Outdated,
+        DaemonReport::Applied if read_in.is_some() => DaemonReport::InProgress(None),
+        DaemonReport::InProgress(_) if history.has_old_error => DaemonReport::InProgress(None),
+        report => report.clone(),
+    };
+    let error = state.error.as_deref().filter(|_| !history.has_old_error);
+    let progress = match (error, &report) {
+        (Some(error), _) => DaemonProgress::Failed(error),
+        (_, DaemonReport::Failed(_)) => DaemonProgress::Failed(""),
+        (_, DaemonReport::Applied | DaemonReport::Differing(_)) if !is_unanswered => {
+            DaemonProgress::Finished
+        }
+        _ if is_daemon_next(request, state.drain_progress()) => {
+            DaemonProgress::Working(history.progress_at)
+        }
+        _ => DaemonProgress::Waiting,
+    };
+    let is_drained_for_reboot = drain == DrainPhase::Drained && request == Some(REBOOT_REQUIRED);
+    let power = match node {
+        Some(node) if node.is_down && is_drained_for_reboot => NodePower::Rebooting,
+        Some(node) if node.is_down => NodePower::Down,
+        _ => NodePower::Up,
+    };
+    let mut view = ObservedNode {
         state,
         daemon: match node {
             None => DaemonPresence::Gone,
@@ -96,42 +170,193 @@ pub(crate) fn view_node<'a>(
         },
         nics: &state.nics,
         request,
-        drain: DrainPhase::new(request, state.drain_progress()),
-        progress: match (&state.error, &state.report) {
-            (Some(error), _) | (_, DaemonReport::Failed(error)) => DaemonProgress::Failed(error),
-            (_, DaemonReport::Applied | DaemonReport::Differing(_)) => DaemonProgress::Finished,
-            _ if is_daemon_next(request, state.drain_progress()) => {
-                DaemonProgress::Working(state.unfinished_since)
-            }
-            _ => DaemonProgress::Waiting,
+        drain,
+        trouble: NodeTrouble {
+            failure: None,
+            power,
+            is_spec_unread: is_unanswered && read_in.is_none(),
+            without_link: state
+                .details
+                .without_link
+                .clone()
+                .filter(|_| report == DaemonReport::Applied && drain == DrainPhase::Idle),
         },
-        stalled_since: idle_since.filter(|_| left.is_none()),
-        check_in: left,
+        report,
+        progress,
+        check_in: None,
         node,
+        quiet_for: history.progress_at.map(|at| span(at, now)),
+        stalls_in: None,
         observer,
-        timeout,
         now,
-    }
+    };
+    view.judge(history);
+    view.check_in = [read_in, view.stalls_in, view.resources_due_in()]
+        .into_iter()
+        .flatten()
+        .min();
+    view
 }
 
-fn is_degraded(state: &NodeStateSummary) -> bool {
-    let since = state.conditions.since(ConditionKind::Degraded, true);
-    since.is_some()
+/// Returns the rest of a time limit, or `None` if it has expired.
+fn left_of(limit: Duration, used: Duration) -> Option<Duration> {
+    limit.checked_sub(used).filter(|left| !left.is_zero())
 }
 
 impl ObservedNode<'_> {
-    /// Returns the input of the conditions. `report` replaces that of the node state, which can be about an earlier spec.
-    pub(crate) fn node_progress<'a>(
-        &self,
-        name: &'a str,
-        report: &'a DaemonReport,
-    ) -> NodeProgress<'a> {
+    /// Finds the failure of the node, or the time at which it is stalled.
+    fn judge(&mut self, history: &NodeHistory) {
+        let state = self.state;
+        let is_unused =
+            self.report == DaemonReport::Missing && self.daemon != DaemonPresence::Present;
+        let is_unanswered = matches!(history.answer, SpecAnswer::Missing(_));
+        if state.report == DaemonReport::Applied && !is_unanswered || is_unused {
+            return;
+        }
+        let has_work = is_daemon_next(self.request, state.drain_progress());
+        let quiet_for = self.quiet_for.filter(|_| has_work);
+        self.stalls_in = quiet_for.and_then(|quiet| left_of(self.time_limit(history), quiet));
+        let stalled_since = history
+            .progress_at
+            .filter(|_| has_work && self.stalls_in.is_none());
+        let is_reboot_loop = state.is_in_progress && history.reboots >= LOOP_REBOOTS;
+        let text = if is_reboot_loop {
+            let remedy = state.details.reboot_causes.remedy();
+            Some(format!(
+                "the node reboots in a loop, because the reboots change nothing: {remedy}"
+            ))
+        } else if history.attempts >= Some(FAILED_ATTEMPTS) {
+            let text = "the config daemon keeps failing to configure the node";
+            let differences = state.details.differences.as_ref();
+            Some(differences.map_or_else(
+                || text.to_owned(),
+                |differences| format!("{text}: {differences}"),
+            ))
+        } else if let Some(since) = stalled_since {
+            Some(self.stalled_text(since))
+        } else {
+            let has_error = matches!(self.progress, DaemonProgress::Failed(_));
+            let stored = state
+                .stored_failure()
+                .filter(|_| history.is_recovered && !has_error);
+            stored.map(|failure| failure.text.clone())
+        };
+        self.trouble.failure = text.map(|text| NodeFailure {
+            is_reboot_loop,
+            text,
+        });
+    }
+
+    /// Returns the time for which the config daemon may make no step.
+    fn time_limit(&self, history: &NodeHistory) -> Duration {
+        let timeout = match self.observer {
+            Observer::Operator(ProgressTimeout(timeout)) => timeout,
+            Observer::Command if self.state.conditions.is_empty() => return QUIET,
+            Observer::Command => return Duration::MAX,
+        };
+        // An attempt that runs, a reboot and the first start of a config daemon take as long as the hardware and the registry need.
+        let can_be_slow = history.attempts != Some(0)
+            || self.trouble.power != NodePower::Up && history.may_reboot()
+            || self.report == DaemonReport::Missing;
+        if can_be_slow {
+            timeout
+        } else {
+            self.observer.step_limit()
+        }
+    }
+
+    fn stalled_text(&self, since: Timestamp) -> String {
+        let text = if self.trouble.is_spec_unread {
+            format!(
+                "the config daemon has not read the new settings, and has made no progress since {since}"
+            )
+        } else {
+            self.report.stalled_text(since)
+        };
+        match self.trouble.power {
+            NodePower::Up => text,
+            NodePower::Rebooting | NodePower::Down => format!("the node is NotReady, and {text}"),
+        }
+    }
+
+    /// Returns the input of the conditions, besides [`Self::trouble`].
+    pub(crate) fn node_progress<'a>(&'a self, name: &'a str) -> NodeProgress<'a> {
         NodeProgress {
             name,
-            report,
+            report: &self.report,
             drain: self.drain,
-            stalled_since: self.stalled_since,
+            stalled_since: None,
         }
+    }
+
+    /// Returns true if the config daemon has failed or makes no progress.
+    pub(crate) fn is_stuck(&self) -> bool {
+        self.trouble.failure.is_some() || matches!(self.progress, DaemonProgress::Failed(_))
+    }
+
+    /// Returns true if the config daemon has finished on a node that is up, and if nothing has changed for a while.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.progress == DaemonProgress::Finished
+            && self.trouble.power == NodePower::Up
+            && !self.has_step_within(SETTLING)
+    }
+
+    /// Returns true if the node has made a step within this time.
+    pub(crate) fn has_step_within(&self, time: Duration) -> bool {
+        self.quiet_for.is_some_and(|quiet| quiet < time)
+    }
+
+    /// Returns true if the node is down or has just come up, so that its pods cannot be ready.
+    pub(crate) fn is_starting(&self) -> bool {
+        let up_since = self.node.and_then(|node| node.ready_changed_at);
+        self.trouble.power != NodePower::Up
+            || self.drain == DrainPhase::Drained && self.request == Some(REBOOT_REQUIRED)
+            || up_since.is_some_and(|since| span(since, self.now) < STEP_WITHIN)
+    }
+
+    /// Returns the names of the NICs that have no link. A NIC that the config daemon has just set up needs some seconds.
+    pub(crate) fn without_link(&self) -> Option<&str> {
+        let is_progressing = self
+            .state
+            .conditions
+            .since(ConditionKind::Progressing, true)
+            .is_some();
+        self.trouble
+            .without_link
+            .as_deref()
+            .filter(|_| !is_progressing && self.trouble.power == NodePower::Up)
+    }
+
+    /// Returns each resource of which the node offers fewer devices than it has VFs, with both numbers. Without `prefix`, any prefix matches.
+    pub(crate) fn short_resources(&self, prefix: Option<&str>) -> Vec<(&str, u32, u32)> {
+        let short = self.state.vfs.iter().filter_map(|(resource, existing)| {
+            let offered = self.node?.offered(prefix, resource)?;
+            (offered < *existing).then_some((&**resource, offered, *existing))
+        });
+        short.collect()
+    }
+
+    /// Returns the resources that the node does not offer. Soon after a change, a smaller number can be that of the earlier spec.
+    /// Later, it means that the device plugin leaves out some VFs, and pods can use the others.
+    pub(crate) fn missing_resources(&self, prefix: Option<&str>) -> Vec<&str> {
+        let short = self.short_resources(prefix).into_iter();
+        let missing =
+            short.filter(|(_, offered, _)| *offered == 0 || self.has_step_within(SETTLING));
+        missing.map(|(resource, ..)| resource).collect()
+    }
+
+    /// Returns true if the device plugin has had enough time to offer the resources.
+    pub(crate) fn are_resources_due(&self) -> bool {
+        !self.has_step_within(self.observer.step_limit().max(SETTLING))
+    }
+
+    /// Returns the delay until [`Self::missing_resources`] or [`Self::are_resources_due`] can change.
+    fn resources_due_in(&self) -> Option<Duration> {
+        let is_reported = self.node.is_some_and(|node| node.devices.is_some());
+        let quiet = self
+            .quiet_for
+            .filter(|_| is_reported && !self.state.vfs.is_empty())?;
+        left_of(SETTLING, quiet).or_else(|| left_of(self.observer.step_limit(), quiet))
     }
 
     /// Returns the node with its holds, as the decision about a rollout sees it. The caller adds the pending change. A node without
@@ -168,115 +393,29 @@ impl ObservedNode<'_> {
     }
 
     fn canary_progress(&self) -> CanaryProgress {
-        let report = &self.state.report;
-        // The operator remembers a failure while the config daemon tries again. A command sees only the error that remains.
-        if let DaemonProgress::Failed(error) = self.progress
-            && (matches!(report, DaemonReport::Failed(_))
-                || matches!(self.observer, Observer::Command))
-        {
+        let failed = |reason: String| CanaryProgress::Failed { reason };
+        let working = |left: Option<Duration>| CanaryProgress::Working {
+            fails_at: left.and_then(|left| self.now.checked_add(left).ok()),
+        };
+        if let DaemonProgress::Failed(error) = self.progress {
             return CanaryProgress::of_error(error);
         }
-        if *report == DaemonReport::Applied && !self.is_draining_or_drained() {
-            // A node that is down keeps its last report, although the change may have cut its network.
-            return if self.node.is_some_and(|node| node.is_down) {
-                CanaryProgress::Failed {
-                    reason: "the Node is not ready".to_owned(),
-                }
-            } else {
-                CanaryProgress::Ready
-            };
+        if let Some(failure) = &self.trouble.failure {
+            return failed(failure.text.clone());
         }
-        let has_begun = !matches!(report, DaemonReport::Differing(_));
-        let since = self.state.idle_since(self.request).filter(|_| has_begun);
-        let since = since.or_else(|| {
-            // The config daemon has not begun, for example because the node is down.
-            let mark = self.state.written.canary;
-            mark.filter(|_| self.drain == DrainPhase::Idle)
-                .map(|mark| mark.since)
-        });
-        let Some(since) = since else {
-            return CanaryProgress::Working { fails_at: None };
-        };
-        match self.timeout.time_left(since, self.now) {
-            None => CanaryProgress::Failed {
-                reason: format!("its config daemon has made no progress since {since}"),
-            },
-            Some(left) => CanaryProgress::Working {
-                fails_at: self.now.checked_add(left).ok(),
-            },
+        if self.report != DaemonReport::Applied || self.is_draining_or_drained() {
+            return working(self.stalls_in);
         }
-    }
-
-    /// Returns true if the config daemon has failed or makes no progress.
-    pub(crate) fn is_stuck(&self) -> bool {
-        let is_quiet = |since| QUIET.time_left(since, self.now).is_none();
-        is_degraded(self.state)
-            || match self.progress {
-                DaemonProgress::Finished | DaemonProgress::Waiting => false,
-                DaemonProgress::Working(since) => since.is_some_and(is_quiet),
-                DaemonProgress::Failed(_) => true,
+        // A node that is down keeps its last report, although the change may have cut its network.
+        if self.trouble.power != NodePower::Up {
+            return failed("the Node is not ready".to_owned());
+        }
+        match self.missing_resources(None).first() {
+            None => CanaryProgress::Ready,
+            Some(resource) if self.are_resources_due() => {
+                failed(format!("the node does not offer the resource {resource}"))
             }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{Value, json};
-
-    use super::*;
-    use crate::rules::{
-        drain::{CURRENT_STATE, DESIRED_STATE},
-        rollout::{hold::rollout_settings, stored::KEEP_UNTIL},
-    };
-
-    #[test]
-    fn a_daemon_is_stuck_if_it_fails_or_is_quiet_although_it_has_to_work() {
-        let now: Timestamp = "2027-01-15T08:00:00Z".parse().unwrap();
-        let idle = json!({DESIRED_STATE: "Idle", CURRENT_STATE: "Idle"});
-        let drains = json!({DESIRED_STATE: "Drain_Required", CURRENT_STATE: "Draining"});
-        let drained = json!({DESIRED_STATE: "Drain_Required", CURRENT_STATE: "DrainComplete"});
-        let in_progress = json!({"syncStatus": "InProgress"});
-        for (annotations, changed, status, expected) in [
-            (&idle, "07:50:00", json!({"syncStatus": "Succeeded"}), false),
-            (&idle, "07:50:00", in_progress.clone(), true),
-            (&idle, "07:50:00", Value::Null, true),
-            (&idle, "07:51:00", in_progress.clone(), false),
-            (&drains, "07:00:00", in_progress.clone(), false),
-            (&drained, "07:00:00", in_progress, true),
-            (&idle, "08:00:00", json!({"syncStatus": "Failed"}), true),
-            (&idle, "08:00:00", json!({"lastSyncError": "x"}), true),
-        ] {
-            let fields = [
-                json!({"time": "2027-01-15T07:00:00Z"}),
-                json!({"time": format!("2027-01-15T{changed}Z")}),
-            ];
-            let state = json!({"metadata": {"annotations": annotations, "managedFields": fields}, "status": status});
-            let state = NodeStateSummary::of(&state).unwrap();
-            let node = NodeSummary::default();
-            let view = view_node(Some(&node), &state, Observer::Command, now);
-            assert_eq!(view.is_stuck(), expected, "{view:?} {changed}");
-        }
-    }
-
-    #[test]
-    fn only_a_node_with_a_config_daemon_takes_part_in_a_rollout() {
-        let (node, now) = (NodeSummary::default(), Timestamp::UNIX_EPOCH);
-        let (config, mut cluster) = (rollout_settings(None), Cluster::default());
-        cluster.insert_node("a", [], "");
-        let holds = CurrentHolds::new(&[], &config, now);
-        let kept = json!({KEEP_UNTIL: "2027-01-15T08:00:00Z"});
-        for (node, annotations, expected) in [
-            (Some(&node), &json!({}), DaemonPresence::Present),
-            (Some(&node), &kept, DaemonPresence::Away),
-            (None, &kept, DaemonPresence::Gone),
-            (None, &json!({}), DaemonPresence::Gone),
-        ] {
-            let state = json!({"metadata": {"annotations": annotations}});
-            let state = NodeStateSummary::of(&state).unwrap();
-            let view = view_node(node, &state, Observer::Command, now);
-            assert_eq!(view.daemon, expected);
-            let takes_part = view.rollout_node("a", &holds, &cluster).is_some();
-            assert_eq!(takes_part, expected == DaemonPresence::Present);
+            Some(_) => working(self.resources_due_in()),
         }
     }
 }

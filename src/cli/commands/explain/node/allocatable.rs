@@ -1,22 +1,17 @@
 //! Checks that pods can use the virtual functions that exist.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodeState, WAIT_FOR_CONFIG},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, WAIT_FOR_CONFIG},
     base::field_error::annotation_path,
-    cli::commands::explain::{
-        devices::devices,
-        explanation::{Evidence, Explanation},
+    cli::{
+        commands::explain::explanation::{Evidence, Explanation},
+        snapshot::node::{is_pod_new, resource_prefix},
     },
     k8s::pod::why_not_running,
-    rules::{
-        model::vf_range::VfRange,
-        render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
-    },
+    rules::render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
     settings::DEFAULT_RESOURCE_PREFIX,
 };
 
@@ -24,29 +19,27 @@ use crate::{
 type AllocatableCause = (&'static str, Evidence, String);
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let (Some(node), Some(state)) = (facts.node(), facts.settled_state()) else {
+    let plugin = facts.pod(DEVICE_PLUGIN);
+    if facts.settled_state().is_none() || plugin.is_some_and(|pod| is_pod_new(pod, facts.now)) {
         return Vec::new();
-    };
-    let status = node.status.as_ref();
-    let allocatable = status.and_then(|status| status.allocatable.as_ref());
-    let allocatable = devices(allocatable.into_iter().flatten());
-    let prefix = resource_prefix(facts);
-    let mut missing = Vec::new();
-    let mut evidence = Vec::new();
-    for (resource, existing) in existing_vfs(state) {
-        let name = format!("{prefix}/{resource}");
-        let offered = allocatable.get(&name).copied().unwrap_or_default();
-        if offered < existing {
-            let field = format!("status.allocatable[{name}]");
+    }
+    let prefix = resource_prefix(plugin.and_then(|pod| pod.spec.as_ref()));
+    let (mut missing, mut evidence) = (Vec::new(), Vec::new());
+    facts.view(|view| {
+        for (resource, offered, existing) in view.short_resources(prefix) {
+            let field = format!(
+                "status.allocatable[{}/{resource}]",
+                prefix.unwrap_or(DEFAULT_RESOURCE_PREFIX)
+            );
             let value = format!("{offered}, but {existing} virtual functions exist");
             evidence.push(Evidence::new(
                 &format!("Node {}", facts.name),
                 &field,
                 value,
             ));
-            missing.push(resource);
+            missing.push(resource.to_owned());
         }
-    }
+    });
     if missing.is_empty() {
         return Vec::new();
     }
@@ -128,37 +121,6 @@ fn is_configured(facts: &NodeFacts, resource: &str) -> Option<bool> {
     Some(resources.any(|known| known["resourceName"] == resource))
 }
 
-/// Returns the number of existing virtual functions, by resource.
-fn existing_vfs(state: &SriovNetworkNodeState) -> BTreeMap<String, i64> {
-    let status = state.status.as_ref();
-    let reported = status.and_then(|status| status.interfaces.as_ref());
-    let mut existing = BTreeMap::new();
-    for wanted in state.spec.interfaces.iter().flatten() {
-        let mut reported = reported.into_iter().flatten();
-        let nic = reported.find(|nic| nic.pci_address == wanted.pci_address);
-        let total = nic.and_then(|nic| nic.num_vfs).unwrap_or_default();
-        for group in wanted.vf_groups.iter().flatten() {
-            let range = group.vf_range.as_deref().and_then(VfRange::parse);
-            if let (Some(resource), Some(range)) = (&group.resource_name, range) {
-                let (first, last) = (i64::from(range.start()), i64::from(range.end()));
-                let count = total.clamp(first, last + 1) - first;
-                *existing.entry(resource.clone()).or_default() += count;
-            }
-        }
-    }
-    existing
-}
-
-/// Returns the prefix of the resource names, which is an argument of the device plugin.
-fn resource_prefix(facts: &NodeFacts) -> &str {
-    let spec = facts.pod(DEVICE_PLUGIN).and_then(|pod| pod.spec.as_ref());
-    let containers = spec.into_iter().flat_map(|spec| &spec.containers);
-    let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
-    arguments
-        .find_map(|argument| argument.strip_prefix("--resource-prefix="))
-        .unwrap_or(DEFAULT_RESOURCE_PREFIX)
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -177,6 +139,14 @@ mod tests {
             node["status"]["allocatable"]["example.com/fast"] = json!("1");
         });
         facts
+    }
+
+    #[test]
+    fn a_device_plugin_that_has_just_started_is_no_problem() {
+        let (mut facts, mut pod) = (one_of_four(), plugin_pod());
+        pod["metadata"]["creationTimestamp"] = json!("2027-01-15T07:59:30Z");
+        facts.pods = Readable::Read(vec![object(pod)]);
+        assert_eq!(explain(&facts), []);
     }
 
     #[test]

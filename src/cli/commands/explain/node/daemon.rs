@@ -3,8 +3,11 @@
 use super::facts::{NodeFacts, name_of};
 use crate::{
     caches::node_selector,
-    cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::pod::why_not_running,
+    cli::{
+        commands::explain::explanation::{Evidence, Explanation},
+        snapshot::node::is_pod_new,
+    },
+    k8s::pod::{CREATING, why_not_running},
     rules::render::CONFIG_DAEMON,
 };
 
@@ -58,11 +61,18 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
         ));
     };
     let (name, reason) = (name_of(pod), why_not_running(pod)?);
-    Some(Explanation::problem(
-        "The pod of the config daemon does not run.",
-        vec![Evidence::new(&format!("Pod {name}"), "status", reason)],
-        facts.kubectl(&format!("describe pod {name}")),
-    ))
+    let is_new = is_pod_new(pod, facts.now);
+    let is_young = facts
+        .view(|view| is_new || view.is_starting())
+        .unwrap_or(is_new);
+    let is_starting = is_young && reason.starts_with(CREATING);
+    let evidence = vec![Evidence::new(&format!("Pod {name}"), "status", reason)];
+    let next = facts.kubectl(&format!("describe pod {name}"));
+    Some(if is_starting {
+        Explanation::information("The pod of the config daemon starts.", evidence, next)
+    } else {
+        Explanation::problem("The pod of the config daemon does not run.", evidence, next)
+    })
 }
 
 #[cfg(test)]

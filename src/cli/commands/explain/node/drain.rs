@@ -7,12 +7,13 @@ use crate::{
         events::last_event,
         explanation::{Evidence, Explanation},
     },
+    k8s::event_time::last_seen,
     rules::{
         drain::{
             CORDONED_BY, CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER,
             protocol::has_drain_request,
         },
-        rollout::status::DrainPhase,
+        rollout::status::{ConditionKind, DrainPhase},
     },
 };
 
@@ -80,7 +81,13 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
 /// Explains why the config daemon requests one drain after the other.
 fn explain_repetition(facts: &NodeFacts) -> Option<Explanation> {
     let events = facts.events.read()?.iter();
-    let drains = events.filter(|event| event.reason.as_deref() == Some("DrainStarted"));
+    // Earlier drains were for other settings, or have helped.
+    let unready_since =
+        facts.view(|view| view.state.conditions.since(ConditionKind::Ready, false))?;
+    let since = unready_since.max(facts.policies_changed_at());
+    let drains = events.filter(|event| {
+        event.reason.as_deref() == Some("DrainStarted") && last_seen(event) >= since
+    });
     let (count, difference) = (drains.count(), facts.difference()?);
     let drains = Evidence::new(&facts.state_name(), "the Events DrainStarted", count);
     (count >= MANY_DRAINS).then(|| {
@@ -175,6 +182,28 @@ mod tests {
         });
         let said = ["again and again", "numVfs: 4 -> 8", "logs daemon-x"];
         problem(&explain(&facts), &said);
+    }
+
+    #[test]
+    fn the_drains_of_earlier_changes_are_no_loop() {
+        let mut facts = facts();
+        let event = |time: &str| {
+            let time = format!("2027-01-15T{time}:00Z");
+            object(
+                json!({"metadata": {}, "involvedObject": {}, "reason": "DrainStarted", "lastTimestamp": time}),
+            )
+        };
+        facts.events = Readable::Read(["07:40", "07:50", "07:59"].map(event).into());
+        for (unready_since, answers) in [("07:58", 0), ("07:39", 1)] {
+            let time = format!("2027-01-15T{unready_since}:00Z");
+            change_state(&mut facts, |state| {
+                state["spec"]["interfaces"][0]["numVfs"] = json!(8);
+                state["status"]["conditions"] = json!([{
+                    "type": "Ready", "status": "False", "reason": "NotReady", "message": "", "lastTransitionTime": time,
+                }]);
+            });
+            assert_eq!(explain(&facts).len(), answers, "{unready_since}");
+        }
     }
 
     #[test]

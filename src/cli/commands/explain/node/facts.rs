@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use k8s_openapi::api::{
     apps::v1::DaemonSet,
     core::v1::{ConfigMap, Event, Node, Pod},
@@ -19,14 +19,11 @@ use crate::{
     },
     k8s::pod::find_pod,
     rules::{
-        node::config_daemon::{ReportedNode, first_difference},
         render::CONFIG_DAEMON,
-        rollout::view::{DaemonProgress, ObservedNode},
+        rollout::{status::changed_at, view::ObservedNode},
     },
 };
 
-/// The config daemon and the kubelet notice a change within this time.
-const SETTLING: SignedDuration = SignedDuration::from_mins(1);
 /// The objects on which the answers about a node are based.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeFacts {
@@ -67,18 +64,22 @@ impl NodeFacts {
         let node = self
             .node()
             .and_then(|node| serde_json::from_value(json!(node)).ok());
-        let node = ReadNode::new(node, self.state()?)?;
+        let mut node = ReadNode::new(node, self.state()?)?;
+        node.add_events(self.events.read().map(Vec::as_slice).unwrap_or_default());
         Some(read(&node.view(self.now)))
     }
 
     /// Returns the node state if its config daemon has finished, and if nothing has changed for a while.
     pub(super) fn settled_state(&self) -> Option<&SriovNetworkNodeState> {
-        let is_settled = self.view(|view| {
-            let changed = view.state.changed_at;
-            view.progress == DaemonProgress::Finished
-                && changed.is_none_or(|changed| self.now.duration_since(changed) >= SETTLING)
-        })?;
-        self.state().filter(|_| is_settled)
+        self.view(|view| self.state().filter(|_| view.is_settled()))?
+    }
+
+    /// Returns when a user has changed a policy last.
+    pub(super) fn policies_changed_at(&self) -> Option<Timestamp> {
+        let policies = self.policies.read()?.iter();
+        policies
+            .filter_map(|policy| changed_at(&policy.metadata))
+            .max()
     }
 
     /// Returns the pod of a DaemonSet for this node.
@@ -86,11 +87,9 @@ impl NodeFacts {
         find_pod(self.pods.read()?, app, &self.name)
     }
 
-    /// Returns the first setting of the node that differs from the spec of its node state.
+    /// Returns the settings of the node that differ from the spec of its node state.
     pub(super) fn difference(&self) -> Option<Evidence> {
-        let state = self.state()?;
-        let reported = ReportedNode::from(state.status.as_ref()?);
-        let difference = first_difference(&reported, &state.spec)?;
+        let difference = self.view(|view| view.state.details.differences.clone())??;
         Some(Evidence::new(
             &self.state_name(),
             "status -> spec",

@@ -1,7 +1,10 @@
 //! Checks that the NICs can create virtual functions.
 
 use super::facts::NodeFacts;
-use crate::cli::commands::explain::explanation::{Evidence, Explanation};
+use crate::{
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    rules::model::nic_selector::MELLANOX,
+};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let Some(state) = facts.state() else {
@@ -14,7 +17,9 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         let mut reported = reported.into_iter().flatten();
         let nic = reported.find(|nic| nic.pci_address == wanted.pci_address)?;
         let is_able = nic.total_vfs.is_some_and(|total| total > 0) || nic.num_vfs.is_some_and(|vfs| vfs > 0);
-        if is_able || wanted.num_vfs.unwrap_or_default() == 0 {
+        // The config daemon enables SR-IOV in the firmware of a Mellanox NIC, which reports no VFs until the reboot.
+        let can_become_able = nic.vendor.as_deref() == Some(MELLANOX) && facts.settled_state().is_none();
+        if is_able || can_become_able || wanted.num_vfs.unwrap_or_default() == 0 {
             return None;
         }
         let name = wanted.name.as_deref().unwrap_or(&wanted.pci_address);
@@ -38,6 +43,21 @@ mod tests {
 
     use super::*;
     use crate::cli::commands::explain::node::tests::{change_state, facts, problem};
+
+    #[test]
+    fn a_mellanox_nic_gets_its_virtual_functions_during_the_rollout() {
+        let mut facts = facts();
+        change_state(&mut facts, |state| {
+            let nic = &mut state["status"]["interfaces"][0];
+            (nic["vendor"], nic["totalvfs"], nic["numVfs"]) =
+                (json!(MELLANOX), Value::Null, json!(0));
+        });
+        problem(&explain(&facts), &["BIOS"]);
+        change_state(&mut facts, |state| {
+            state["status"]["syncStatus"] = json!("InProgress");
+        });
+        assert_eq!(explain(&facts), []);
+    }
 
     #[test]
     fn a_nic_without_virtual_functions_is_a_problem() {

@@ -7,9 +7,11 @@ mod drain;
 mod facts;
 mod hardware;
 mod held;
+mod link;
 mod policies;
 mod progress;
 mod read;
+mod ready;
 #[cfg(test)]
 mod tests;
 
@@ -18,6 +20,7 @@ use super::explanation::Explanation;
 
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
 const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
+    ready::explain,
     held::explain,
     daemon::explain,
     progress::explain,
@@ -25,6 +28,7 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     drain::explain,
     applied::explain,
     allocatable::explain,
+    link::explain,
     policies::explain,
 ];
 

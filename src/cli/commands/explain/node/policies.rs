@@ -5,9 +5,11 @@ use serde_json::json;
 use super::facts::NodeFacts;
 use crate::{
     api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
+    base::time::span,
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
+        node::config_daemon::failures::SETTLING,
         node_state::waiting_nics,
     },
 };
@@ -156,6 +158,14 @@ fn explain_nic(
         );
     }
     match (&winners[..], &losers[..]) {
+        ([], all) if is_change_pending(facts) => Explanation::information(
+            &format!(
+                "The operator has not applied the {} to {label} yet.",
+                names(all)
+            ),
+            evidence,
+            "sriov-operator plan".to_owned(),
+        ),
         ([], all) => Explanation::problem(
             &format!(
                 "The operator has not applied the {} to {label}.",
@@ -183,6 +193,15 @@ fn explain_nic(
             next(first),
         ),
     }
+}
+
+/// Returns true if the node is held, or if the operator has had no time for the last change.
+fn is_change_pending(facts: &NodeFacts) -> bool {
+    let changed = facts
+        .view(|view| view.state.changed_at)
+        .flatten()
+        .max(facts.policies_changed_at());
+    facts.held.is_some() || changed.is_some_and(|changed| span(changed, facts.now) < SETTLING)
 }
 
 fn explain_unmatched(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> Explanation {

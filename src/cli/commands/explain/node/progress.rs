@@ -10,7 +10,10 @@ use crate::{
     rules::{
         node::config_daemon::known_errors,
         render::CONFIG_DAEMON,
-        rollout::view::{DaemonProgress, ObservedNode},
+        rollout::{
+            status::NodePower,
+            view::{DaemonProgress, ObservedNode},
+        },
     },
 };
 
@@ -43,30 +46,46 @@ fn answer(
     let object = facts.state_name();
     let sync_status = sync_status.unwrap_or("missing");
     let mut evidence = vec![Evidence::new(&object, "status.syncStatus", sync_status)];
-    let (mut text, mut known) = match view.progress {
-        DaemonProgress::Finished | DaemonProgress::Waiting => return None,
-        DaemonProgress::Working(since) => {
-            if let Some(since) = since {
-                evidence.push(Evidence::new(&object, "the last change", since));
-            }
-            ("The config daemon has not finished.".to_owned(), None)
-        }
-        DaemonProgress::Failed(_) => {
+    let failure = view
+        .trouble
+        .failure
+        .as_ref()
+        .map(|failure| format!("The node is not configured: {}.", failure.text));
+    let log = facts.log.as_ref();
+    let has_failed = log.is_some_and(|log| log.has_failed);
+    let is_unread = view.trouble.is_spec_unread && view.trouble.power == NodePower::Up;
+    let (mut text, mut known) = match (&view.progress, failure) {
+        (DaemonProgress::Failed(_), failure) => {
             let error = whole_error(state, view);
             let error = error
                 .as_deref()
                 .unwrap_or("the config daemon reports no reason");
             evidence.push(Evidence::new(&object, "status.lastSyncError", error));
-            let text = "The config daemon failed to configure the node.".to_owned();
+            let text = failure.filter(|_| is_reboot_loop(view));
+            let text = text
+                .unwrap_or_else(|| "The config daemon failed to configure the node.".to_owned());
             (text, known_errors::find(error))
+        }
+        // Another question explains success with other settings.
+        (DaemonProgress::Finished, _) | (DaemonProgress::Waiting, None) => return None,
+        (_, Some(failure)) => (failure, None),
+        (DaemonProgress::Working(since), None) => {
+            evidence.extend(since.map(|since| Evidence::new(&object, "the last change", since)));
+            let text = if has_failed {
+                "The config daemon failed to configure the node, and tries again."
+            } else if is_unread {
+                "The config daemon has not read the new settings. If this lasts, delete its pod."
+            } else {
+                "The config daemon has not finished."
+            };
+            (text.to_owned(), None)
         }
     };
     evidence.extend(facts.difference());
-    let log = facts.log.as_ref();
-    let errors = log.and_then(|log| log.errors.read()).into_iter().flatten();
-    let mut is_problem = view.is_stuck();
-    for error in errors {
-        is_problem = true;
+    let is_problem = view.is_stuck() || has_failed || is_unread;
+    // A config daemon can log errors from which it recovers.
+    let errors = log.and_then(|log| log.errors.read()).filter(|_| is_problem);
+    for error in errors.into_iter().flatten() {
         known = known.or(error.known);
         let pod = log.map_or("", |log: &DaemonLog| log.pod.as_str());
         evidence.push(Evidence::new(&format!("Pod {pod}"), "the log", &error.text));
@@ -82,15 +101,21 @@ fn answer(
     })
 }
 
+fn is_reboot_loop(view: &ObservedNode<'_>) -> bool {
+    let failure = view.trouble.failure.as_ref();
+    failure.is_some_and(|failure| failure.is_reboot_loop)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
     use crate::cli::{
-        commands::explain::node::tests::{change_state, facts, problem},
+        commands::explain::node::tests::{change_state, facts, object, problem},
         snapshot::{daemon_log::LoggedError, readable::Readable},
     };
+    use crate::rules::drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED};
 
     #[test]
     fn a_daemon_that_does_not_finish_is_explained_by_its_log() {
@@ -108,7 +133,10 @@ mod tests {
         working.log = Some(DaemonLog {
             pod: "daemon-x".to_owned(),
             errors: Readable::Read(vec![LoggedError { text, known }]),
+            has_failed: false,
         });
+        assert_eq!(explain(&working), answers, "the attempt has not ended");
+        working.log.as_mut().unwrap().has_failed = true;
         let said = [
             "pci=realloc",
             "sriov_numvfs",
@@ -116,6 +144,29 @@ mod tests {
             "logs daemon-x",
         ];
         problem(&explain(&working), &said);
+    }
+
+    #[test]
+    fn the_events_show_a_loop_of_reboots_inside_one_drain() {
+        let mut facts = facts();
+        change_state(&mut facts, |state| {
+            state["metadata"]["creationTimestamp"] = json!("2027-01-15T07:59:00Z");
+            state["metadata"]["annotations"] =
+                json!({DESIRED_STATE: REBOOT_REQUIRED, CURRENT_STATE: "DrainComplete"});
+            state["spec"]["interfaces"][0]["vfGroups"][0]["deviceType"] = json!("vfio-pci");
+            state["status"]["syncStatus"] = json!("InProgress");
+        });
+        let events = |count: i32| {
+            let event = json!({"metadata": {}, "involvedObject": {}, "reason": "RebootNode", "count": count});
+            Readable::Read(vec![object(event)])
+        };
+        facts.events = events(1);
+        assert!(!explain(&facts)[0].is_problem);
+        facts.events = events(6);
+        problem(
+            &explain(&facts),
+            &["reboots in a loop", "iommu=pt", "grubby"],
+        );
     }
 
     #[test]

@@ -82,7 +82,13 @@ impl NodeFacts {
             return None;
         }
         let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);
-        let log = DaemonLog::read(&reader.cluster.client, &self.namespace, pod).await;
+        let log = DaemonLog::read(
+            &reader.cluster.client,
+            &self.namespace,
+            pod,
+            self.state()?.metadata.generation,
+        )
+        .await;
         if let Readable::Unreadable { unreadable, .. } = &log.errors {
             reader.record(unreadable.clone());
         }

@@ -11,6 +11,7 @@ use crate::{
     rules::{
         drain::{CURRENT_STATE, DESIRED_STATE},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        rollout::testing::{NODE, Recording},
     },
 };
 
@@ -146,4 +147,27 @@ fn what_cannot_be_read_is_not_explained() {
     facts.pods = denied();
     facts.events = denied();
     assert_eq!(explain(&facts), []);
+}
+
+#[test]
+fn each_moment_of_the_recordings_is_explained() {
+    for recording in Recording::all() {
+        recording.check(|moment| {
+            let facts = NodeFacts {
+                now: moment.now,
+                name: NODE.to_owned(),
+                node: Readable::Read(object(moment.node.clone())),
+                state: Readable::Read(object(moment.state.clone())),
+                policies: Readable::Read(object(json!(moment.policies))),
+                daemon_set: Readable::Read(object(json!({"metadata": {}}))),
+                pods: Readable::Read(object(json!(moment.pods))),
+                events: Readable::Read(object(json!(moment.events))),
+                ..facts()
+            };
+            let problems = explain(&facts)
+                .into_iter()
+                .filter(|answer| answer.is_problem);
+            problems.map(|answer| answer.text).collect()
+        });
+    }
 }

@@ -8,7 +8,7 @@ use k8s_openapi::api::{
 };
 
 use crate::{
-    api::{SriovNetworkNodePolicy, SriovOperatorConfig},
+    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     base::field_error::join_errors,
     cli::{
         commands::explain::devices::{DeviceCounts, devices},
@@ -16,6 +16,9 @@ use crate::{
     },
     rules::inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
 };
+
+/// The annotation in which Multus lists the interfaces of a pod.
+pub(super) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 /// The objects on which the answers about a pod are based.
 #[derive(Clone, Debug)]
@@ -36,6 +39,8 @@ pub(crate) struct PodFacts {
     /// The networks that the pod selects.
     pub(super) networks: Vec<PodNetwork>,
     pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
+    /// The node state of the node of a pod with devices.
+    pub(super) node_state: Option<SriovNetworkNodeState>,
     /// The nodes that offer a device that the pod requests. Empty if the pod has a node.
     pub(super) nodes: Readable<Vec<OfferingNode>>,
 }

@@ -1,13 +1,10 @@
 //! Checks that Multus has added the interfaces of the networks to a running pod.
 
-use super::facts::{PodFacts, annotation};
+use super::facts::{NETWORK_STATUS, PodFacts, annotation};
 use crate::{
     base::field_error::annotation_path,
     cli::commands::explain::explanation::{Evidence, Explanation},
 };
-
-/// The annotation in which Multus lists the interfaces of a pod.
-const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let is_handled = !annotation(&facts.pod, NETWORK_STATUS).is_empty();

@@ -3,6 +3,7 @@
 mod facts;
 mod injection;
 mod interfaces;
+mod link;
 mod networks;
 mod read;
 mod rejected;
@@ -22,6 +23,7 @@ const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
     starting::explain,
     rejected::explain,
     interfaces::explain,
+    link::explain,
 ];
 
 /// Answers all questions.

@@ -9,7 +9,7 @@ use kube::api::PartialObjectMeta;
 
 use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy},
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
     certs::published::WebhookConfiguration,
     cli::{
         commands::explain::{
@@ -43,13 +43,14 @@ impl PodFacts {
         let webhooks = Collection::new(injector.kind().path(""));
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
         let events = Collection::of::<Event>(Some(namespace)).with_field("involvedObject.uid", uid);
-        let (events, config, injector, policies, networks, nodes) = tokio::join!(
+        let (events, config, injector, policies, networks, nodes, node_state) = tokio::join!(
             read_events(reader, events),
             reader.get_own(DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, injector.name()),
             reader.list(reader.cluster.collection::<SriovNetworkNodePolicy>()),
             read_networks(reader, &pod, &settings),
             read_nodes(reader, &pod),
+            read_node_state(reader, &pod),
         );
         Ok(Self {
             operator_namespace: reader.cluster.namespace.clone(),
@@ -64,6 +65,7 @@ impl PodFacts {
             networks,
             policies,
             nodes,
+            node_state,
         })
     }
 }
@@ -133,6 +135,13 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<Offering
     });
     join_all(examined).await;
     listed.map(|()| found)
+}
+
+/// Reads the node state of the node on which a pod with devices runs.
+async fn read_node_state(reader: &FactReader<'_>, pod: &Pod) -> Option<SriovNetworkNodeState> {
+    let node = pod.spec.as_ref()?.node_name.as_deref();
+    let node = node.filter(|_| !requested_devices(pod).is_empty())?;
+    reader.get_own(node).await.read().cloned()?
 }
 
 /// Returns the devices that the pods of a node use.

@@ -1,9 +1,12 @@
 //! Explains why the pod does not start on its node.
 
 use super::facts::PodFacts;
-use crate::cli::commands::explain::{
-    events::last_event,
-    explanation::{Evidence, Explanation},
+use crate::{
+    cli::commands::explain::{
+        events::last_event,
+        explanation::{Evidence, Explanation},
+    },
+    rules::node::sandbox_errors,
 };
 
 /// The error of the SR-IOV CNI plugin for a pod without a device.
@@ -32,9 +35,13 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
             format!("sriov-operator explain node/{node}"),
         )
     };
+    let text = sandbox_errors::find(message).map_or_else(
+        || text.to_owned(),
+        |known| format!("{text} {}.", known.advice()),
+    );
     let field = format!("the Event {reason}");
     vec![Explanation::problem(
-        text,
+        &text,
         vec![
             Evidence::new(&facts.object(), &field, message),
             Evidence::new(&facts.object(), "spec.nodeName", node),
@@ -74,5 +81,10 @@ mod tests {
         problem(&explain(&facts), &said);
         facts.events = Readable::Read(vec![event("07:40:00", "load: VF pci addr is required")]);
         problem(&explain(&facts), &["has no device", "get pod app"]);
+        facts.events = Readable::Read(vec![event(
+            "07:50:00",
+            r#"failed to find plugin "whereabouts" in path"#,
+        )]);
+        problem(&explain(&facts), &["lacks a plugin", "spec.ipam"]);
     }
 }

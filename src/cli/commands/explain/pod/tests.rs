@@ -51,6 +51,7 @@ pub(super) fn facts() -> PodFacts {
         }],
         policies: Readable::Read(Vec::new()),
         nodes: Readable::Read(Vec::new()),
+        node_state: None,
     }
 }
 

@@ -17,12 +17,13 @@ use crate::{
         testing::{HOUR, ca, now, serving_certificate},
     },
     cli::snapshot::readable::{Readable, UnreadableCause},
-    rules::network::NetworkKind,
+    rules::{model::NodeSummary, network::NetworkKind},
     settings::SecretNames,
 };
 
 mod nodes;
 mod problems;
+mod recordings;
 mod screen;
 
 fn object<T: DeserializeOwned>(value: Value) -> T {
@@ -88,6 +89,7 @@ fn world() -> StatusObjects {
     };
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     StatusObjects {
+        nodes: Readable::Read(BTreeMap::new()),
         replica_nodes: BTreeMap::new(),
         held_nodes: Readable::Read(Vec::new()),
         missing_admission_policies: Readable::Read(Vec::new()),
@@ -174,6 +176,12 @@ fn network<T: DeserializeOwned>(name: &str, target: &str, conditions: &Value) ->
         "spec": {"resourceName": "fast", "networkNamespace": target},
         "status": {"conditions": conditions},
     }))
+}
+
+/// Returns a node that offers a resource.
+fn offering(resource: &str) -> Readable<BTreeMap<String, NodeSummary>> {
+    let node = json!({"metadata": {}, "status": {"allocatable": {format!("example.com/{resource}"): "2"}}});
+    Readable::Read([("bm-0".to_owned(), object(node))].into())
 }
 
 fn daemon_set<T: DeserializeOwned>(name: &str) -> T {

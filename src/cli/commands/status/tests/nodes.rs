@@ -71,6 +71,7 @@ fn long_states_of_a_node_are_shortened() {
 #[test]
 fn networks_have_their_nads_and_problems() {
     let mut world = world();
+    world.nodes = offering("fast");
     let ready = json!([{"type": "Ready", "status": "True", "message": "fine"}]);
     let missing =
         json!([{"type": "Ready", "status": "False", "message": "namespace b does not exist"}]);
@@ -110,6 +111,78 @@ fn networks_have_their_nads_and_problems() {
         value.get("machineConfigPools").is_none(),
         "it is no OpenShift"
     );
+}
+
+#[test]
+fn a_network_needs_a_policy_or_another_device_plugin() {
+    let add_network = |world: &mut StatusObjects| {
+        let networks = Readable::Read(vec![network("net", "", &json!([]))]);
+        world.networks.insert(NetworkKind::Sriov, networks);
+    };
+    one_problem(
+        &["sriov/net", "no policy creates the resource fast"],
+        add_network,
+    );
+    let offered = problems(|world| {
+        add_network(world);
+        world.nodes = offering("fast");
+    });
+    let created = problems(|world| {
+        add_network(world);
+        let mut policy: Value = policy("a", &json!(1));
+        policy["spec"]["resourceName"] = "fast".into();
+        world.policies = Readable::Read(vec![object(policy)]);
+    });
+    assert_eq!([offered, created].concat(), [""; 0]);
+}
+
+#[test]
+fn a_policy_that_is_not_ready_is_a_problem_unless_it_progresses_or_is_held() {
+    for (reason, expected) in [
+        ("NotProgressing", 1),
+        ("SomeNodesProgressing", 0),
+        ("Paused", 0),
+    ] {
+        let (mut world, mut policy) = (world(), policy::<Value>("a", &json!(1)));
+        let mut progressing = condition("Progressing", "False", "");
+        progressing["reason"] = reason.into();
+        policy["metadata"]["generation"] = 3.into();
+        policy["status"] =
+            json!({"conditions": [condition("Ready", "False", "no VF"), progressing]});
+        world.policies = Readable::Read(vec![object(policy)]);
+        let report = StatusReport::new(&world);
+        assert_eq!(report.problems.len(), expected, "{reason}");
+        assert!(
+            report
+                .problems
+                .iter()
+                .all(|problem| problem.what.ends_with("a is not ready: no VF"))
+        );
+        let shown = report.screen(false).unwrap();
+        assert!(shown.contains("zone=a  False"), "{shown}");
+    }
+}
+
+#[test]
+fn a_node_shows_how_many_vfs_it_offers() {
+    let state = |range: &str| {
+        let group = json!({"resourceName": "fast", "vfRange": range});
+        let nics = json!([{"name": "ens1", "pciAddress": "a", "numVfs": 4, "vfGroups": [group]}]);
+        let status = json!({"syncStatus": "Succeeded", "interfaces": nics});
+        Readable::Read(vec![object(
+            json!({"metadata": {"name": "bm-0"}, "spec": {"interfaces": nics}, "status": status}),
+        )])
+    };
+    let mut world = world();
+    (world.nodes, world.node_states) = (offering("fast"), state("0-1"));
+    let shown = StatusReport::new(&world).screen(false).unwrap();
+    assert!(
+        shown.contains("  fast 2\n") && shown.contains("No problems"),
+        "{shown}"
+    );
+    one_problem(&["bm-0 (offers 2 of 4 VFs of fast)"], |world| {
+        (world.nodes, world.node_states) = (offering("fast"), state("0-3"));
+    });
 }
 
 #[test]
@@ -172,6 +245,7 @@ fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
     let log = |errors| DaemonLog {
         pod: "daemon-x".to_owned(),
         errors,
+        has_failed: false,
     };
     let text = "write /sys/x/sriov_numvfs: cannot allocate memory".to_owned();
     let known = known_errors::find(&text);

@@ -274,6 +274,7 @@ fn a_list_of_all_namespaces_that_fails() {
             world
                 .networks
                 .insert(NetworkKind::Sriov, Readable::Read(networks));
+            world.nodes = offering("fast");
             world.nads = Readable::from_failure("broken");
         });
     }

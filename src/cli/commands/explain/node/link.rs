@@ -1,0 +1,16 @@
+//! Checks that the NICs with virtual functions have a link.
+
+use super::facts::NodeFacts;
+use crate::cli::commands::explain::explanation::{Evidence, Explanation};
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let nics = facts.view(|view| view.without_link().map(str::to_owned));
+    let answer = nics.flatten().map(|nics| {
+        Explanation::problem(
+            &format!("{nics} has no link, so pods cannot reach other nodes. Check the cable and the port of the switch, and that the PF is up."),
+            vec![Evidence::new(&facts.state_name(), &format!("status.interfaces[{nics}].linkSpeed"), "unknown")],
+            facts.kubectl(&format!("get sriovnetworknodestate {} -o yaml", facts.name)),
+        )
+    });
+    answer.into_iter().collect()
+}

@@ -1,0 +1,92 @@
+//! Checks that the NICs of the pod's virtual functions have a link.
+
+use super::facts::{NETWORK_STATUS, PodFacts, annotation};
+use crate::{
+    api::{SriovNetworkNodeState, node_state::InterfaceStatus},
+    cli::commands::explain::{
+        devices::requested_devices,
+        explanation::{Evidence, Explanation},
+    },
+    rules::node::config_daemon::link::nics_without_link,
+};
+
+pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
+    let Some((state, status)) = facts
+        .node_state
+        .as_ref()
+        .and_then(|state| Some((state, state.status.as_ref()?)))
+    else {
+        return Vec::new();
+    };
+    let node = state.metadata.name.as_deref().unwrap_or_default();
+    let nics = nics_without_link(&state.spec, status).filter(|nic| is_used(facts, state, nic));
+    let answers = nics.map(|nic| {
+        let name = nic.name.as_ref().unwrap_or(&nic.pci_address);
+        let field = format!("status.interfaces[{name}].linkSpeed");
+        let speed = nic.link_speed.as_deref().unwrap_or("missing");
+        Explanation::problem(
+            &format!("{name} has no link, so the pod cannot reach other nodes. Check the cable and the port of the switch."),
+            vec![Evidence::new(&format!("SriovNetworkNodeState {node}"), &field, speed)],
+            format!("sriov-operator explain node/{node}"),
+        )
+    });
+    answers.collect()
+}
+
+/// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows this.
+fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatus) -> bool {
+    let attached = annotation(&facts.pod, NETWORK_STATUS);
+    if attached.contains("pci-address") {
+        return nic
+            .vfs
+            .iter()
+            .flatten()
+            .any(|vf| attached.contains(&vf.pci_address));
+    }
+    let requested = requested_devices(&facts.pod);
+    let wanted = state
+        .spec
+        .interfaces
+        .iter()
+        .flatten()
+        .filter(|wanted| wanted.pci_address == nic.pci_address);
+    let mut groups = wanted.flat_map(|wanted| wanted.vf_groups.iter().flatten());
+    groups.any(|group| {
+        let mut names = requested.keys().map(|name| name.rsplit('/').next());
+        names.any(|name| name == group.resource_name.as_deref())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::commands::explain::pod::tests::{change_pod, facts, object, problem};
+
+    #[test]
+    fn only_the_link_of_a_nic_that_the_pod_uses_is_a_problem() {
+        let state = |resource: &str, speed: &str| {
+            let nic = json!({"name": "ens1", "pciAddress": "a", "linkSpeed": speed, "Vfs": [{"vfID": 0, "pciAddress": "0000:01:10.0"}]});
+            object(json!({
+                "metadata": {"name": "worker-1"}, "status": {"interfaces": [nic]},
+                "spec": {"interfaces": [{"pciAddress": "a", "vfGroups": [{"resourceName": resource}]}]},
+            }))
+        };
+        let mut facts = facts();
+        for healthy in [state("fast", "1000 Mb/s"), state("other", "-1 Mb/s")] {
+            facts.node_state = healthy;
+            assert_eq!(explain(&facts), []);
+        }
+        facts.node_state = state("fast", "-1 Mb/s");
+        problem(
+            &explain(&facts),
+            &["ens1 has no link", "explain node/worker-1"],
+        );
+        change_pod(&mut facts, |pod| {
+            pod["metadata"]["annotations"][NETWORK_STATUS] =
+                json!(r#"{"pci-address": "0000:02:10.0"}"#);
+        });
+        assert_eq!(explain(&facts), [], "the VF is of another NIC");
+    }
+}
