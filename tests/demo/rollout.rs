@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use crate::stage::Stage;
 use crate::story::{PATIENCE, manifest};
 use crate::support::config_daemons::ConfigDaemons;
-use crate::support::kinds::{NODE_STATE, POOL, text};
+use crate::support::kinds::{NODE_STATE, POOL};
 use crate::support::wait::eventually;
 use crate::support::{cli, manifests, world};
 use crate::transcript::Transcript;
@@ -72,19 +72,19 @@ pub(crate) async fn rollout(transcript: &Transcript, stage: &Stage) -> Result<()
         .await?;
     transcript
         .step(
-            "the canary fails, and worker-1 keeps its VFs: `sriov-operator explain` says why, and what to do",
+            "the canary fails, and worker-1 keeps its VFs: `sriov-operator explain` names the setting that the node lacks",
             async || {
                 eventually(PATIENCE, "worker-0 to fail", async || {
                     daemons.turn(admin).await?;
                     let state = admin.must_get(NODE_STATE, "worker-0").await?;
-                    let sync_status = text(&state, "/status/syncStatus");
-                    ensure!(sync_status == "Failed", "it is {sync_status}");
+                    let degraded = world::condition(&state, "Degraded")?;
+                    ensure!(degraded["status"] == "True", "it has {degraded}");
                     Ok(())
                 })
                 .await?;
                 let mut lines = Vec::new();
                 for (node, said) in [
-                    ("node/worker-0", "failed to configure the node"),
+                    ("node/worker-0", "keeps failing to configure the node"),
                     ("node/worker-1", "keeps its settings"),
                 ] {
                     let explained = cli::run(&kubeconfig, &["explain", node]).await?.out;

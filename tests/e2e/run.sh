@@ -184,21 +184,22 @@ have_vfs() {
   states=$(kubectl -n "$namespace" get sriovnetworknodestates -o 'jsonpath={range .items[*]}{.status.syncStatus} {.status.interfaces[0].numVfs} {.metadata.annotations.sriovnetwork\.openshift\.io/current-state}{"\n"}{end}')
   [[ $(sort -u <<<"$states") == "Succeeded $1 Idle" ]]
 }
+# There is no real device plugin, which would report the VFs to the kubelet. The argument is their number.
+advertise_vfs() {
+  local node vfs="{\"openshift.io/example\": \"${1:-4}\"}"
+  for node in $(kubectl get nodes -o name); do
+    kubectl patch "$node" --subresource status --type merge --patch "{\"status\": {\"capacity\": $vfs, \"allocatable\": $vfs}}"
+  done
+}
 begin 'create a policy and a network'
 documented create-policy 'kubernetes.io/hostname: worker-0' 'kubernetes.io/os: linux'
 documented create-network
+advertise_vfs 8
 documented wait-for-policy worker-0 "$(kubectl get nodes -o 'jsonpath={.items[0].metadata.name}')"
 eventually have_vfs 8
 eventually kubectl get network-attachment-definitions.k8s.cni.cncf.io example
 finish
 
-# There is no real device plugin, which would report the VFs to the kubelet.
-advertise_vfs() {
-  local node vfs='{"openshift.io/example": "4"}'
-  for node in $(kubectl get nodes -o name); do
-    kubectl patch "$node" --subresource status --type merge --patch "{\"status\": {\"capacity\": $vfs, \"allocatable\": $vfs}}"
-  done
-}
 begin 'start pods with VFs'
 advertise_vfs
 documented create-pod 'image: busybox' "image: $node_image"
@@ -409,12 +410,13 @@ one_spec_has 60
 before=$(leader)
 kubectl -n "$namespace" delete pod "${before%%_*}"
 set_vfs 61
-eventually is_held 'reports an error'
+eventually is_held 'keeps failing'
 one_spec_has 61
 finish
 
 begin 'correct the policy, and restart the nodes'
 kubectl -n "$namespace" get sriovnetworknodepolicy example -o yaml | sed '/resourceVersion:/d; s/numVfs: 61/numVfs: 32/' >"$work/checkout/policy.yaml"
+advertise_vfs 32 >/dev/null
 documented apply-and-wait fast example 1h "${patience}s"
 have_vfs 32
 kubectl -n "$namespace" delete -f "$here/pool.yaml"

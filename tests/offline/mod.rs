@@ -8,3 +8,4 @@ mod layers;
 mod release;
 mod released_paths;
 mod settings;
+mod stand_in;

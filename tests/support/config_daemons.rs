@@ -1,12 +1,13 @@
 //! A stand-in for the config daemons of all nodes. They configure the first NIC of each node. If the NIC has virtual
-//! functions, a change needs a drain.
+//! functions, a change needs a drain. `offline::stand_in` compares the steps with the recordings of a real node.
 
 use std::collections::BTreeMap;
 
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use super::kinds::{NODE, NODE_STATE, text};
+use super::NAMESPACE;
+use super::kinds::{NODE, NODE_STATE, POD, text};
 use super::user::User;
 
 /// The states of a drain.
@@ -21,8 +22,8 @@ pub(crate) const STATE: &str = "sriovnetwork.openshift.io/state";
 pub(crate) const CURRENT: &str = "sriovnetwork.openshift.io/current-state";
 pub(crate) const DESIRED: &str = "sriovnetwork.openshift.io/desired-state";
 
-/// The error that failing config daemons report.
-const ERROR: &str = "write /sys/bus/pci/devices/0000:18:00.0/sriov_numvfs: cannot allocate memory";
+/// The number of attempts and reboots after which a config daemon that fails is idle, as a real one is during its backoff.
+const RETRIES: u32 = 6;
 
 /// Writes the request of the config daemon of a node.
 pub(crate) async fn ask(admin: &User, node: &str, what: &str) -> Result<()> {
@@ -41,6 +42,13 @@ pub(crate) async fn set_ready(admin: &User, node: &str, is_ready: bool) -> Resul
     admin.merge_status(NODE, node, &status).await.map(drop)
 }
 
+/// Writes the number of devices that a node offers of a resource.
+pub(crate) async fn offer(admin: &User, node: &str, resource: &str, count: i64) -> Result<()> {
+    let status =
+        json!({ "allocatable": { format!("openshift.io/{resource}"): count.to_string() } });
+    admin.merge_status(NODE, node, &status).await.map(drop)
+}
+
 /// Returns an annotation, or an empty text if it is missing.
 pub(crate) fn annotation<'a>(object: &'a Value, key: &str) -> &'a str {
     object["metadata"]["annotations"][key]
@@ -55,14 +63,22 @@ pub(crate) struct ConfigDaemons {
     failing: Option<i64>,
 }
 
+/// The config daemon of one node.
 #[derive(Default)]
-struct ConfigDaemon {
+pub(crate) struct ConfigDaemon {
     /// The generation of the node state that the node has.
     applied: i64,
-    num_vfs: i64,
+    /// The generation of the node state on which the config daemon works.
+    read: i64,
+    pub(crate) num_vfs: i64,
     is_asking: bool,
-    behavior: DaemonBehavior,
+    pub(crate) behavior: DaemonBehavior,
     is_down: bool,
+    /// The number of failed attempts or of reboots for this generation.
+    retries: u32,
+    /// The number of steps, which makes names unique.
+    steps: u32,
+    plugin: Option<String>,
 }
 
 /// The behavior of a config daemon after a drain.
@@ -72,8 +88,23 @@ pub(crate) enum DaemonBehavior {
     Configure,
     /// Never finishes, and reports no error, if the spec has this number of virtual functions.
     HangWith(i64),
-    /// Restarts the node, which is not ready for one step.
+    /// Reboots the node, which is not ready for one step.
     Reboot,
+    /// Reboots the node again and again, if the spec has this number of virtual functions.
+    LoopWith(i64),
+}
+
+/// A change that a config daemon causes in the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DaemonStep {
+    /// Writes `syncStatus` and the number of virtual functions.
+    Report(&'static str, i64),
+    Ask(&'static str),
+    ReplacePlugin,
+    ShutDown,
+    Boot,
+    /// The kubelet reports the devices of the new device plugin.
+    Offer,
 }
 
 impl ConfigDaemons {
@@ -93,84 +124,135 @@ impl ConfigDaemons {
 
     /// Performs the next step of each config daemon.
     pub(crate) async fn turn(&mut self, admin: &User) -> Result<()> {
-        for state in admin.list(NODE_STATE).await? {
-            let name = text(&state, "/metadata/name");
+        let (nodes, states) = (admin.list(NODE).await?, admin.list(NODE_STATE).await?);
+        for state in &states {
+            let name = text(state, "/metadata/name");
             let daemon = self.nodes.entry(name.to_owned()).or_default();
-            daemon.turn(admin, name, &state, self.failing).await?;
+            if nodes.iter().all(|node| node["metadata"]["name"] != name) {
+                continue;
+            }
+            let generation = state["metadata"]["generation"].as_i64().unwrap_or_default();
+            let wanted = state["spec"]["interfaces"][0]["numVfs"]
+                .as_i64()
+                .unwrap_or_default();
+            let fails = self.failing == Some(wanted);
+            for step in daemon.next_steps(generation, wanted, annotation(state, CURRENT), fails) {
+                // One new pod changes no result, and pods for all nodes would double the time of a rollout.
+                if fails || step != DaemonStep::ReplacePlugin {
+                    daemon.perform(admin, state, step).await?;
+                }
+            }
         }
         Ok(())
     }
 }
 
 impl ConfigDaemon {
-    async fn turn(
+    /// Returns the next steps towards a spec with `wanted` virtual functions. `progress` is that of the drain.
+    pub(crate) fn next_steps(
         &mut self,
-        admin: &User,
-        name: &str,
-        state: &Value,
-        failing: Option<i64>,
-    ) -> Result<()> {
-        let generation = state["metadata"]["generation"].as_i64().unwrap_or_default();
-        let progress = annotation(state, CURRENT);
-        if generation == self.applied || admin.get(NODE, name).await?.is_none() {
-            return Ok(());
+        generation: i64,
+        wanted: i64,
+        progress: &str,
+        fails: bool,
+    ) -> Vec<DaemonStep> {
+        if std::mem::take(&mut self.is_down) {
+            return vec![DaemonStep::Boot];
         }
-        let wanted = state["spec"]["interfaces"][0]["numVfs"]
-            .as_i64()
-            .unwrap_or_default();
-        let reboots = self.behavior == DaemonBehavior::Reboot;
+        let mut steps = Vec::new();
+        if generation != self.read {
+            (self.read, self.retries) = (generation, 0);
+            steps.push(DaemonStep::Report("InProgress", self.num_vfs));
+        }
+        let loops = self.behavior == DaemonBehavior::LoopWith(wanted);
+        let reboots = loops || self.behavior == DaemonBehavior::Reboot;
+        if generation == self.applied || self.retries == RETRIES {
+            return steps;
+        }
         if self.num_vfs > 0 && wanted != self.num_vfs && !self.is_asking {
-            if progress == IDLE {
-                self.report(admin, state, "InProgress").await?;
-                ask(admin, name, if reboots { REBOOT } else { DRAIN }).await?;
-                self.is_asking = true;
-            }
-            return Ok(());
+            self.is_asking = progress == IDLE;
+            steps.extend(self.is_asking.then_some(DaemonStep::Ask(if reboots {
+                REBOOT
+            } else {
+                DRAIN
+            })));
+            return steps;
         }
-        // A config daemon withdraws its request only before the drain begins.
-        let withdraws = wanted == self.num_vfs && progress == IDLE;
-        if self.is_asking && !withdraws {
-            if progress != COMPLETE || self.behavior == DaemonBehavior::HangWith(wanted) {
-                return Ok(());
-            }
-            if reboots {
-                self.is_down = !self.is_down;
-                set_ready(admin, name, !self.is_down).await?;
-            }
+        // Config daemon 1.5 withdraws its request, but only before the drain begins.
+        let needs_drain = self.is_asking && (wanted != self.num_vfs || progress != IDLE);
+        if needs_drain
+            && (progress != COMPLETE || self.behavior == DaemonBehavior::HangWith(wanted))
+        {
+            return steps;
         }
-        if self.is_down {
-            return Ok(());
+        steps.push(DaemonStep::ReplacePlugin);
+        if needs_drain && (loops || reboots && self.retries == 0) {
+            (self.is_down, self.retries) = (true, self.retries + 1);
+            steps.push(DaemonStep::ShutDown);
+        } else if fails {
+            // The config daemon deletes the virtual functions, and reports no error. The node stays drained.
+            (self.num_vfs, self.retries) = (0, self.retries + 1);
+            steps.push(DaemonStep::Report("InProgress", 0));
+        } else {
+            (self.num_vfs, self.applied) = (wanted, generation);
+            steps.extend(std::mem::take(&mut self.is_asking).then_some(DaemonStep::Ask(IDLE)));
+            steps.extend([DaemonStep::Report("Succeeded", wanted), DaemonStep::Offer]);
         }
-        self.applied = generation;
-        if Some(wanted) == failing {
-            // The node stays drained until there is another spec.
-            return self.report(admin, state, "Failed").await;
-        }
-        self.num_vfs = wanted;
-        self.report(admin, state, "Succeeded").await?;
-        if self.is_asking {
-            self.is_asking = false;
-            ask(admin, name, IDLE).await?;
-        }
-        Ok(())
+        steps
     }
 
-    /// Writes the status. A node state without NICs gets one.
-    async fn report(&self, admin: &User, state: &Value, sync_status: &str) -> Result<()> {
-        let mut nics = state["status"]["interfaces"].clone();
-        if nics[0].is_null() {
-            nics = json!([{
-                "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b", "totalvfs": 64,
-                "mtu": 1500, "linkType": "ETH",
-            }]);
+    async fn perform(&mut self, admin: &User, state: &Value, step: DaemonStep) -> Result<()> {
+        let name = text(state, "/metadata/name");
+        self.steps += 1;
+        match step {
+            DaemonStep::Report(sync_status, num_vfs) => {
+                report(admin, state, sync_status, num_vfs).await
+            }
+            DaemonStep::Ask(what) => ask(admin, name, what).await,
+            DaemonStep::ReplacePlugin => self.replace_plugin(admin, name).await,
+            DaemonStep::ShutDown => set_ready(admin, name, false).await,
+            DaemonStep::Boot => {
+                let status = json!({ "nodeInfo": { "bootID": self.steps.to_string() } });
+                admin.merge_status(NODE, name, &status).await?;
+                set_ready(admin, name, true).await
+            }
+            DaemonStep::Offer => match text(state, "/spec/interfaces/0/vfGroups/0/resourceName") {
+                "" => Ok(()),
+                resource => offer(admin, name, resource, self.num_vfs).await,
+            },
         }
-        nics[0]["numVfs"] = self.num_vfs.into();
-        let error = (sync_status == "Failed").then_some(ERROR);
-        let status =
-            json!({ "syncStatus": sync_status, "lastSyncError": error, "interfaces": nics });
-        admin
-            .merge_status(NODE_STATE, text(state, "/metadata/name"), &status)
-            .await
-            .map(drop)
     }
+
+    /// Deletes the pod of the device plugin, and creates the next one as its DaemonSet does.
+    async fn replace_plugin(&mut self, admin: &User, node: &str) -> Result<()> {
+        let name = format!("sriov-device-plugin-{node}-{}", self.steps);
+        if let Some(old) = self.plugin.replace(format!("{NAMESPACE}/{name}"))
+            && admin.get(POD, &old).await?.is_some()
+        {
+            admin.delete(POD, &old).await?;
+        }
+        let pod = json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": { "name": name, "namespace": NAMESPACE, "labels": { "app": "sriov-device-plugin" } },
+            "spec": { "nodeName": node, "terminationGracePeriodSeconds": 0, "containers": [{ "name": "plugin", "image": "plugin" }] },
+        });
+        admin.create(&pod).await.map(drop)
+    }
+}
+
+/// Writes the status. A node state without NICs gets one.
+async fn report(admin: &User, state: &Value, sync_status: &str, num_vfs: i64) -> Result<()> {
+    let mut nics = state["status"]["interfaces"].clone();
+    if nics[0].is_null() {
+        nics = json!([{
+            "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b", "totalvfs": 64,
+            "mtu": 1500, "linkType": "ETH",
+        }]);
+    }
+    nics[0]["numVfs"] = num_vfs.into();
+    let status = json!({ "syncStatus": sync_status, "interfaces": nics });
+    admin
+        .merge_status(NODE_STATE, text(state, "/metadata/name"), &status)
+        .await
+        .map(drop)
 }

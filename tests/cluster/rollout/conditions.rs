@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use crate::support::assets;
+use crate::support::cli;
+use crate::support::config_daemons::{offer, set_ready};
 use crate::support::kinds::{Kind, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
@@ -180,6 +182,62 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
         .filter(|call| call.uri.contains("sriov-operator-status"));
     let status: Vec<_> = status.collect();
     ensure!(status.is_empty(), "the new leader wrote {status:?}");
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_policy_is_ready_only_if_its_node_is_up_has_answered_and_offers_the_resource()
+-> Result<()> {
+    let scene = scene(&["w-1"], &[]).await?;
+    let (admin, fast) = (scene.admin(), (POLICY, "fast"));
+    set_ready(admin, "w-1", true).await?;
+    admin.create(&policy(4)).await?;
+    apply(admin, "w-1", 4).await?;
+    has(
+        admin,
+        fast,
+        ("Ready", "False"),
+        "w-1: the node does not offer the resource fast",
+    )
+    .await?;
+    offer(admin, "w-1", "fast", 4).await?;
+    has(admin, fast, ("Ready", "True"), "1 of 1").await?;
+    set_ready(admin, "w-1", false).await?;
+    has(admin, fast, ("Ready", "False"), "w-1: the node is NotReady").await?;
+    set_ready(admin, "w-1", true).await?;
+    has(admin, fast, ("Ready", "True"), "1 of 1").await?;
+
+    // The NICs show no difference, and the config daemon hangs.
+    offer(admin, "w-1", "other", 4).await?;
+    admin
+        .merge(
+            POLICY,
+            "fast",
+            &json!({ "spec": { "resourceName": "other" } }),
+        )
+        .await?;
+    eventually(PATIENCE, "the config daemon to be late", async || {
+        let ready = world::condition(&admin.must_get(NODE_STATE, "w-1").await?, "Ready")?;
+        ensure!(ready["reason"] == "SpecNotRead", "{ready}");
+        Ok(())
+    })
+    .await?;
+    has(
+        admin,
+        fast,
+        ("Ready", "False"),
+        "w-1: the config daemon has not read",
+    )
+    .await?;
+    let explained = cli::run(&scene.cluster.admin_kubeconfig(), &["explain", "node/w-1"])
+        .await?
+        .out;
+    ensure!(
+        explained.contains("has not read the new settings"),
+        "{explained}"
+    );
+    apply(admin, "w-1", 4).await?;
+    has(admin, fast, ("Ready", "True"), "1 of 1").await?;
     scene.was_allowed_everything()
 }
 

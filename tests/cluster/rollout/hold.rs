@@ -12,7 +12,6 @@ use crate::support::config_daemons::{
 use crate::support::kinds::{CONFIG_MAP, EVENT, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
-use crate::support::wait::eventually;
 use crate::support::world::{condition, custom};
 
 const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
@@ -361,14 +360,14 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
         .await?;
     rollout.until_ready().await?;
     rollout.change(64).await?;
+    rollout.has_event("RolloutHeld", "has failed").await?;
     rollout
         .is_shown(
             &NODES[2..],
             "CanaryFailed",
-            "of pool workers changed first and has failed",
+            "of pool workers changed first and has failed: the config daemon keeps failing",
         )
         .await?;
-    rollout.has_event("RolloutHeld", "has failed").await?;
     rollout.keeps(&[64, 64, 4, 4, 4]).await?;
 
     // The same nodes change first again.
@@ -393,6 +392,52 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
             Ok(rollout.daemons.reported()[1..] == [8; 4])
         })
         .await
+}
+
+#[tokio::test]
+async fn no_further_node_begins_a_change_with_which_one_reboots_in_a_loop() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(3, &[]).await?;
+    for node in &NODES[..3] {
+        rollout
+            .daemons
+            .set_behavior(node, DaemonBehavior::LoopWith(8));
+    }
+    rollout.change(8).await?;
+    rollout
+        .run_until("the policy must name the loop", async |rollout| {
+            let policy = rollout.admin.must_get(POLICY, "fast").await?;
+            Ok(condition(&policy, "Degraded")
+                .is_ok_and(|degraded| text(&degraded, "/message").contains("reboots in a loop")))
+        })
+        .await?;
+    let count_with = async |rollout: &Rollout, type_: &str| -> Result<usize> {
+        let states = rollout.admin.list(NODE_STATE).await?;
+        let conditions = states
+            .iter()
+            .filter_map(|state| condition(state, type_).ok());
+        Ok(conditions
+            .filter(|found| text(found, "/message").contains("reboots in a loop"))
+            .count())
+    };
+    rollout
+        .run_until("the node state must name the loop", async |rollout| {
+            Ok(count_with(rollout, "Degraded").await? == 1)
+        })
+        .await?;
+
+    let limit = json!({ "spec": { "maxUnavailable": 3 } });
+    rollout.admin.merge(POOL, "workers", &limit).await?;
+    rollout
+        .run_until("the other drains must be blocked", async |rollout| {
+            Ok(count_with(rollout, "DrainDegraded").await? == 2)
+        })
+        .await?;
+    ensure!(rollout.drains().await? == 1);
+
+    rollout.change(6).await?;
+    rollout.until(&[6; 3]).await?;
+    rollout.until_ready().await?;
+    rollout.scene.was_allowed_everything()
 }
 
 #[tokio::test]
@@ -523,7 +568,7 @@ async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> R
     let mut rollout = Rollout::start().await?;
     rollout.annotate(&json!({ CANARY_NODES: "2" })).await?;
     rollout.until_ready().await?;
-    let admin = &rollout.admin;
+    let admin = rollout.admin.clone();
     let state = admin.must_get(NODE_STATE, "w-0").await?;
     let annotations = state["metadata"]["annotations"]
         .as_object()
@@ -536,17 +581,16 @@ async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> R
     let filler = "x".repeat(MAX_ANNOTATIONS - used - 100);
     let filled = json!({ "metadata": { "annotations": { "a": filler } } });
     admin.merge(NODE_STATE, "w-0", &filled).await?;
-    admin.delete(POLICY, "fast").await?;
-    eventually(PATIENCE, "the mark of the second canary", async || {
-        let state = admin.must_get(NODE_STATE, "w-1").await?;
-        ensure!(
-            !annotation(&state, READY_SINCE).is_empty(),
-            "{}",
-            state["metadata"]
-        );
-        Ok(())
-    })
-    .await?;
+    // This change needs no drain, whose annotations would not fit.
+    admin
+        .merge(POLICY, "fast", &json!({ "spec": { "mtu": 1500 } }))
+        .await?;
+    rollout
+        .run_until("the second canary must be marked", async |rollout| {
+            let state = rollout.admin.must_get(NODE_STATE, "w-1").await?;
+            Ok(!annotation(&state, READY_SINCE).is_empty())
+        })
+        .await?;
     let state = admin.must_get(NODE_STATE, "w-0").await?;
     ensure!(
         !annotation(&state, CANARY_SINCE).is_empty() && annotation(&state, READY_SINCE).is_empty()

@@ -22,11 +22,14 @@ NIC = {
     "mtu": 1500,
     "linkType": "ETH",
 }
-# With these numbers of VFs, the config daemon needs a restart, only logs an error, or reports the error.
+# With these numbers of VFs, the config daemon needs a reboot, fails before it deletes the pod of the device plugin, or fails after that.
+# Like the real one, it writes an error only to its log.
 RESTARTS, HANGS, FAILS = 32, 60, 61
 ERROR = "write /sys/bus/pci/devices/0000:18:00.0/sriov_numvfs: cannot allocate memory"
 CREDENTIALS = "/var/run/secrets/kubernetes.io/serviceaccount"
 PREFIX = "sriovnetwork.openshift.io/"
+# The generation of the node state that this process has read last.
+READ = {"generation": None}
 
 
 def call(method, path, body=None):
@@ -43,6 +46,17 @@ def call(method, path, body=None):
         return json.load(response)
 
 
+def log(level, message, details):
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    print(now, level, message, json.dumps(details), sep="\t", flush=True)
+
+
+def delete_device_plugin(node):
+    pods = f"/api/v1/namespaces/{os.environ['NAMESPACE']}/pods"
+    for pod in call("GET", f"{pods}?labelSelector=app%3Dsriov-device-plugin&fieldSelector=spec.nodeName%3D{node}")["items"]:
+        call("DELETE", f"{pods}/{pod['metadata']['name']}")
+
+
 def reconcile():
     node = os.environ["NODE_NAME"]
     path = f"/apis/sriovnetwork.openshift.io/v1/namespaces/{os.environ['NAMESPACE']}/sriovnetworknodestates/{node}"
@@ -51,8 +65,8 @@ def reconcile():
     annotations = state["metadata"].get("annotations", {})
     current, desired = annotations.get(PREFIX + "current-state"), annotations.get(PREFIX + "desired-state")
 
-    def report(sync_status, vfs, error=None):
-        reported = {"interfaces": [{**NIC, "numVfs": vfs}], "syncStatus": sync_status, "lastSyncError": error}
+    def report(sync_status, vfs):
+        reported = {"interfaces": [{**NIC, "numVfs": vfs}], "syncStatus": sync_status}
         call("PATCH", f"{path}/status", {"status": reported})
 
     def request_drain(value):
@@ -68,6 +82,11 @@ def reconcile():
     wanted = [nic.get("numVfs", 0) for nic in state["spec"].get("interfaces", []) if nic["name"] == NIC["name"]]
     wanted = wanted[0] if wanted else 0
     request = "Reboot_Required" if wanted == RESTARTS else "Drain_Required"
+    if READ["generation"] != state["metadata"]["generation"]:
+        report("InProgress", vfs)
+        READ["generation"] = state["metadata"]["generation"]
+        log("INFO", "new generation", READ)
+        return
     if current == "Draining":
         return
     if vfs == wanted:
@@ -78,11 +97,11 @@ def reconcile():
     elif vfs == 0:
         report("InProgress", wanted)
     elif (desired, current) == (request, "DrainComplete"):
-        if wanted == HANGS:
-            now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-            print(now, "ERROR", "Reconciler error", json.dumps({"error": ERROR}), sep="\t", flush=True)
-        elif wanted == FAILS:
-            report("Failed", vfs, ERROR)
+        if wanted == FAILS:
+            delete_device_plugin(node)
+        if wanted in (HANGS, FAILS):
+            log("ERROR", "SetSriovNumVfs(): fail to set NumVfs file", {"error": ERROR})
+            log("ERROR", "Reconciler error", {"error": "cannot configure sriov interfaces"})
         else:
             report("InProgress", wanted)
         if wanted == RESTARTS:
