@@ -16,6 +16,7 @@ use crate::{
         telemetry::{self, LevelHandle, Verbosity},
     },
     rules::inject::ControlSwitches,
+    rules::model::installation::Installation,
     settings::{InjectorSettings, ProcessSettings},
 };
 
@@ -73,8 +74,12 @@ impl Process {
     }
 
     /// Starts the stores for the webhooks of the custom resources.
-    pub(crate) fn start_cluster_stores(&mut self) -> Arc<ClusterStores> {
+    pub(crate) fn start_cluster_stores(
+        &mut self,
+        installation: Installation,
+    ) -> Arc<ClusterStores> {
         let stores = ClusterStores::new(&self.stores.caches);
+        stores.set_installation(installation);
         self.stores.cluster = Some(Arc::clone(&stores));
         stores
     }

@@ -12,6 +12,7 @@ mod components;
 mod daemon_sets;
 mod error;
 mod given;
+mod installation;
 mod process;
 #[cfg(test)]
 mod tests;
@@ -41,6 +42,7 @@ pub use components::{
 pub use daemon_sets::{DaemonSetSettings, PodSettings, ResourceSettings, Toleration};
 pub use error::SettingsError;
 pub use given::{GivenSettings, flags_among, flags_of_variables};
+pub(crate) use installation::InstallationSettings;
 pub use process::{LeaderElection, LogFormat, ProcessSettings};
 pub use values::{BindAddress, PolicyPort, duration, format_duration};
 

@@ -88,6 +88,12 @@ spec:
               value: {{ dev_mode }}
             - name: ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME
               value: {{ secret_name }}
+            - name: RESOURCE_PREFIX
+              value: {{ settings.resource_prefix }}
+            - name: CLUSTER_TYPE
+              value: {{ settings.cluster_type }}
+            - name: NETWORKS_IN_ALL_NAMESPACES
+              value: {{ networks_in_all_namespaces }}
           ports:
             - name: webhook
               containerPort: {{ port }}

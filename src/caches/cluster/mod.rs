@@ -20,10 +20,14 @@ use crate::{
         model::{
             Cluster, ClusterView, NodeSummary, ParsedPolicy,
             daemon_settings::DaemonSettings,
+            installation::Installation,
             nics::USABLE_NICS,
             supported_nics::{NicIds, SupportedNics},
         },
-        rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        rollout::{
+            status::DaemonReport,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        },
         validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
     },
 };
@@ -116,7 +120,13 @@ impl ClusterStores {
             validate::validate(subject, ClusterView { cluster, admitted }, settings)
         };
         if subject.kind != ResourceKind::NodePolicy {
-            return Ok(Some(compare(&self.cluster.snapshot(), &[])));
+            // For these kinds, policies cause only warnings. A network often follows its policy within milliseconds.
+            let admitted = self.recent.lock().at(Instant::now()).to_vec();
+            return Ok(Some(if self.check_filled().is_ok() {
+                compare(&self.cluster.snapshot(), &admitted)
+            } else {
+                compare(&Cluster::default(), &[])
+            }));
         }
         if !is_listed && !self.policies.health().is_live(Instant::now()) {
             return Ok(None);
@@ -138,6 +148,25 @@ impl ClusterStores {
                 .record(Arc::clone(policy), Instant::now());
         }
         Ok(Some(validation))
+    }
+
+    /// Returns the warnings about the deletion of an object. There are none while a cache is not filled.
+    pub(crate) fn deletion_warnings(
+        &self,
+        subject: &ValidationSubject<'_>,
+        settings: &ValidationSettings,
+    ) -> Vec<String> {
+        if self.check_filled().is_err() {
+            return Vec::new();
+        }
+        let cluster = self.cluster.snapshot();
+        validate::deletion_warnings(subject, ClusterView::from(&*cluster), settings)
+    }
+
+    /// Sets the flags of the operator that the rules depend on.
+    pub(crate) fn set_installation(&self, installation: Installation) {
+        self.cluster
+            .update(|cluster| cluster.set_installation(installation));
     }
 
     /// Waits until the cache has a new list of the policies. Reviews that wait at the same time share a list.
@@ -183,7 +212,14 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
         let name = &change.key.name;
         match change.after {
             Some(state) => {
-                cluster.update(|cluster| cluster.set_nics(name, &state.nics, state.is_in_progress));
+                let has_succeeded = matches!(
+                    state.report,
+                    DaemonReport::Applied | DaemonReport::Differing(_)
+                );
+                cluster.update(|cluster| {
+                    cluster.set_nics(name, &state.nics, state.is_in_progress);
+                    cluster.set_succeeded(name, has_succeeded);
+                });
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!("{ignored} NICs are ignored, because {USABLE_NICS}");
@@ -244,7 +280,7 @@ fn follow_pools(pools: &Cache<StoredPool>, cluster: SharedIndex<Cluster>) -> Sub
     })
 }
 
-/// Follows the settings of the config daemon. No review waits for the first list, because they only affect warnings.
+/// Follows the settings of the config daemon. No review waits for the first list, because the default settings deny nothing.
 fn follow_config(
     config: &Cache<SriovOperatorConfig>,
     cluster: SharedIndex<Cluster>,

@@ -52,7 +52,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     let client = process.clients.operator.clone();
     connect::check_version(&client).await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
-    let cluster = process.start_cluster_stores();
+    let cluster = process.start_cluster_stores((&settings.components).into());
     let serving = AdmissionServer::start(&mut process, &settings.admission)?;
 
     let identity = identity(&settings);

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use crate::{
     process::{self, Process, serving::AdmissionServer},
-    settings::WebhookSettings,
+    settings::{InstallationSettings, WebhookSettings},
 };
 
 /// Run the admission server of one webhook.
@@ -20,6 +20,8 @@ pub(crate) struct WebhookCommand {
     serve: WebhookChoice,
     #[command(flatten)]
     settings: WebhookSettings,
+    #[command(flatten)]
+    installation: InstallationSettings,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -38,7 +40,9 @@ impl WebhookCommand {
             let mut process =
                 Process::start(&settings.process, &settings.admission.injector).await?;
             match self.serve {
-                WebhookChoice::Operator => drop(process.start_cluster_stores()),
+                WebhookChoice::Operator => {
+                    drop(process.start_cluster_stores((&self.installation).into()));
+                }
                 WebhookChoice::Injector => {
                     drop(process.start_pod_stores(&settings.admission.injector));
                 }

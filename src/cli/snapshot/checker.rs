@@ -11,13 +11,14 @@ use super::{
 };
 use crate::{
     api,
-    base::{field_error::FieldError, names::check_dns_subdomain},
+    base::{field_error::FieldError, names::check_dns_subdomain, text::quote},
     rules::{
         inject::{self, Injection, KnownNads, PodReview},
-        model::ParsedPolicy,
+        model::{ClusterView, ParsedPolicy},
         network::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
         validate::{
-            self, NicClaim, ResourceKind, StatusCause, ValidationSettings, ValidationSubject,
+            self, MISSING_RESOURCE, NicClaim, ResourceKind, StatusCause, ValidationSettings,
+            ValidationSubject, node_policy::BRIDGE_WITHOUT_GATE,
         },
     },
 };
@@ -76,7 +77,22 @@ impl Checker {
         let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
         self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
         let check = |document| self.check(document);
-        reviewed.into_iter().map(check).collect()
+        let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
+        // The policy of a network can come later in the files.
+        for policy in ClusterView::from(&self.state.cluster).policies_except("") {
+            let warning = format!("{MISSING_RESOURCE} {}", quote(&policy.spec().resource_name));
+            for object in &mut checked {
+                object.warnings.retain(|it| !it.starts_with(&warning));
+            }
+        }
+        // The same holds for the config. Without a cluster, its feature gates may be unknown.
+        let is_unknown = !self.state.is_complete && self.state.stored_config().is_none();
+        if is_unknown || self.state.cluster.daemon_settings().manages_bridges {
+            for object in &mut checked {
+                object.warnings.retain(|it| it != BRIDGE_WITHOUT_GATE);
+            }
+        }
+        checked
     }
 
     /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the objects.
@@ -175,7 +191,10 @@ impl Checker {
         let causes = causes.filter(|cause| !known.contains(&cause.field));
         checked.errors.extend(causes);
         let warnings = validation.warnings().into_iter();
-        let is_known = |warning: &String| self.state.has_nodes || !warning.contains(ANY_NODE);
+        let is_known = |warning: &String| {
+            (self.state.has_nodes || !warning.contains(ANY_NODE))
+                && (self.state.is_complete || !warning.starts_with(MISSING_RESOURCE))
+        };
         checked.warnings.extend(warnings.filter(is_known));
         if checked.errors.is_empty() {
             checked.nad = self.derive_nad(kind, object, checked);

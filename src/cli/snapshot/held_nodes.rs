@@ -18,7 +18,7 @@ use crate::{
     },
     rules::{
         model::ParsedPolicy,
-        node_state::hash_spec,
+        node_state::{hash_spec, refusal::NOT_APPLIED},
         rollout::{
             hold::{
                 CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState, decide,
@@ -70,7 +70,7 @@ pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
     let can_hold = rollout_settings(config.as_ref()).can_hold()
         || policies
             .iter()
-            .any(|policy| ParsedPolicy::new(policy).is_err())
+            .any(|policy| ParsedPolicy::new(policy).is_err() || is_refused(policy))
         || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.can_hold()));
     if !can_hold {
         return Ok(Vec::new());
@@ -84,6 +84,12 @@ pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
         .for_each(&parts, |object| state.insert(&object))
         .await?;
     Ok(find(&state, Timestamp::now()))
+}
+
+/// Returns true if the condition of a policy says that a node does not get it.
+fn is_refused(policy: &SriovNetworkNodePolicy) -> bool {
+    let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
+    conditions.any(|condition| condition.message.contains(NOT_APPLIED))
 }
 
 /// Returns the nodes that wait, by reason.

@@ -45,7 +45,7 @@ impl PolicyController {
     /// Returns whether annotations or an invalid policy can hold a node.
     pub(super) fn can_be_held(&self, node: &str) -> bool {
         let state = self.last_state(node).unwrap_or_else(unknown_state);
-        if self.find_policy_hold(&state).is_some() {
+        if self.find_policy_hold(node, &state).is_some() {
             return true;
         }
         let config = self.config();
@@ -73,9 +73,10 @@ impl PolicyController {
         state.or_else(|| self.deleted_states.get(node))
     }
 
-    fn find_policy_hold(&self, state: &NodeStateSummary) -> Option<Hold> {
+    fn find_policy_hold(&self, node: &str, state: &NodeStateSummary) -> Option<Hold> {
         let policies = &state.written.policies;
-        self.cluster.read(|cluster| policies.find_hold(cluster))
+        self.cluster
+            .read(|cluster| policies.find_node_hold(cluster, node, &state.nics))
     }
 
     /// Decides about all nodes.

@@ -14,7 +14,7 @@ use crate::{
     k8s::apply::Kind,
     rules::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
-        node_state::placement::daemon_selector,
+        node_state::{placement::daemon_selector, refusal::find_fault},
         rollout::{
             selection::NodeSelection,
             status::SelectedNodes,
@@ -130,7 +130,10 @@ impl RolloutStatusController {
         let selection = nodes.selection(policy.node_selector());
         let selected = selection.map_or_else(Vec::new, |selection| nodes.selected(&selection));
         let names: Vec<&str> = selected.iter().map(|node| node.name()).collect();
-        self.selection(NodeSelection::of_policy(policy), names, cluster)
+        StatusSelection {
+            invalid: find_fault(policy, &selected, cluster),
+            ..self.selection(NodeSelection::of_policy(policy), names, cluster)
+        }
     }
 
     /// Collects the progress of the nodes that run the config daemon.

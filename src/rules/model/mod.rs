@@ -8,6 +8,7 @@ pub mod daemon_settings;
 pub mod drain_timeout;
 pub(crate) mod from_objects;
 mod ignored_object;
+pub(crate) mod installation;
 pub mod label_selector;
 mod labels;
 pub mod maintenance_window;
@@ -35,7 +36,8 @@ use serde::Deserialize;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
 use self::{
-    daemon_settings::DaemonSettings, nic_selector::Nic, pool::Pool, supported_nics::NicIds,
+    daemon_settings::DaemonSettings, installation::Installation, nic_selector::Nic, pool::Pool,
+    supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -45,10 +47,12 @@ pub use self::{
     node_summary::{CORDONED_BY_OPERATOR, NodeSummary},
     nodes::{Node, NodeSelection, Nodes},
 };
-use crate::{api::SriovNetworkNodePolicy, base::field_error::FieldError};
+use crate::{api::SriovNetworkNodePolicy, base::field_error::FieldError, settings::ClusterType};
 
 /// The `syncStatus` of a node that the config daemon configures.
 const IN_PROGRESS: &str = "InProgress";
+/// The `syncStatus` of a node that the config daemon has configured.
+const SUCCEEDED: &str = "Succeeded";
 
 /// The parts of the status of a node state that admission needs. The default is the status before the first report of the config
 /// daemon.
@@ -76,11 +80,14 @@ pub struct Cluster {
     /// The NICs of each node with a node state.
     states: BTreeMap<Box<str>, Arc<[Nic]>>,
     in_progress: BTreeSet<Box<str>>,
+    /// The nodes whose config daemon has finished, and has found no NIC.
+    without_nics: BTreeSet<Box<str>>,
     policies: BTreeMap<Box<str>, Arc<ParsedPolicy>>,
     invalid_policies: BTreeMap<Box<str>, FieldError>,
     pools: BTreeMap<Box<str>, Pool>,
     nic_ids: NicIds,
     daemon_settings: DaemonSettings,
+    installation: Installation,
 }
 
 impl Cluster {
@@ -108,6 +115,21 @@ impl Cluster {
         nics::retain_usable(&mut state.interfaces);
         let is_in_progress = state.is_in_progress();
         self.set_nics(name, &nics::sorted(state.interfaces), is_in_progress);
+        self.set_succeeded(name, &*state.sync_status == SUCCEEDED);
+    }
+
+    /// Records if the config daemon of a node reports success. Call this after [`Self::set_nics`].
+    pub(crate) fn set_succeeded(&mut self, name: &str, has_succeeded: bool) {
+        if has_succeeded && self.nics(name).is_some_and(<[Nic]>::is_empty) {
+            self.without_nics.insert(name.into());
+        } else {
+            self.without_nics.remove(name);
+        }
+    }
+
+    /// Returns true if the config daemon of a node has reported that there is no NIC. A daemon that starts also lists none.
+    pub(crate) fn has_found_no_nic(&self, name: &str) -> bool {
+        self.without_nics.contains(name)
     }
 
     /// Adds or replaces a node state by its NICs, which are sorted by PCI address.
@@ -125,6 +147,7 @@ impl Cluster {
 
     pub fn remove_state(&mut self, name: &str) {
         self.states.remove(name);
+        self.without_nics.remove(name);
         self.in_progress.remove(name);
     }
 
@@ -185,7 +208,18 @@ impl Cluster {
     }
 
     pub fn daemon_settings(&self) -> DaemonSettings {
-        self.daemon_settings
+        DaemonSettings {
+            is_openshift: self.installation.cluster_type == Some(ClusterType::OpenShift),
+            ..self.daemon_settings
+        }
+    }
+
+    pub(crate) fn set_installation(&mut self, installation: Installation) {
+        self.installation = installation;
+    }
+
+    pub(crate) fn installation(&self) -> &Installation {
+        &self.installation
     }
 
     pub fn nodes(&self) -> &Nodes {

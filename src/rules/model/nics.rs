@@ -34,6 +34,7 @@ fn has_short_texts(nic: &Nic) -> bool {
         &nic.vendor,
         &nic.device_id,
         &nic.link_type,
+        &nic.e_switch_mode,
     ];
     let network = nic.net_filter.as_ref().map(|filter| &filter.id);
     let mut texts = texts

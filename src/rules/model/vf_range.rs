@@ -55,6 +55,33 @@ impl VfRange {
     }
 }
 
+/// Sorts ranges, and joins those that overlap or meet.
+pub(crate) fn normalized(mut ranges: Vec<VfRange>) -> Vec<VfRange> {
+    ranges.sort_unstable();
+    let mut joined: Vec<VfRange> = Vec::new();
+    for range in ranges {
+        let last = joined
+            .last_mut()
+            .filter(|last| last.end().saturating_add(1) >= range.start());
+        match last {
+            Some(last) => *last = last.joined(range),
+            None => joined.push(range),
+        }
+    }
+    joined
+}
+
+pub(crate) fn intersection(a: &[VfRange], b: &[VfRange]) -> Vec<VfRange> {
+    let pairs = a.iter().flat_map(|a| b.iter().map(move |b| (a, b)));
+    normalized(pairs.filter_map(|(a, b)| a.common(*b)).collect())
+}
+
+/// Returns the ranges as a text such as `0-1,4-5`.
+pub(crate) fn range_list(ranges: &[VfRange]) -> String {
+    let texts: Vec<String> = ranges.iter().map(ToString::to_string).collect();
+    texts.join(",")
+}
+
 impl fmt::Display for VfRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.start, self.end)
@@ -229,6 +256,25 @@ mod tests {
 
     fn range(start: u32, end: u32) -> VfRange {
         VfRange::new(start, end).unwrap()
+    }
+
+    fn range_vec(list: &[(u32, u32)]) -> Vec<VfRange> {
+        list.iter()
+            .filter_map(|(start, end)| VfRange::new(*start, *end))
+            .collect()
+    }
+
+    #[test]
+    fn neighboring_ranges_are_joined() {
+        assert_eq!(
+            normalized(range_vec(&[(4, 5), (0, 1), (2, 3), (8, 9), (9, 12)])),
+            range_vec(&[(0, 5), (8, 12)])
+        );
+        assert_eq!(
+            intersection(&range_vec(&[(0, 7)]), &range_vec(&[(2, 3), (6, 9)])),
+            range_vec(&[(2, 3), (6, 7)])
+        );
+        assert_eq!(range_list(&range_vec(&[(0, 1), (4, 4)])), "0-1,4-4");
     }
 
     #[test]

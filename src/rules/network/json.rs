@@ -41,14 +41,12 @@ impl ObjectText {
     }
 }
 
-/// Returns the text of a field if it is one JSON object.
+/// Returns the members of the JSON object in a field.
 ///
 /// # Errors
 /// The place of the first mistake.
-pub(crate) fn object<'a>(field: &str, text: &'a str) -> Result<&'a str, FieldError> {
-    parse::<Map<String, Value>>(text, 0)
-        .map(|_| text)
-        .map_err(|reason| FieldError::invalid(field, text, reason))
+pub(crate) fn object(field: &str, text: &str) -> Result<Map<String, Value>, FieldError> {
+    parse(text, 0).map_err(|reason| FieldError::invalid(field, text, reason))
 }
 
 /// Returns the text of a field if it contains configurations of CNI plugins: JSON objects with commas between them.

@@ -1,5 +1,7 @@
 //! The model of the programs on a node. The operator predicts and explains their behavior, and keeps all beliefs about them here.
 
+pub(crate) mod cni;
 pub mod config_daemon;
+pub(crate) mod device_plugin;
 pub(crate) mod resources;
 pub(crate) mod sandbox_errors;

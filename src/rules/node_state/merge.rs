@@ -1,6 +1,7 @@
 //! Merges the policies that select one NIC into the settings of its physical function and its groups of virtual functions.
 
 use crate::{
+    api::node_state::{Interface, VfGroup},
     base::{field_error::FieldError, text::non_empty},
     rules::model::{
         ParsedPolicy,
@@ -167,5 +168,36 @@ impl<'a> MergedNic<'a> {
         groups.append(&mut self.groups);
         next.groups = groups;
         *self = next;
+    }
+}
+
+impl MergedNic<'_> {
+    /// Returns the settings of the NIC in the spec of a node state.
+    pub(super) fn interface(&self) -> Interface {
+        let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        Interface {
+            e_switch_mode: self.e_switch_mode.map(str::to_owned),
+            externally_managed: self.externally_managed.then_some(true),
+            link_type: self.link_type.map(str::to_owned),
+            mtu: self.mtu,
+            name: set(&self.nic.name),
+            num_vfs: Some(self.num_vfs),
+            pci_address: self.nic.pci_address.clone().into(),
+            vf_groups: Some(self.groups.iter().map(vf_group).collect()),
+        }
+    }
+}
+
+fn vf_group(group: &MergedVfGroup<'_>) -> VfGroup {
+    let spec = group.policy.spec();
+    let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    VfGroup {
+        device_type: spec.device_type.as_deref().and_then(set),
+        is_rdma: spec.is_rdma.filter(|rdma| *rdma),
+        mtu: spec.mtu.filter(|mtu| *mtu != 0),
+        policy_name: Some(group.policy.name().to_owned()),
+        resource_name: set(&spec.resource_name),
+        vdpa_type: spec.vdpa_type.as_deref().and_then(set),
+        vf_range: Some(group.range.to_string()),
     }
 }

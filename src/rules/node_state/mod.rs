@@ -24,6 +24,7 @@
 //! - A resource contains the groups with its name. A policy without a group on a node therefore offers nothing on that node.
 //! - An externally managed NIC has only the virtual functions that exist. Without any, the node state does not contain the NIC.
 //! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that still select it.
+//! - A policy that exceeds a limit of a NIC is not applied to that node, and a resource that would stop the device plugin is left out.
 //! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual functions.
 
 mod bridges;
@@ -33,6 +34,7 @@ mod merge;
 pub mod placement;
 pub mod plugin;
 pub mod rdma;
+pub(crate) mod refusal;
 mod unreported_node;
 mod waiting;
 
@@ -40,16 +42,19 @@ use crate::{
     api::{
         SriovNetworkNodeStateSpec,
         node_policy::DEFAULT_POLICY_NAME,
-        node_state::{Bridges, Interface, System, VfGroup},
+        node_state::{Bridges, Interface, System},
     },
-    base::{field_error::FieldError, names::check_resource_name},
-    rules::model::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
+    base::field_error::FieldError,
+    rules::model::{
+        ParsedPolicy, daemon_settings::DaemonSettings, nic_selector::Nic,
+        node_policy::bridge_errors,
+    },
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
 pub(crate) use desired_state::plugin_label;
 pub use desired_state::{NodePlan, NodeView};
+use merge::MergedNic;
 pub use merge::PolicyProblem;
-use merge::{MergedNic, MergedVfGroup};
 pub use plugin::Resource;
 pub use waiting::{WaitingNic, waiting_nics};
 
@@ -75,7 +80,7 @@ pub fn plan(view: &NodeView<'_>) -> NodePlan {
         resources: Some(plugin::resources(view.nics, &merged, view.nic_ids)),
         spec: SriovNetworkNodeStateSpec {
             bridges: Some(bridges),
-            interfaces: Some(merged.iter().map(interface).collect()),
+            interfaces: Some(merged.iter().map(MergedNic::interface).collect()),
             system: Some(system),
         },
         problems,
@@ -85,10 +90,27 @@ pub fn plan(view: &NodeView<'_>) -> NodePlan {
 
 /// Returns the interfaces of a [`plan`], for callers that need nothing else.
 pub fn interfaces(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<Interface> {
-    let mut policies = order_weakest_first(policies);
-    policies.retain(|policy| policy.vf_count() > 0);
+    let policies = refusal::applied(policies);
     let merged = merge::merge(nics, &policies, &mut Vec::new());
-    merged.iter().map(interface).collect()
+    merged.iter().map(MergedNic::interface).collect()
+}
+
+/// Returns the interfaces and bridges of a [`plan`], for callers that need nothing else.
+pub(crate) fn nic_settings(
+    nics: &[Nic],
+    policies: &[&ParsedPolicy],
+    settings: DaemonSettings,
+) -> SriovNetworkNodeStateSpec {
+    let bridges = || bridges::plan_bridges(nics, &refusal::applied(policies));
+    SriovNetworkNodeStateSpec {
+        bridges: Some(if settings.manages_bridges {
+            bridges()
+        } else {
+            Bridges::default()
+        }),
+        interfaces: Some(interfaces(nics, policies)),
+        system: None,
+    }
 }
 
 /// Returns the policies that have an effect, with the weakest one first.
@@ -121,44 +143,13 @@ pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<FieldError> 
             "must select NICs by a valid value; the policy has no effect",
         ));
     }
-    if let Err(error) = check_resource_name(&spec.resource_name) {
-        let error = FieldError::invalid("spec.resourceName", &spec.resource_name, error);
-        problems.push(error.with_effect("the virtual functions are created, but not offered"));
-    }
+    problems.extend(refusal::resource_error(policy, ""));
     if bridges {
         for error in bridge_errors(spec) {
             problems.push(error.with_effect("the bridge is not changed"));
         }
     }
     problems
-}
-
-fn interface(merged: &MergedNic<'_>) -> Interface {
-    let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-    Interface {
-        e_switch_mode: merged.e_switch_mode.map(str::to_owned),
-        externally_managed: merged.externally_managed.then_some(true),
-        link_type: merged.link_type.map(str::to_owned),
-        mtu: merged.mtu,
-        name: set(&merged.nic.name),
-        num_vfs: Some(merged.num_vfs),
-        pci_address: merged.nic.pci_address.clone().into(),
-        vf_groups: Some(merged.groups.iter().map(vf_group).collect()),
-    }
-}
-
-fn vf_group(group: &MergedVfGroup<'_>) -> VfGroup {
-    let spec = group.policy.spec();
-    let set = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-    VfGroup {
-        device_type: spec.device_type.as_deref().and_then(set),
-        is_rdma: spec.is_rdma.filter(|rdma| *rdma),
-        mtu: spec.mtu.filter(|mtu| *mtu != 0),
-        policy_name: Some(group.policy.name().to_owned()),
-        resource_name: set(&spec.resource_name),
-        vdpa_type: spec.vdpa_type.as_deref().and_then(set),
-        vf_range: Some(group.range.to_string()),
-    }
 }
 
 #[cfg(test)]

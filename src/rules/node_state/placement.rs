@@ -6,13 +6,17 @@ use super::{
     desired_state::{NodePlan, NodeView},
     plan,
     rdma::{self, RdmaMode},
+    refusal::remove_refused,
 };
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
     base::field_error::{FieldError, label_errors},
-    rules::model::{
-        Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes, nic_selector::Nic, pool::Pool,
-        supported_nics::NicIds,
+    rules::{
+        model::{
+            Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes,
+            daemon_settings::DaemonSettings, nic_selector::Nic, pool::Pool, supported_nics::NicIds,
+        },
+        node::device_plugin::socket_error,
     },
 };
 
@@ -49,6 +53,8 @@ pub struct SelectedNode {
     nic_ids: NicIds,
     bridges: bool,
     rdma_mode: Option<Box<str>>,
+    settings: DaemonSettings,
+    resource_prefix: Box<str>,
 }
 
 impl SelectedNode {
@@ -62,15 +68,21 @@ impl SelectedNode {
     ///
     /// This takes long if the node reports many NICs. It uses copies of the data, so that the cluster is not locked meanwhile.
     pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
-        let policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
-        plan(&NodeView {
+        let mut policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
+        let refused = remove_refused(&mut policies, &self.nics, self.settings);
+        let mut plan = plan(&NodeView {
             nics: &self.nics,
             policies: &policies,
             nic_ids: &self.nic_ids,
             bridges: self.bridges,
             rdma_mode: self.rdma_mode.as_deref(),
             stored,
-        })
+        });
+        plan.problems.extend(refused);
+        if let Some(resources) = &mut plan.resources {
+            resources.retain(|it| socket_error(&self.resource_prefix, &it.resource_name).is_none());
+        }
+        plan
     }
 }
 
@@ -109,6 +121,8 @@ pub fn find_placement<'a>(
         nic_ids: cluster.nic_ids().clone(),
         bridges: manages_bridges(config),
         rdma_mode: rdma_mode.map(Box::from),
+        settings: cluster.daemon_settings(),
+        resource_prefix: cluster.installation().resource_prefix.clone(),
         label: label.map(Box::from),
         rdma_note,
         owner: owner.into(),

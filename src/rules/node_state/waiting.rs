@@ -3,7 +3,10 @@
 
 use std::fmt;
 
-use crate::rules::model::{ParsedPolicy, nic_selector::Nic};
+use crate::rules::{
+    model::{ParsedPolicy, daemon_settings::DaemonSettings, nic_selector::Nic},
+    node::config_daemon::NodeChange,
+};
 
 /// A NIC with fewer virtual functions than a policy needs. Displays as `interface ens1f0 has 0 of 8 virtual functions`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +19,13 @@ pub struct WaitingNic {
     pub existing: i64,
     /// The number of virtual functions that the policy needs.
     pub needed: i64,
+}
+
+impl WaitingNic {
+    /// Returns the change of the node at the time when the virtual functions appear.
+    pub(crate) fn later_change(&self, settings: DaemonSettings) -> NodeChange {
+        NodeChange::after_external_vfs(&self.nic, self.existing, self.needed, settings)
+    }
 }
 
 impl fmt::Display for WaitingNic {

@@ -16,6 +16,8 @@ pub struct AffectedNodes {
     restarted: usize,
     /// The nodes that possibly restart.
     unclear: usize,
+    /// The nodes that possibly drain.
+    maybe_drained: usize,
     failed: usize,
     /// The number of these nodes that drain at the same time, if this is known.
     limit: Option<usize>,
@@ -39,13 +41,16 @@ impl AffectedNodes {
             NodeEffect::Fail => self.failed += count,
         }
         let possible = possible_effect(changes);
-        if possible == Some(NodeEffect::Restart) {
-            self.unclear += count;
+        match possible {
+            Some(NodeEffect::Restart) => self.unclear += count,
+            Some(NodeEffect::Drain) => self.maybe_drained += count,
+            _ => {}
         }
         let worst = possible.unwrap_or(effect);
         let is_worse = self.reason.as_ref().is_none_or(|(known, _)| worst > *known);
         let reason = changes.iter().find(|change| change.effect == worst);
-        if let Some(reason) = reason.filter(|_| is_worse && worst > NodeEffect::Drain) {
+        let needs_reason = worst > NodeEffect::Drain || possible == Some(NodeEffect::Drain);
+        if let Some(reason) = reason.filter(|_| is_worse && needs_reason) {
             self.reason = Some((worst, reason.text.clone()));
         }
     }
@@ -83,6 +88,9 @@ impl AffectedNodes {
         }
         if self.restarted > 0 && self.restarted < self.drained {
             parts.push(format!("{} of them will restart", self.restarted));
+        }
+        if self.maybe_drained > 0 {
+            parts.push(format!("{} may be drained", node_count(self.maybe_drained)));
         }
         if self.unclear > 0 {
             parts.push(format!("{} may restart", node_count(self.unclear)));

@@ -4,20 +4,23 @@
 //! ValidationSubject -> limit the sizes -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
 //! ```
 //!
-//! The API server does not call the webhooks for deletions. [`validate`] ignores objects that are being deleted. If the spec
-//! did not change, it checks only the annotations.
+//! [`validate`] ignores objects that are being deleted. If the spec did not change, it checks only the annotations. A deletion gets
+//! only warnings.
 
 mod decode;
 mod defaults;
 mod network;
 pub mod node_policy;
 mod operator_config;
+mod other_policies;
 mod pool_config;
+mod rollout;
 mod rollout_annotations;
 mod size;
 mod subject;
 pub mod validation;
 
+pub(crate) use self::network::MISSING_RESOURCE;
 pub use self::{
     defaults::default_node_policy,
     node_policy::{NicClaim, claims},
@@ -64,16 +67,51 @@ pub fn validate(
         ResourceKind::NodePolicy => node_policy::validate(subject, view, settings, result),
         ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),
         ResourceKind::Network => {
-            network::validate::<SriovNetworkSpec>(NetworkKind::Sriov, subject, settings, result);
+            network::validate::<SriovNetworkSpec>(
+                NetworkKind::Sriov,
+                subject,
+                view,
+                settings,
+                result,
+            );
         }
         ResourceKind::IbNetwork => {
-            network::validate::<SriovIBNetworkSpec>(NetworkKind::Ib, subject, settings, result);
+            network::validate::<SriovIBNetworkSpec>(
+                NetworkKind::Ib,
+                subject,
+                view,
+                settings,
+                result,
+            );
         }
         ResourceKind::OvsNetwork => {
-            network::validate::<OVSNetworkSpec>(NetworkKind::Ovs, subject, settings, result);
+            network::validate::<OVSNetworkSpec>(NetworkKind::Ovs, subject, view, settings, result);
         }
     }
     validation
+}
+
+/// Returns the warnings about the nodes that the deletion of an object drains or restarts. The subject has the stored spec and no new
+/// one.
+pub(crate) fn deletion_warnings(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    settings: &ValidationSettings,
+) -> Vec<String> {
+    let mut validation = Validation::default();
+    let has_effect = subject.namespace == settings.namespace;
+    if let Some(subject) = size::limit(subject).ok().filter(|_| has_effect) {
+        match subject.kind {
+            ResourceKind::NodePolicy => {
+                node_policy::warn_about_deletion(&subject, view, &mut validation);
+            }
+            ResourceKind::PoolConfig => {
+                pool_config::warn_about_restarts(&subject, None, view, &mut validation);
+            }
+            _ => {}
+        }
+    }
+    validation.warnings()
 }
 
 #[cfg(test)]

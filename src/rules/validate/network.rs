@@ -1,5 +1,5 @@
 //! Rules of `SriovNetwork`, `SriovIBNetwork` and `OVSNetwork`. A network is denied if the operator could not create its
-//! NetworkAttachmentDefinition.
+//! NetworkAttachmentDefinition, or if its CNI plugin would reject the configuration.
 
 use serde::de::DeserializeOwned;
 
@@ -8,10 +8,16 @@ use super::{
     validation::Validation,
 };
 use crate::{
+    api::node_policy::DEFAULT_POLICY_NAME,
     base::{names::check_dns_label, text::quote},
-    rules::network::{NetworkKind, NetworkRef, NetworkSpec, check_spec},
+    rules::{
+        model::ClusterView,
+        network::{NetworkKind, NetworkRef, NetworkSpec, check_spec},
+    },
 };
 
+/// The beginning of the warning about a resource without a policy.
+pub(crate) const MISSING_RESOURCE: &str = "spec.resourceName: no policy creates the resource";
 /// The description of the required field.
 const RESOURCE_NAME: (&str, &str) = (
     "resourceName",
@@ -21,9 +27,13 @@ const RESOURCE_NAME: (&str, &str) = (
 pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     kind: NetworkKind,
     subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
+    if !view.cluster.installation().networks_in_all_namespaces {
+        subject.warn_outside_operator_namespace("networks", settings, validation);
+    }
     // The CRDs do not require a spec, and a missing spec contains no error.
     if subject.spec.is_null() {
         return;
@@ -49,4 +59,22 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     };
     let result = check_spec(&network, &spec, &settings.namespace);
     validation.add_errors(result.err().into_iter().flatten());
+    if validation.is_allowed() {
+        warn_about_missing_resource(spec.common().resource_name, view, validation);
+        for warning in spec.warnings() {
+            validation.add_warning(warning);
+        }
+    }
+}
+
+/// Warns if no policy creates the resource. A cluster without nodes is one that the caller does not know.
+fn warn_about_missing_resource(name: &str, view: ClusterView<'_>, validation: &mut Validation) {
+    let mut policies = view.policies_except(DEFAULT_POLICY_NAME);
+    let is_created = policies.any(|policy| policy.spec().resource_name == name);
+    if !is_created && !name.is_empty() && !view.cluster.nodes().is_empty() {
+        validation.add_warning(format!(
+            "{MISSING_RESOURCE} {}, so that the pods of this network stay Pending until one does",
+            quote(name)
+        ));
+    }
 }

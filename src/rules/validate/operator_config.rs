@@ -4,24 +4,20 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
+    rollout::Rollout,
     subject::{ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec},
+    api::{
+        DEFAULT_CONFIG_NAME, RESERVED_VARIABLES, SriovOperatorConfigSpec,
+        node_policy::DEFAULT_POLICY_NAME,
+    },
     base::{
         field_error::{FieldError, entry_path, label_errors},
         text::{ShortList, quote},
     },
-    rules::{
-        model::{
-            ClusterView, Node,
-            daemon_settings::DaemonSettings,
-            pool::{Pool, common_drain_limit},
-        },
-        node::config_daemon::{NodeChange, NodeEffect},
-        rollout::plan::AffectedNodes,
-    },
+    rules::model::{ClusterView, daemon_settings::DaemonSettings, node_policy::has_bridge},
 };
 
 pub(crate) fn validate(
@@ -38,7 +34,8 @@ pub(crate) fn validate(
         validation.add_warning("spec.disableDrain: the config daemon changes NICs without a drain, which can interrupt pods that use virtual functions");
         check_no_drain_in_progress(subject, view, validation);
     }
-    warn_about_restarts(subject, &spec, view, validation);
+    warn_about_nodes(subject, &spec, view, validation);
+    warn_about_ignored_fields(&spec, view, validation);
     let node_selector = spec.config_daemon_node_selector.iter().flatten();
     validation.add_errors(label_errors("spec.configDaemonNodeSelector", node_selector));
     for (name, _) in spec.config_daemon_env_vars.iter().flatten() {
@@ -49,8 +46,8 @@ pub(crate) fn validate(
     }
 }
 
-/// Warns if all nodes restart, because services of the host configure them from now on.
-fn warn_about_restarts(
+/// Warns about the nodes that drain or restart, because new pods of the config daemon compare all nodes with their specs.
+fn warn_about_nodes(
     subject: &ValidationSubject<'_>,
     spec: &SriovOperatorConfigSpec,
     view: ClusterView<'_>,
@@ -58,20 +55,35 @@ fn warn_about_restarts(
 ) {
     let old = subject.old_spec.map(SriovOperatorConfigSpec::deserialize);
     let old = old.and_then(Result::ok).unwrap_or_default();
-    let uses_systemd = |spec: &SriovOperatorConfigSpec| DaemonSettings::from(spec).uses_systemd;
-    if uses_systemd(spec) && !uses_systemd(&old) {
-        let text = "configurationMode: daemon -> systemd";
-        let mut affected = AffectedNodes::default();
-        let nodes: Vec<&Node> = view.cluster.daemon_nodes().collect();
-        affected.add(
-            nodes.len(),
-            &[NodeChange::of_node(NodeEffect::Restart, text)],
+    let settings = |spec: &SriovOperatorConfigSpec| DaemonSettings {
+        is_openshift: view.cluster.daemon_settings().is_openshift,
+        ..spec.into()
+    };
+    let (before, after) = (settings(&old), settings(spec));
+    if after.replaces_daemon(before) {
+        Rollout::of_config(view, before, after).report(validation);
+    }
+}
+
+/// Warns about the fields of the config and of policies that have no effect with this config.
+fn warn_about_ignored_fields(
+    spec: &SriovOperatorConfigSpec,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    if spec.enable_ovs_offload == Some(true) {
+        validation.add_warning(
+            "spec.enableOvsOffload: has no effect; use ovsHardwareOffloadConfig of a pool, or eSwitchMode of a policy",
         );
-        if spec.disable_drain != Some(true) {
-            let pools: Vec<&Pool> = view.cluster.pools().collect();
-            affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &nodes));
-        }
-        validation.warn_about_nodes(&affected);
+    }
+    let policies = view.policies_except(DEFAULT_POLICY_NAME);
+    let with_bridge = policies.filter(|policy| has_bridge(policy.spec()));
+    let with_bridge: ShortList = with_bridge.map(|policy| quote(policy.name())).collect();
+    if !with_bridge.is_empty() && !DaemonSettings::from(spec).manages_bridges {
+        validation.add_warning(format!(
+            "spec.featureGates: without manageSoftwareBridges, the bridges of these policies have no effect: {}",
+            with_bridge.join(", ")
+        ));
     }
 }
 

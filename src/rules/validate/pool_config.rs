@@ -12,7 +12,7 @@ use crate::{
     base::{
         field_error::FieldError,
         names::check_dns_subdomain,
-        text::{non_empty, quote},
+        text::{ShortList, non_empty, quote},
     },
     rules::{
         model::{
@@ -25,6 +25,7 @@ use crate::{
         node::config_daemon::{NodeChange, NodeEffect},
         rollout::plan::AffectedNodes,
     },
+    settings::ClusterType,
 };
 
 /// The most nodes that are compared with a pool, so that the review stays fast in a large cluster.
@@ -43,6 +44,11 @@ pub(crate) fn validate(
     if let Some(name) = spec.offload_pool() {
         check_offload_pool(name, validation);
         warn_about_ignored_mode(&spec, validation);
+        if view.cluster.installation().cluster_type == Some(ClusterType::Kubernetes) {
+            validation.add_warning(
+                "spec.ovsHardwareOffloadConfig: has no effect, because only OpenShift has MachineConfigPools",
+            );
+        }
         let excluded = [
             ("spec.maxUnavailable", spec.max_unavailable.is_some()),
             ("spec.nodeSelector", spec.node_selector.is_some()),
@@ -58,7 +64,11 @@ pub(crate) fn validate(
     let selector = ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref());
     validation.add_errors(selector.err().into_iter().flatten());
     if validation.is_allowed() && subject.namespace == settings.namespace {
-        warn_about_restarts(subject, &spec, view, validation);
+        let pool = Pool::new(subject.name, &spec);
+        warn_about_restarts(subject, pool.as_ref(), view, validation);
+        if let Some(pool) = &pool {
+            warn_about_nodes(pool, view, validation);
+        }
     }
 }
 
@@ -70,10 +80,42 @@ pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: 
     }
 }
 
-/// Warns about the nodes whose RDMA mode changes, because they restart.
-fn warn_about_restarts(
+/// Warns about the selected nodes on which a setting of the pool has no effect.
+fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validation) {
+    let (mut shared, mut virtual_machines) = (ShortList::default(), ShortList::default());
+    let nodes = view.cluster.daemon_nodes().take(MAX_COMPARED);
+    for node in nodes.filter(|node| pool.is_match(|key| node.label(key))) {
+        let mut others = view.cluster.pools().filter(|it| it.name() != pool.name());
+        if let Some(other) = others.find(|other| other.is_match(|key| node.label(key))) {
+            shared.add(|| format!("{} (pool {})", node.name(), other.name()));
+        }
+        if pool.rdma_mode().is_some() && is_virtual(node, view) {
+            virtual_machines.add(|| node.name().to_owned());
+        }
+    }
+    if !shared.is_empty() {
+        validation.add_warning(format!(
+            "spec.nodeSelector: a node with two pools does not drain, and keeps its RDMA mode: {}",
+            shared.join(", ")
+        ));
+    }
+    if !virtual_machines.is_empty() {
+        validation.add_warning(format!(
+            "spec.rdmaMode: has no effect in a virtual machine: {}",
+            virtual_machines.join(", ")
+        ));
+    }
+}
+
+fn is_virtual(node: &Node, view: ClusterView<'_>) -> bool {
+    let nics = view.cluster.nics(node.name()).unwrap_or_default();
+    nics.iter().any(|nic| nic.net_filter.is_some())
+}
+
+/// Warns about the nodes whose RDMA mode changes, because they restart. `new` is `None` if the pool selects no nodes any more.
+pub(super) fn warn_about_restarts(
     subject: &ValidationSubject<'_>,
-    spec: &SriovNetworkPoolConfigSpec,
+    new: Option<&Pool>,
     view: ClusterView<'_>,
     validation: &mut Validation,
 ) {
@@ -82,9 +124,8 @@ fn warn_about_restarts(
         .map(SriovNetworkPoolConfigSpec::deserialize);
     let old = old.and_then(Result::ok);
     let old = old.and_then(|old| Pool::new(subject.name, &old));
-    let new = Pool::new(subject.name, spec);
     let sets_mode = |pool: &Pool| pool.rdma_mode().is_some();
-    if !old.iter().chain(&new).any(sets_mode) {
+    if !old.iter().chain(new).any(sets_mode) {
         return;
     }
     let mut affected = AffectedNodes::default();
@@ -94,8 +135,10 @@ fn warn_about_restarts(
             affected.set_partial();
             break;
         }
-        let (old, new) = (mode(old.as_ref(), node), mode(new.as_ref(), node));
-        if old != new {
+        let (old, new) = (mode(old.as_ref(), node), mode(new, node));
+        // In systemd mode, each change of the spec restarts a node.
+        let is_ignored = is_virtual(node, view) && !view.cluster.daemon_settings().uses_systemd;
+        if old != new && !is_ignored {
             let text = format!("rdmaMode: {old} -> {new}, if no other pool selects them");
             affected.add(1, &[NodeChange::of_node(NodeEffect::Restart, text)]);
             drained.push(node);
@@ -104,7 +147,7 @@ fn warn_about_restarts(
     if !view.cluster.daemon_settings().disables_drain {
         let others = view.cluster.pools();
         let others = others.filter(|pool| **pool.name() != *subject.name);
-        let pools: Vec<&Pool> = others.chain(&new).collect();
+        let pools: Vec<&Pool> = others.chain(new).collect();
         affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &drained));
     }
     validation.warn_about_nodes(&affected);

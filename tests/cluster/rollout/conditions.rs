@@ -11,7 +11,7 @@ use tokio::process::Command;
 use crate::support::assets;
 use crate::support::cli;
 use crate::support::config_daemons::{offer, set_ready};
-use crate::support::kinds::{Kind, NODE, NODE_STATE, POLICY, POOL, text};
+use crate::support::kinds::{CONFIG_MAP, Kind, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
 use crate::support::wait::eventually;
@@ -355,4 +355,48 @@ async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload
     })
     .await?;
     scene.is_quiet("after the change to hardware offload").await
+}
+
+#[tokio::test]
+async fn a_policy_that_the_webhook_would_deny_says_why_and_harms_nothing() -> Result<()> {
+    let scene = scene(&["w-1"], &[]).await?;
+    let admin = scene.admin();
+    admin.apply(&policy(4)).await?;
+    apply(admin, "w-1", 4).await?;
+    let before = admin.must_get(NODE_STATE, "w-1").await?["spec"].take();
+
+    admin.apply(&policy(65)).await?;
+    has(
+        admin,
+        (POLICY, "fast"),
+        ("Ready", "False"),
+        "supports 64 VFs",
+    )
+    .await?;
+    scene
+        .records_events(&[("RolloutHeld", "correct or delete")])
+        .await?;
+    let after = admin.must_get(NODE_STATE, "w-1").await?["spec"].take();
+    ensure!(after == before, "{after}");
+
+    let mut long = policy(8);
+    long["spec"]["resourceName"] = "a".repeat(56).into();
+    admin.apply(&long).await?;
+    apply(admin, "w-1", 8).await?;
+    has(
+        admin,
+        (POLICY, "fast"),
+        ("Ready", "False"),
+        "at most 55 characters",
+    )
+    .await?;
+    eventually(PATIENCE, "no resource", async || {
+        let plugins = admin.must_get(CONFIG_MAP, "device-plugin-config").await?;
+        ensure!(
+            plugins["data"]["w-1"] == r#"{"resourceList":null}"#,
+            "{plugins}"
+        );
+        Ok(())
+    })
+    .await
 }

@@ -41,6 +41,8 @@ pub struct Nic {
     pub mtu: i64,
     /// `ETH` or `IB`, in any letter case.
     pub link_type: Box<str>,
+    /// `legacy` or `switchdev`. Empty if the NIC does not report a mode.
+    pub e_switch_mode: Box<str>,
     /// The network of a NIC of a virtual machine. `None` if it is missing or invalid.
     #[serde(deserialize_with = "net_filter")]
     pub net_filter: Option<Box<NetFilter>>,

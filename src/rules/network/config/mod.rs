@@ -3,10 +3,13 @@
 //! The order of keys and the layout are those of the upstream operator. Texts of users become checked JSON or encoded
 //! strings, so that none of them can add a key.
 
+use serde_json::{Map, Value};
+
 use super::json::{self, ObjectText};
 use crate::{
     api::{OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec, ovs_network::Trunk},
     base::{field_error::FieldError, text::non_empty},
+    rules::node::cni,
 };
 
 const CNI_VERSION: &str = "1.0.0";
@@ -21,6 +24,11 @@ pub trait NetworkSpec {
     /// # Errors
     /// Every error of the fields that become a part of the configuration.
     fn config(&self, name: &str) -> Result<String, Vec<FieldError>>;
+
+    /// Returns a warning for each field that the CNI plugin ignores.
+    fn warnings(&self) -> Vec<String> {
+        ipam_warning(&self.common()).into_iter().collect()
+    }
 }
 
 /// The fields that all kinds of networks have. An empty text counts as absent.
@@ -54,7 +62,7 @@ impl NetworkSpec for SriovNetworkSpec {
     common!();
 
     fn config(&self, name: &str) -> Result<String, Vec<FieldError>> {
-        let json = JsonFields::parse(&self.common())?;
+        let json = JsonFields::parse(&self.common(), |_| cni::sriov_errors(self))?;
         let plugin = ObjectText::default()
             .value("type", "sriov")
             .value("vlan", self.vlan.unwrap_or_default())
@@ -76,7 +84,9 @@ impl NetworkSpec for SriovIBNetworkSpec {
     common!();
 
     fn config(&self, name: &str) -> Result<String, Vec<FieldError>> {
-        let json = JsonFields::parse(&self.common())?;
+        let json = JsonFields::parse(&self.common(), |ipam| {
+            cni::infiniband_error(ipam).into_iter().collect()
+        })?;
         let plugin = ObjectText::default()
             .value("type", "ib-sriov")
             .json("capabilities", json.capabilities)
@@ -89,17 +99,14 @@ impl NetworkSpec for OVSNetworkSpec {
     common!();
 
     fn config(&self, name: &str) -> Result<String, Vec<FieldError>> {
-        let json = JsonFields::parse(&self.common());
-        // The schema has no minimum.
-        let mtu = self.mtu.unwrap_or_default();
-        let negative =
-            (mtu < 0).then(|| FieldError::invalid("spec.mtu", mtu, "must not be negative"));
-        let json = match (json, negative) {
-            (Ok(json), None) => json,
-            (json, negative) => {
-                return Err(json.err().into_iter().flatten().chain(negative).collect());
+        let json = JsonFields::parse(&self.common(), |_| {
+            let mut errors = cni::ovs_errors(self);
+            // The schema has no minimum.
+            if let Some(mtu) = self.mtu.filter(|mtu| *mtu < 0) {
+                errors.push(FieldError::invalid("spec.mtu", mtu, "must not be negative"));
             }
-        };
+            errors
+        })?;
         let trunk = self.trunk.as_deref().filter(|trunk| !trunk.is_empty());
         let plugin = ObjectText::default()
             .value("type", "ovs")
@@ -111,6 +118,16 @@ impl NetworkSpec for OVSNetworkSpec {
             .value("interface_type", non_empty(self.interface_type.as_ref()));
         json.configuration(name, plugin)
     }
+
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings = cni::ovs_warnings(self);
+        warnings.extend(ipam_warning(&self.common()));
+        warnings
+    }
+}
+
+fn ipam_warning(fields: &CommonFields<'_>) -> Option<String> {
+    cni::ipam_warning(&json::object("spec.ipam", fields.ipam?).ok()?)
 }
 
 fn trunk_text(trunk: &[Trunk]) -> String {
@@ -133,27 +150,34 @@ struct JsonFields<'a> {
 }
 
 impl<'a> JsonFields<'a> {
-    fn parse(fields: &CommonFields<'a>) -> Result<Self, Vec<FieldError>> {
-        let ipam = non_blank(fields.ipam).unwrap_or("{}");
-        let ipam = json::object("spec.ipam", ipam);
-        let capabilities = non_blank(fields.capabilities)
-            .map(|text| json::object("spec.capabilities", text))
-            .transpose();
-        let meta_plugins = non_blank(fields.meta_plugins)
-            .map(|text| json::plugins("spec.metaPlugins", text))
-            .transpose();
-        match (ipam, capabilities, meta_plugins) {
-            (Ok(ipam), Ok(capabilities), Ok(meta_plugins)) => Ok(Self {
-                ipam,
-                capabilities,
-                meta_plugins,
-            }),
-            (ipam, capabilities, meta_plugins) => {
-                Err([ipam.err(), capabilities.err(), meta_plugins.err()]
-                    .into_iter()
-                    .flatten()
-                    .collect())
-            }
+    /// Checks the fields. `plugin_errors` gets the members of `ipam`, and returns the errors that only one CNI plugin finds.
+    fn parse(
+        fields: &CommonFields<'a>,
+        plugin_errors: impl FnOnce(&Map<String, Value>) -> Vec<FieldError>,
+    ) -> Result<Self, Vec<FieldError>> {
+        let texts = Self {
+            ipam: non_blank(fields.ipam).unwrap_or("{}"),
+            capabilities: non_blank(fields.capabilities),
+            meta_plugins: non_blank(fields.meta_plugins),
+        };
+        let mut errors = Vec::new();
+        let ipam = json::object("spec.ipam", texts.ipam).unwrap_or_else(|error| {
+            errors.push(error);
+            Map::new()
+        });
+        errors.extend(cni::ipam_error(&ipam));
+        if let Some(text) = texts.capabilities {
+            let capabilities = json::object("spec.capabilities", text);
+            errors.extend(capabilities.map_or_else(Some, |it| cni::capabilities_error(&it)));
+        }
+        if let Some(text) = texts.meta_plugins {
+            errors.extend(json::plugins("spec.metaPlugins", text).err());
+        }
+        errors.extend(plugin_errors(&ipam));
+        if errors.is_empty() {
+            Ok(texts)
+        } else {
+            Err(errors)
         }
     }
 

@@ -94,18 +94,19 @@ fn every_field_has_its_key_and_its_place() {
         compact(NetworkKind::Sriov, sriov),
         r#"{"cniVersion":"1.0.0","name":"net","type":"sriov","vlan":100,"spoofchk":"off","trust":"on","vlanQoS":5,"vlanProto":"802.1ad","min_tx_rate":0,"max_tx_rate":100,"capabilities":{"mac":true},"link_state":"auto","logLevel":"debug","logFile":"/x","ipam":{}}"#
     );
-    let ib = json!({"capabilities": "{\"guid\":1}", "linkState": "disable", "ipam": "{\"a\":1}"});
+    let ib =
+        json!({"capabilities": "{\"guid\":true}", "linkState": "disable", "ipam": "{\"a\":1}"});
     assert_eq!(
         compact(NetworkKind::Ib, ib),
-        r#"{"cniVersion":"1.0.0","name":"net","type":"ib-sriov","capabilities":{"guid":1},"link_state":"disable","ipam":{"a":1}}"#
+        r#"{"cniVersion":"1.0.0","name":"net","type":"ib-sriov","capabilities":{"guid":true},"link_state":"disable","ipam":{"a":1}}"#
     );
     let ovs = json!({
-        "capabilities": "{\"a\":1}", "bridge": "br0", "vlan": 100, "mtu": 1500, "interfaceType": "netdev",
+        "capabilities": "{\"a\":false}", "bridge": "br0", "vlan": 100, "mtu": 1500, "interfaceType": "netdev",
         "trunk": [{"id": 120}, {"minID": 500, "maxID": 550}, {"id": 0}],
     });
     assert_eq!(
         compact(NetworkKind::Ovs, ovs),
-        r#"{"cniVersion":"1.0.0","name":"net","type":"ovs","capabilities":{"a":1},"bridge":"br0","vlan":100,"mtu":1500,"trunk":[{"id":120},{"minID":500,"maxID":550},{"id":0}],"interface_type":"netdev","ipam":{}}"#
+        r#"{"cniVersion":"1.0.0","name":"net","type":"ovs","capabilities":{"a":false},"bridge":"br0","vlan":100,"mtu":1500,"trunk":[{"id":120},{"minID":500,"maxID":550},{"id":0}],"interface_type":"netdev","ipam":{}}"#
     );
     let zeros = json!({"vlan": 0, "mtu": 0, "bridge": "", "trunk": [], "metaPlugins": " ", "ipam": "\n", "capabilities": ""});
     assert_eq!(
@@ -242,14 +243,15 @@ proptest! {
 
     #[test]
     fn any_text_in_a_json_field_survives_inside_its_string(text in "(?s).*", key in "(?s).*") {
+        let capabilities = json!({key.clone(): true});
         let user = json!({"type": "user", key: text});
         let written = format!(" {} ", serde_json::to_string_pretty(&user).unwrap());
-        let spec = json!({"ipam": written, "capabilities": written, "metaPlugins": format!("{written},{written}")});
+        let spec = json!({"ipam": written, "capabilities": capabilities.to_string(), "metaPlugins": format!("{written},{written}")});
         for kind in NetworkKind::ALL {
             let config: Value = serde_json::from_str(&config(kind, spec.clone())).unwrap();
             let plugins = config["plugins"].as_array().unwrap();
             prop_assert_eq!(&plugins[0]["ipam"], &user);
-            prop_assert_eq!(&plugins[0]["capabilities"], &user);
+            prop_assert_eq!(&plugins[0]["capabilities"], &capabilities);
             prop_assert_eq!(&plugins[1..], [user.clone(), user.clone()]);
         }
     }

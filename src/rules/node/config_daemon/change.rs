@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use super::reported::ReportedPf;
+use crate::rules::model::daemon_settings::DaemonSettings;
 
 /// The effect of a change on a node. The most disruptive effect is the greatest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -16,7 +17,7 @@ pub enum NodeEffect {
     Drain,
     /// The config daemon restarts the node after the eviction of all pods.
     Restart,
-    /// The config daemon reports an error and does not change the node.
+    /// The node cannot get the settings.
     Fail,
 }
 
@@ -55,6 +56,37 @@ impl NodeChange {
     /// Returns the change of a node whose config daemon has not reported the NICs yet.
     pub fn unknown() -> Self {
         Self::of_node(NodeEffect::Restart, "the NICs are not reported yet").uncertain()
+    }
+
+    /// Returns the later change of an externally managed NIC that has only `existing` of the `needed` VFs. The spec changes as soon
+    /// as another tool creates them, and the config daemon then finds a NIC with VFs.
+    pub(crate) fn after_external_vfs(
+        nic: &str,
+        existing: i64,
+        needed: i64,
+        settings: DaemonSettings,
+    ) -> Self {
+        let effect = if settings.uses_systemd {
+            NodeEffect::Restart
+        } else {
+            NodeEffect::Drain
+        };
+        let text =
+            format!("externally managed: as soon as the VFs exist, now {existing} of {needed}");
+        let change = Self {
+            nic: Some(nic.into()),
+            ..Self::of_node(effect, text)
+        };
+        change.uncertain().with_settings(settings)
+    }
+
+    /// Returns the change without its drain if the config disables drains.
+    pub(crate) fn with_settings(mut self, settings: DaemonSettings) -> Self {
+        if settings.disables_drain && self.effect == NodeEffect::Drain {
+            self.effect = NodeEffect::Configure;
+            self.text.push_str(" (spec.disableDrain: no drain)");
+        }
+        self
     }
 
     /// Returns the change with an effect that is possible but not certain.

@@ -8,24 +8,31 @@
 //!
 //! # The rules
 //!
-//! The config daemon compares a node with its spec after each change of the spec, and until they agree. Each rule is one function:
+//! The rules describe commit 249e2001 of the config daemon. It compares a node with its spec after each change of the spec, after
+//! its own start, and until both agree. Each rule is one function:
 //!
 //! | file | change | effect |
 //! | --- | --- | --- |
 //! | `nics` | a setting of a NIC without virtual functions | configure |
 //! | `nics` | a setting of a NIC with virtual functions, or no policy selects the NIC any more | drain |
-//! | `nics` | any, if an externally managed NIC has virtual functions with a kernel driver | drain |
+//! | `nics` | any, if an externally managed NIC has virtual functions with a kernel driver, or more than the spec | drain |
+//! | `nics` | the MTU or RDMA of virtual functions whose MTU or GUID is unknown | maybe drain |
+//! | `nics` | a setting beyond the `limits` of the NIC | fail |
 //! | `firmware` | the number of virtual functions, or the link type, of a Mellanox NIC | restart |
-//! | `node` | the RDMA mode | restart |
+//! | `node` | the RDMA mode, except in a virtual machine | restart |
 //! | `node` | the first virtual function with `vfio-pci` | maybe restart, because the arguments of the kernel are unknown |
-//! | `node` | any, with `configurationMode: systemd` | restart |
+//! | `node` | the first NIC in the mode `switchdev`, except on OpenShift | maybe restart, because the services of the host are unknown |
+//! | `node` | any, or the gate `manageSoftwareBridges`, with `configurationMode: systemd` | restart |
 //! | `node` | software bridges | drain |
+//!
+//! Each comparison ends with a restart of the device plugin.
 
 mod applied;
 mod change;
 pub(crate) mod failures;
 mod firmware;
 pub mod known_errors;
+pub(crate) mod limits;
 pub(crate) mod link;
 pub(crate) mod log;
 mod nics;
@@ -42,29 +49,31 @@ pub use view::RolloutView;
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.
 pub fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     let rdma_mode = node::rdma_mode(view);
-    let is_compared = view.is_spec_changed || !view.reported.is_synced || rdma_mode.is_some();
+    let is_replaced = view.settings.replaces_daemon(view.settings_before);
+    let is_compared =
+        view.is_spec_changed || is_replaced || !view.reported.is_synced || rdma_mode.is_some();
     let mut changes = Vec::new();
     if is_compared || nics::is_drifted(view) {
         changes.extend(rdma_mode);
         changes.extend(node::first_vfio(view));
+        changes.extend(node::first_switchdev(view));
         changes.extend(node::bridges(view));
         changes.extend(firmware::changes(view));
         changes.extend(nics::changes(view));
-        if changes.is_empty() && view.is_spec_changed {
+        if certain_effect(&changes) == NodeEffect::Nothing && view.is_spec_changed {
             let text = "settings that change no NIC";
             changes.push(NodeChange::of_node(NodeEffect::Configure, text));
         }
     }
     changes.extend(node::systemd(view, &changes));
-    if view.settings.disables_drain {
-        for change in &mut changes {
-            if change.effect == NodeEffect::Drain {
-                change.effect = NodeEffect::Configure;
-                change.text.push_str(" (spec.disableDrain: no drain)");
-            }
-        }
+    if is_replaced && certain_effect(&changes) == NodeEffect::Nothing {
+        let text = "the config daemon restarts with its new settings";
+        changes.push(NodeChange::of_node(NodeEffect::Configure, text));
     }
+    let changes = changes.into_iter();
     changes
+        .map(|change| change.with_settings(view.settings))
+        .collect()
 }
 
 #[cfg(test)]

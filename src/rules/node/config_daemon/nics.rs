@@ -3,8 +3,9 @@
 use super::{
     change::{
         NodeChange,
-        NodeEffect::{Configure, Drain},
+        NodeEffect::{Configure, Drain, Fail},
     },
+    limits::{PfLimit, PfLimits, PfRequest},
     reported::{ReportedPf, ReportedVfs, groups},
     view::{RolloutView, settings_of},
 };
@@ -14,15 +15,19 @@ use crate::{
         node_state::{Interface, VfGroup},
     },
     base::text::non_empty,
-    rules::model::vf_range::VfRange,
+    rules::model::{
+        daemon_settings::DaemonSettings,
+        vf_range::{VfRange, normalized, range_list},
+    },
 };
 
 /// The drivers for user space.
 const DPDK_DRIVERS: [&str; 3] = ["igb_uio", "vfio-pci", "uio_pci_generic"];
 
-/// Returns true if a node differs from its spec. The config daemon does not notice this for externally managed NICs.
+/// Returns true if a node differs from its spec. The config daemon does not notice this for externally managed NICs, or in a
+/// virtual machine.
 pub(super) fn is_drifted(view: &RolloutView<'_>) -> bool {
-    let mut pfs = view.reported.pfs.iter();
+    let mut pfs = view.reported.pfs.iter().filter(|pf| !pf.is_virtual);
     pfs.any(|pf| {
         let settings = settings_of(view.after, pf).filter(|settings| !is_external(settings));
         settings.is_some_and(|settings| !differences(pf, settings).is_empty())
@@ -33,7 +38,11 @@ pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     let changes = view.reported.pfs.iter().flat_map(|pf| {
         let before = settings_of(view.before, pf);
         match settings_of(view.after, pf) {
-            Some(after) => selected_nic_changes(pf, before, after),
+            Some(after) => {
+                let mut changes = selected_nic_changes(pf, before, after);
+                changes.extend(failures(pf, after, view.settings));
+                changes
+            }
             None => unselected_nic_change(pf, before, view.reported.is_synced)
                 .into_iter()
                 .collect(),
@@ -54,16 +63,66 @@ fn selected_nic_changes(
     let mut changes: Vec<NodeChange> = differences
         .map(|text| NodeChange::of_nic(pf, effect, text))
         .collect();
-    if has_vfs && is_external(after) && has_kernel_driver(pf, after) {
+    let has_more_vfs = pf.num_vfs > after.num_vfs.unwrap_or_default();
+    if has_vfs && is_external(after) && (has_more_vfs || has_kernel_driver(pf, after)) {
         let text = "externally managed: each change of the node state needs a drain";
         changes.push(NodeChange::of_nic(pf, Drain, text));
     }
+    if !changes.is_empty() {
+        return changes;
+    }
     let (old, new) = (before.map(resources).unwrap_or_default(), resources(after));
-    if changes.is_empty() && old != new {
+    if old != new {
         let text = format!("resources: {old} -> {new}");
         changes.push(NodeChange::of_nic(pf, Configure, text));
     }
+    if has_vfs {
+        let possible = groups(after).filter_map(|group| possible_difference(pf, before, group));
+        changes.extend(possible.map(|text| NodeChange::of_nic(pf, Drain, text).uncertain()));
+    }
     changes
+}
+
+/// Returns the settings that a NIC cannot get.
+fn failures(pf: &ReportedPf, after: &Interface, settings: DaemonSettings) -> Vec<NodeChange> {
+    let (limits, request) = (PfLimits::of_pf(pf, settings), PfRequest::from(after));
+    // `firmware` reports the link type of a Mellanox NIC.
+    let has_firmware_rule = pf.is_mellanox && !settings.disables_mellanox_plugin;
+    let exceeded = limits.exceeded(request);
+    let exceeded = exceeded.filter(|it| !(*it == PfLimit::ExternalLinkType && has_firmware_rule));
+    let failure = |limit: PfLimit| {
+        let nic = format!("the NIC {}", limits.describe(limit, request));
+        NodeChange::of_nic(pf, Fail, limit.error(request, &nic).to_string())
+    };
+    exceeded.map(failure).collect()
+}
+
+/// Returns a new setting of a group whose current value the node does not report. The config daemon cannot read the MTU and the GUID
+/// of a virtual function that a pod uses, and compares them after the pod has ended.
+fn possible_difference(
+    pf: &ReportedPf,
+    before: Option<&Interface>,
+    group: &VfGroup,
+) -> Option<String> {
+    let range = range_of(group).filter(|_| is_netdevice(group))?;
+    let was_set = |has_setting: &dyn Fn(&VfGroup) -> bool| {
+        let groups = before.into_iter().flat_map(groups);
+        let ranges = groups.filter(|it| has_setting(it)).filter_map(range_of);
+        let ranges = normalized(ranges.collect());
+        ranges.iter().any(|it| it.common(range) == Some(range))
+    };
+    let mut vfs = pf.vfs.iter().filter(|vfs| range.has_overlap(vfs.range));
+    if let Some(mtu) = group.mtu.filter(|mtu| *mtu != 0)
+        && !was_set(&|it| it.mtu == Some(mtu))
+        && vfs.any(|vfs| vfs.mtu == 0)
+    {
+        return Some(format!(
+            "mtu of VFs {range}: {mtu}, if they have another MTU"
+        ));
+    }
+    let is_rdma = |group: &VfGroup| group.is_rdma == Some(true);
+    (is_rdma(group) && !pf.has_all_guids && !was_set(&is_rdma))
+        .then(|| format!("isRdma of VFs {range}, if their GUID is zero"))
 }
 
 /// Returns the change of a NIC that no policy selects.
@@ -98,7 +157,8 @@ fn unselected_nic_change(
 pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> {
     let mut found = Vec::new();
     let num_vfs = settings.num_vfs.unwrap_or_default();
-    if num_vfs != pf.num_vfs {
+    // The config daemon never removes virtual functions of an externally managed NIC.
+    if num_vfs > pf.num_vfs || (num_vfs < pf.num_vfs && !is_external(settings)) {
         found.push(format!("numVfs: {} -> {num_vfs}", pf.num_vfs));
     }
     // The config daemon never reduces the MTU.
@@ -112,16 +172,39 @@ pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> 
     if pf.is_down {
         found.push("link: down -> up".to_owned());
     }
-    for group in groups(settings) {
-        let range = group.vf_range.as_deref().and_then(VfRange::parse);
-        let mut vfs = pf.vfs.iter().filter(|vfs| has_overlap(range, vfs));
-        found.extend(vfs.find_map(|vfs| vf_difference(vfs, group)));
-    }
+    found.extend(groups(settings).filter_map(|group| group_difference(pf, group)));
     found
 }
 
-/// Returns the first setting of virtual functions that differs from their group.
-fn vf_difference(vfs: &ReportedVfs, group: &VfGroup) -> Option<String> {
+/// Returns the first setting of a group that differs, with all virtual functions of the group that have this difference.
+fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
+    let range = range_of(group)?;
+    let mut differing = pf
+        .vfs
+        .iter()
+        .filter_map(|vfs| Some((range.common(vfs.range)?, vf_difference(vfs, group)?)));
+    if let Some((first, difference)) = differing.next() {
+        let same = differing.filter(|(_, other)| *other == difference);
+        let ranges = normalized(same.map(|(range, _)| range).chain([first]).collect());
+        let (field, old, new) = difference;
+        return Some(format!(
+            "{field} of VFs {}: {old} -> {new}",
+            range_list(&ranges)
+        ));
+    }
+    let is_rdma = group.is_rdma == Some(true) && pf.link_type.eq_ignore_ascii_case("eth");
+    let needs_guid = is_netdevice(group) && (is_rdma || pf.link_type.eq_ignore_ascii_case("ib"));
+    let zero: Vec<VfRange> = pf
+        .zero_guids
+        .iter()
+        .filter_map(|it| range.common(*it))
+        .collect();
+    (needs_guid && !zero.is_empty())
+        .then(|| format!("GUID of VFs {}: zero -> set, for RDMA", range_list(&zero)))
+}
+
+/// Returns the first setting of virtual functions that differs from their group: its name, the old value and the new value.
+fn vf_difference(vfs: &ReportedVfs, group: &VfGroup) -> Option<(&'static str, String, String)> {
     let driver = non_empty(group.device_type.as_ref()).unwrap_or("netdevice");
     let vdpa_type = group.vdpa_type.as_deref().unwrap_or_default();
     let has_driver = if driver == "netdevice" {
@@ -134,7 +217,7 @@ fn vf_difference(vfs: &ReportedVfs, group: &VfGroup) -> Option<String> {
         let has_mtu = driver == "netdevice" && vfs.mtu != 0 && *mtu != 0;
         has_mtu && *mtu != vfs.mtu
     });
-    let (field, old, new) = if !has_driver {
+    Some(if !has_driver {
         ("driver", or_none(&vfs.driver), driver.to_owned())
     } else if let Some(mtu) = mtu {
         ("mtu", vfs.mtu.to_string(), mtu.to_string())
@@ -142,8 +225,7 @@ fn vf_difference(vfs: &ReportedVfs, group: &VfGroup) -> Option<String> {
         ("vdpaType", or_none(&vfs.vdpa_type), or_none(vdpa_type))
     } else {
         return None;
-    };
-    Some(format!("{field} of VFs {}: {old} -> {new}", vfs.range))
+    })
 }
 
 pub(super) fn is_external(settings: &Interface) -> bool {
@@ -152,18 +234,18 @@ pub(super) fn is_external(settings: &Interface) -> bool {
 
 /// Returns true if a group contains existing virtual functions with a kernel driver.
 fn has_kernel_driver(pf: &ReportedPf, settings: &Interface) -> bool {
-    let mut groups = groups(settings).filter(|group| {
-        let device_type = non_empty(group.device_type.as_ref());
-        device_type.is_none_or(|device_type| device_type == "netdevice")
-    });
-    groups.any(|group| {
-        let range = group.vf_range.as_deref().and_then(VfRange::parse);
-        pf.vfs.iter().any(|vfs| has_overlap(range, vfs))
-    })
+    let groups = groups(settings).filter(|group| is_netdevice(group));
+    let mut ranges = groups.filter_map(range_of);
+    ranges.any(|range| pf.vfs.iter().any(|vfs| range.has_overlap(vfs.range)))
 }
 
-fn has_overlap(range: Option<VfRange>, vfs: &ReportedVfs) -> bool {
-    range.is_some_and(|range| range.has_overlap(vfs.range))
+fn is_netdevice(group: &VfGroup) -> bool {
+    let device_type = non_empty(group.device_type.as_ref());
+    device_type.is_none_or(|device_type| device_type == "netdevice")
+}
+
+fn range_of(group: &VfGroup) -> Option<VfRange> {
+    VfRange::parse(group.vf_range.as_deref()?)
 }
 
 /// Returns the resources of a NIC with their virtual functions.

@@ -9,15 +9,18 @@ use super::{
     view::RolloutView,
 };
 use crate::{
-    api::{SriovNetworkNodeStateSpec, node_state::OvsBridgeState},
+    api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV, node_state::OvsBridgeState},
     base::text::non_empty,
 };
 
 /// The driver and device type of virtual functions for user space.
 const VFIO: &str = "vfio-pci";
 
-/// Returns the change of the RDMA mode, which is an argument of the kernel.
+/// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual machines ignores the mode.
 pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
+    if view.reported.is_virtual() {
+        return None;
+    }
     let mode = |spec: &SriovNetworkNodeStateSpec| {
         let system = spec.system.as_ref();
         non_empty(system.and_then(|system| system.rdma_mode.as_ref())).map(str::to_owned)
@@ -49,9 +52,25 @@ pub(super) fn first_vfio(view: &RolloutView<'_>) -> Option<NodeChange> {
         .flat_map(|pf| &pf.vfs)
         .any(|vfs| &*vfs.driver == VFIO)
         || (view.reported.is_synced && uses_vfio(view.before));
-    let is_virtual = pfs.iter().any(|pf| pf.is_virtual);
-    (uses_vfio(view.after) && !is_in_use && !is_virtual).then(|| {
+    (uses_vfio(view.after) && !is_in_use && !view.reported.is_virtual()).then(|| {
         let text = "first vfio-pci, if the kernel lacks intel_iommu=on or iommu=pt";
+        NodeChange::of_node(Restart, text).uncertain()
+    })
+}
+
+/// Returns the change for the first NIC in the mode switchdev. The config daemon adds the hardware offload to the service of Open
+/// vSwitch (`ovsServiceStateUpdate`), except on OpenShift.
+pub(super) fn first_switchdev(view: &RolloutView<'_>) -> Option<NodeChange> {
+    let uses_switchdev = |spec: &SriovNetworkNodeStateSpec| {
+        let mut interfaces = spec.interfaces.iter().flatten();
+        interfaces.any(|it| it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV))
+    };
+    let mut pfs = view.reported.pfs.iter();
+    let is_in_use = uses_switchdev(view.before)
+        && (view.reported.is_synced || pfs.any(|pf| &*pf.e_switch_mode == E_SWITCH_SWITCHDEV));
+    let has_plugin = !view.settings.is_openshift && !view.reported.is_virtual();
+    (uses_switchdev(view.after) && !is_in_use && has_plugin).then(|| {
+        let text = "first switchdev, if the node has Open vSwitch without hardware offload";
         NodeChange::of_node(Restart, text).uncertain()
     })
 }
@@ -86,6 +105,9 @@ pub(super) fn systemd(view: &RolloutView<'_>, changes: &[NodeChange]) -> Option<
         return None;
     } else if !view.settings_before.uses_systemd {
         "configurationMode: daemon -> systemd"
+    } else if view.settings.manages_bridges != view.settings_before.manages_bridges {
+        // `WriteConfFile` stores the gate together with the spec.
+        "configurationMode systemd: manageSoftwareBridges applies when the node starts"
     } else if view.is_spec_changed || changes.iter().any(|change| change.effect >= Drain) {
         "configurationMode systemd: changes apply when the node starts"
     } else {

@@ -10,12 +10,14 @@ use crate::{
     base::text::non_empty,
     rules::model::{
         nic_selector::{MELLANOX, Nic},
-        vf_range::VfRange,
+        vf_range::{VfRange, normalized},
     },
 };
 
 /// The device type of virtual functions with a kernel driver.
 const NETDEVICE: &str = "netdevice";
+/// The GUID of an RDMA device that the config daemon has not set up.
+const ZERO_GUID: &str = "0000:0000:0000:0000";
 
 /// The reported state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,6 +31,7 @@ pub struct ReportedNode {
 
 /// The reported state of a physical function.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct ReportedPf {
     /// The name, or the PCI address if there is none.
     pub name: Box<str>,
@@ -43,6 +46,10 @@ pub struct ReportedPf {
     pub link_type: Box<str>,
     pub e_switch_mode: Box<str>,
     pub vfs: Vec<ReportedVfs>,
+    /// The virtual functions whose GUID is zero.
+    pub zero_guids: Vec<VfRange>,
+    /// True if each virtual function reports a GUID. One that a pod uses, or that has no RDMA device, reports none.
+    pub has_all_guids: bool,
 }
 
 /// Neighboring virtual functions with the same settings.
@@ -81,6 +88,11 @@ impl ReportedNode {
             is_synced: true,
         }
     }
+
+    /// Returns true if the node is a virtual machine.
+    pub(crate) fn is_virtual(&self) -> bool {
+        self.pfs.iter().any(|pf| pf.is_virtual)
+    }
 }
 
 impl From<&InterfaceStatus> for ReportedPf {
@@ -96,7 +108,11 @@ impl From<&InterfaceStatus> for ReportedPf {
                 _ => vfs.push(next),
             }
         }
+        let all_vfs = || pf.vfs.iter().flatten();
+        let zero_guids = all_vfs().filter(|vf| vf.guid.as_deref() == Some(ZERO_GUID));
         Self {
+            zero_guids: normalized(zero_guids.filter_map(range_of).collect()),
+            has_all_guids: all_vfs().all(|vf| non_empty(vf.guid.as_ref()).is_some()),
             name: name.into(),
             pci_address: pf.pci_address.as_str().into(),
             is_mellanox: pf.vendor.as_deref() == Some(MELLANOX),
@@ -115,6 +131,9 @@ impl From<&InterfaceStatus> for ReportedPf {
 impl ReportedPf {
     fn assumed(nic: &Nic, settings: Option<&Interface>) -> Self {
         let mode = settings.and_then(|settings| non_empty(settings.e_switch_mode.as_ref()));
+        let mode = Some(&*nic.e_switch_mode)
+            .filter(|mode| !mode.is_empty())
+            .or(mode);
         let vfs = settings.into_iter().flat_map(groups).filter_map(|group| {
             let driver = non_empty(group.device_type.as_ref()).unwrap_or(NETDEVICE);
             Some(ReportedVfs {
@@ -135,16 +154,46 @@ impl ReportedPf {
             mtu: nic.mtu,
             link_type: nic.link_type.clone(),
             e_switch_mode: mode.unwrap_or(E_SWITCH_LEGACY).into(),
-            vfs: vfs.filter(|_| nic.num_vfs > 0).collect(),
+            vfs: with_unassigned(vfs.collect(), nic.num_vfs),
+            zero_guids: Vec::new(),
+            has_all_guids: false,
         }
     }
 }
 
+/// Returns the `count` virtual functions of a NIC in order. Those without a group have the driver of the kernel.
+fn with_unassigned(mut assigned: Vec<ReportedVfs>, count: i64) -> Vec<ReportedVfs> {
+    let Some(all) = u32::try_from(count).ok().and_then(VfRange::whole) else {
+        return Vec::new();
+    };
+    let unassigned = |start: u32, next: u32| {
+        Some(ReportedVfs {
+            range: VfRange::new(start, next.checked_sub(1)?)?.common(all)?,
+            driver: NETDEVICE.into(),
+            mtu: 0,
+            vdpa_type: Box::default(),
+        })
+    };
+    assigned.sort_unstable_by_key(|vfs| vfs.range);
+    let (mut vfs, mut start) = (Vec::new(), 0);
+    for group in assigned {
+        vfs.extend(unassigned(start, group.range.start()));
+        start = group.range.end().saturating_add(1);
+        vfs.push(group);
+    }
+    vfs.extend(unassigned(start, u32::MAX));
+    vfs
+}
+
+fn range_of(vf: &VirtualFunction) -> Option<VfRange> {
+    let id = u32::try_from(vf.vf_id).ok()?;
+    VfRange::new(id, id)
+}
+
 impl ReportedVfs {
     fn new(vf: &VirtualFunction) -> Option<Self> {
-        let id = u32::try_from(vf.vf_id).ok()?;
         Some(Self {
-            range: VfRange::new(id, id)?,
+            range: range_of(vf)?,
             driver: vf.driver.as_deref().unwrap_or_default().into(),
             mtu: vf.mtu.unwrap_or_default(),
             vdpa_type: vf.vdpa_type.as_deref().unwrap_or_default().into(),

@@ -12,6 +12,7 @@ mod bridges;
 mod examples;
 mod plugin;
 mod properties;
+mod refusals;
 
 use serde_json::{Value, json};
 

@@ -44,13 +44,20 @@ fn the_text_is_that_of_the_device_plugin() {
             json!("ens2f0"),
             4,
             "r2",
-            json!({"isRdma": true, "needVhostNet": true, "excludeTopology": true, "linkType": "eth", "vdpaType": "vhost"}),
+            json!({"isRdma": true, "needVhostNet": true, "excludeTopology": true, "linkType": "eth"}),
+        ),
+        policy(
+            "5/c",
+            json!("ens1f1"),
+            4,
+            "r3",
+            json!({"vdpaType": "vhost"}),
         ),
     ]);
     let resources = plan.resources.unwrap();
     assert_eq!(
         format_config(&resources, PluginFormat::Full),
-        r#"{"resourceList":[{"resourceName":"r1","selectors":{"pfNames":["ens1f0#0-9"],"IsRdma":false,"NeedVhostNet":false},"SelectorObj":null},{"resourceName":"r2","excludeTopology":true,"selectors":{"pfNames":["ens2f0"],"linkTypes":["ether"],"IsRdma":true,"NeedVhostNet":true,"vdpaType":"vhost"},"SelectorObj":null}]}"#
+        r#"{"resourceList":[{"resourceName":"r1","selectors":{"pfNames":["ens1f0#0-9"],"IsRdma":false,"NeedVhostNet":false},"SelectorObj":null},{"resourceName":"r2","excludeTopology":true,"selectors":{"pfNames":["ens2f0"],"linkTypes":["ether"],"IsRdma":true,"NeedVhostNet":true},"SelectorObj":null},{"resourceName":"r3","selectors":{"pfNames":["ens1f1"],"IsRdma":false,"NeedVhostNet":false,"vdpaType":"vhost"},"SelectorObj":null}]}"#
     );
     assert_eq!(
         format_config(&resources[..1], PluginFormat::Terse),
@@ -78,9 +85,10 @@ fn a_resource_has_the_selectors_of_its_policy() {
         ),
         json!({"vendors": ["8086"], "pfNames": ["ens1f0#0-1", "ens9"]})
     );
+    // With only the vendor, the device plugin would also offer the PFs that the node state does not list.
     assert_eq!(
         one(json!({"vendor": "15b3"}), json!({})),
-        json!({"vendors": ["15b3"]})
+        json!({"pfNames": ["ens2f0", "ens2f1"]})
     );
     assert_eq!(
         one(json!({"vendor": "15b3", "deviceID": "1017"}), json!({})),
@@ -226,10 +234,20 @@ fn the_nic_of_a_virtual_machine_is_the_device() {
         selectors(&offered_on("aws-0", &[policy("10/a", by_vendor, 1, "r", json!({}))])[0]),
         json!({"vendors": ["1d0f"]})
     );
+    // The device has no PF.
+    for nics in [
+        json!({"pfNames": ["ens4"]}),
+        json!({"rootDevices": ["0000:00:05.0"]}),
+    ] {
+        assert_eq!(
+            selectors(&offered_on("os-0", &[policy("10/a", nics, 1, "r", json!({}))])[0]),
+            json!({"pciAddresses": ["0000:00:05.0"]})
+        );
+    }
 }
 
 #[test]
-fn a_name_that_another_name_contains_is_not_used() {
+fn a_name_does_not_select_a_longer_name() {
     let mut cluster = world();
     let nic = |name: &str, address: &str| json!({"name": name, "pciAddress": address, "vendor": "8086", "totalvfs": 8, "numVfs": 2});
     let state = json!({"kind": "SriovNetworkNodeState", "metadata": {"name": "n", "namespace": "sriov-network-operator"},
@@ -245,6 +263,6 @@ fn a_name_that_another_name_contains_is_not_used() {
         plan.resources.unwrap()[0].selectors.clone()
     };
     assert_eq!(of("eth10").pf_names, ["eth10"]);
-    assert_eq!(of("eth1#0-1").pf_names, [""; 0]);
-    assert_eq!(of("eth1#0-1").root_devices, ["0000:01:00.0#0-1"]);
+    assert_eq!(of("eth1#0-1").pf_names, ["eth1#0-1"]);
+    assert_eq!(of("eth1#0-1").root_devices, [""; 0]);
 }

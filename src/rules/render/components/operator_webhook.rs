@@ -60,6 +60,14 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         .values(input)?
         .with("mutating", mutating.context(FailurePolicy::Fail))?
         .with("validating", validating.context(FailurePolicy::Fail))?
+        .with(
+            "networks_in_all_namespaces",
+            input
+                .settings
+                .components
+                .networks_in_all_namespaces
+                .to_string(),
+        )?
         .with("match_conditions", conditions::custom_resources())?;
     Ok(Some(values))
 }

@@ -222,7 +222,10 @@ fn settings_of_single_components() {
         ),
         (
             "RESOURCE_PREFIX",
-            vec![format!("{PLUGIN} /spec/containers/0/args/1")],
+            vec![
+                "DaemonSet operator-webhook /spec/containers/0/env/4/value".to_owned(),
+                format!("{PLUGIN} /spec/containers/0/args/1"),
+            ],
         ),
         (
             "METRICS_EXPORTER_SECRET_NAME",

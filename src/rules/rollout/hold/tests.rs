@@ -379,6 +379,7 @@ fn a_change_of_virtual_functions_in_use_needs_a_drain() {
         let pf = ReportedPf {
             pci_address: "0000:18:00.0".into(),
             e_switch_mode: "legacy".into(),
+            total_vfs: 8,
             num_vfs,
             ..ReportedPf::default()
         };

@@ -3,7 +3,12 @@
 
 use super::reason::Hold;
 use crate::{
-    api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint, rules::model::Cluster,
+    api::SriovNetworkNodeStateSpec,
+    base::{field_error::FieldError, fingerprint::fingerprint},
+    rules::{
+        model::{Cluster, nic_selector::Nic},
+        node_state::refusal::refused_policies,
+    },
 };
 
 /// The policies that have virtual functions in the spec of a node state.
@@ -50,8 +55,28 @@ impl UsedPolicies {
     pub fn find_hold(&self, cluster: &Cluster) -> Option<Hold> {
         let mut invalid = cluster.invalid_policies();
         let (name, error) = invalid.find(|(name, _)| self.contains(name))?;
-        Some(Hold::paused(format!(
-            "the rollout waits until you correct or delete SriovNetworkNodePolicy {name}: {error}"
-        )))
+        Some(policy_hold(name, error))
     }
+
+    /// Returns the hold of a node if one of its policies is invalid, or exceeds a limit of these NICs.
+    pub(crate) fn find_node_hold(
+        &self,
+        cluster: &Cluster,
+        node: &str,
+        nics: &[Nic],
+    ) -> Option<Hold> {
+        self.find_hold(cluster).or_else(|| {
+            let refused = refused_policies(cluster, node, nics);
+            let problem = refused
+                .iter()
+                .find(|problem| self.contains(&problem.policy))?;
+            Some(policy_hold(&problem.policy, &problem.error))
+        })
+    }
+}
+
+fn policy_hold(name: &str, error: &FieldError) -> Hold {
+    Hold::paused(format!(
+        "the rollout waits until you correct or delete SriovNetworkNodePolicy {name}: {error}"
+    ))
 }

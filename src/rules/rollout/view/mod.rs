@@ -371,7 +371,11 @@ impl ObservedNode<'_> {
         let node = node.filter(|_| self.daemon == DaemonPresence::Present)?;
         Some(RolloutNode {
             pools: holds.pools_of(|key| node.label(key)),
-            policy_hold: self.state.written.policies.find_hold(cluster),
+            policy_hold: self
+                .state
+                .written
+                .policies
+                .find_node_hold(cluster, name, self.nics),
             ..self.without_holds(name)
         })
     }

@@ -7,14 +7,15 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{consistency::entry_text, nic_place::NicPlace};
 use crate::{
-    api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
+    api::SriovNetworkNodePolicySpec,
     base::{
         field_error::FieldError,
         text::{ShortList, quote},
     },
     rules::{
         model::{
-            ClusterView, Node, NodeSelection, ParsedPolicy,
+            ParsedPolicy,
+            node_policy::has_bridge,
             vf_range::{NicEntry, VfClaim, VfClaims, VfRange},
         },
         validate::Validation,
@@ -25,32 +26,6 @@ use crate::{
 /// cluster, a hostile policy can have millions.
 const MAX_OVERLAPS: usize = 20_000;
 
-/// The other policies that select a node, sorted by name.
-pub(crate) struct OtherPolicies<'a>(Vec<(NodeSelection, &'a ParsedPolicy)>);
-
-impl<'a> OtherPolicies<'a> {
-    /// Returns all policies except `policy` and its stored version.
-    pub(crate) fn new(policy: &'a ParsedPolicy, view: ClusterView<'a>) -> Self {
-        let nodes = view.cluster.nodes();
-        let mut others: Vec<_> = view
-            .policies_except(policy.name())
-            .filter(|other| other.name() != DEFAULT_POLICY_NAME)
-            .filter_map(|other| Some((nodes.selection(other.node_selector())?, other)))
-            .collect();
-        others.sort_by(|(_, a), (_, b)| a.name().cmp(b.name()));
-        Self(others)
-    }
-
-    /// Returns the policies that select a node.
-    pub(crate) fn selecting(&self, node: &Node) -> Vec<&'a ParsedPolicy> {
-        let selecting = self.0.iter().filter(|(nodes, _)| nodes.is_match(node));
-        // Allocates once, because growing the list for each node takes a sixth of the time of a validation.
-        let mut policies = Vec::with_capacity(self.0.len());
-        policies.extend(selecting.map(|(_, policy)| *policy));
-        policies
-    }
-}
-
 /// A setting that applies to a whole NIC, so that policies that share the NIC should agree.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum SharedSetting {
@@ -58,6 +33,8 @@ enum SharedSetting {
     LinkType,
     ESwitchMode,
     ExternallyManaged,
+    NumVfs,
+    Bridge,
 }
 
 /// The conflicts of a policy, each with the nodes and NICs where it occurs.
@@ -72,6 +49,8 @@ pub(crate) struct Conflicts<'a> {
     externally_managed: BTreeMap<&'a str, ShortList>,
     exclude_topology: BTreeMap<&'a str, ShortList>,
     settings: BTreeMap<(&'a str, SharedSetting), ShortList>,
+    /// The policies whose VFs overlap without a name of the NIC, each with true if that policy wins.
+    overruled: BTreeMap<(&'a str, bool), ShortList>,
 }
 
 impl<'a> Conflicts<'a> {
@@ -84,6 +63,7 @@ impl<'a> Conflicts<'a> {
             externally_managed: BTreeMap::new(),
             exclude_topology: BTreeMap::new(),
             settings: BTreeMap::new(),
+            overruled: BTreeMap::new(),
         }
     }
 
@@ -92,7 +72,8 @@ impl<'a> Conflicts<'a> {
         !(self.own_overlaps.is_empty()
             && self.overlaps.is_empty()
             && self.externally_managed.is_empty()
-            && self.settings.is_empty())
+            && self.settings.is_empty()
+            && self.overruled.is_empty())
     }
 
     /// Counts an overlap towards [`MAX_OVERLAPS`].
@@ -152,6 +133,10 @@ impl<'a> Conflicts<'a> {
             }
             if has_shared_nic(self.policy, own.as_deref(), other, others.as_deref()) {
                 self.compare_settings(place, other);
+            } else if (own.is_none() || others.is_none()) && other.vf_count() > 0 {
+                let wins = other.compare_strength(self.policy).is_gt();
+                let places = self.overruled.entry((other.name(), wins)).or_default();
+                places.add(|| place.to_string());
             }
         }
     }
@@ -185,6 +170,12 @@ impl<'a> Conflicts<'a> {
         let link_types = own.link_type().zip(other.link_type());
         for (setting, differs) in [
             (SharedSetting::Mtu, mtus.is_some_and(|(a, b)| a != b)),
+            (SharedSetting::NumVfs, own.vf_count() != other.vf_count()),
+            (
+                SharedSetting::Bridge,
+                (has_bridge(own.spec()) || has_bridge(other.spec()))
+                    && own.spec().bridge != other.spec().bridge,
+            ),
             (
                 SharedSetting::LinkType,
                 link_types.is_some_and(|(a, b)| !a.eq_ignore_ascii_case(b)),
@@ -256,12 +247,21 @@ impl<'a> Conflicts<'a> {
             );
             validation.add_error(FieldError::invalid("spec.excludeTopology", own, detail));
         }
+        for ((other, wins), places) in &self.overruled {
+            let (other, places) = (quote(other), places.join("; "));
+            let winner = if *wins { "that" } else { "this" };
+            validation.add_warning(format!(
+                "spec.priority: policy {other} selects the same VFs, and only {winner} policy gets them: {places}"
+            ));
+        }
         for ((other, setting), places) in &self.settings {
             let field = match setting {
                 SharedSetting::Mtu => "spec.mtu",
                 SharedSetting::LinkType => "spec.linkType",
                 SharedSetting::ESwitchMode => "spec.eSwitchMode",
                 SharedSetting::ExternallyManaged => "spec.externallyManaged",
+                SharedSetting::NumVfs => "spec.numVfs",
+                SharedSetting::Bridge => "spec.bridge",
             };
             validation.add_warning(format!(
                 "{field}: policy {} has another value for the same NIC: {}",

@@ -1,4 +1,4 @@
-//! Checks that the fields of a policy fit together. From the cluster, only the list of supported NICs is used.
+//! Checks that the fields of a policy fit together. From the cluster, only the supported NICs and the settings are used.
 
 use crate::{
     api::{
@@ -12,11 +12,12 @@ use crate::{
     },
     rules::{
         model::{
-            ParsedPolicy,
+            Cluster, ParsedPolicy,
             node_policy::{bridge_errors, has_bridge, is_ethernet},
             supported_nics::{CONFIG_MAP, NicIds, is_pci_id},
             vf_range::NicEntry,
         },
+        node::device_plugin::{selector_error, socket_error},
         validate::{Validation, ValidationSettings},
     },
 };
@@ -27,6 +28,8 @@ pub(crate) const RESOURCE_NAME: &str =
 /// The description of `spec.nicSelector`.
 pub(crate) const NIC_SELECTOR: &str =
     "at least one of vendor, deviceID, pfNames, rootDevices and netFilter must be set";
+/// The warning about a bridge that the config daemon does not manage.
+pub(crate) const BRIDGE_WITHOUT_GATE: &str = "spec.bridge: has no effect without the feature gate manageSoftwareBridges in the SriovOperatorConfig";
 /// The most PCI ids in an error.
 const MAX_IDS: usize = 12;
 
@@ -34,28 +37,48 @@ pub(crate) fn check(
     spec: &SriovNetworkNodePolicySpec,
     policy: &ParsedPolicy,
     errors: &[FieldError],
-    ids: &NicIds,
+    cluster: &Cluster,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
-    check_resource(&spec.resource_name, validation);
+    let prefix = &cluster.installation().resource_prefix;
+    check_resource(&spec.resource_name, prefix, validation);
     validation.add_errors(label_errors("spec.nodeSelector", &spec.node_selector));
     if spec.num_vfs < 1 {
         let detail = "must be at least 1; to remove the virtual functions, delete the policy";
         validation.add_error(FieldError::invalid("spec.numVfs", spec.num_vfs, detail));
     }
     check_selector(spec, errors, validation);
-    check_ids(&spec.nic_selector, ids, settings, validation);
+    check_ids(&spec.nic_selector, cluster.nic_ids(), settings, validation);
     check_ranges(spec, policy, validation);
     check_net_filter(spec, validation);
     check_modes(spec, validation);
+    warn_about_bridge(policy, cluster, validation);
+}
+
+/// Warns about the parts of `bridge` that have no effect.
+fn warn_about_bridge(policy: &ParsedPolicy, cluster: &Cluster, validation: &mut Validation) {
+    let Some(ovs) = policy.spec().bridge.as_ref().and_then(|it| it.ovs.as_ref()) else {
+        return;
+    };
+    if !cluster.daemon_settings().manages_bridges {
+        validation.add_warning(BRIDGE_WITHOUT_GATE);
+    }
+    let uplink = ovs.uplink.as_ref().and_then(|it| it.interface.as_ref());
+    if let Some((requested, mtu)) = uplink.and_then(|it| it.mtu_request).zip(policy.mtu())
+        && requested != mtu
+    {
+        validation.add_warning(format!(
+            "spec.bridge.ovs.uplink.interface.mtuRequest: has no effect, because the uplink gets spec.mtu, which is {mtu}"
+        ));
+    }
 }
 
 fn is_set(list: Option<&Vec<String>>) -> bool {
     list.is_some_and(|list| !list.is_empty())
 }
 
-fn check_resource(name: &str, validation: &mut Validation) {
+fn check_resource(name: &str, prefix: &str, validation: &mut Validation) {
     let field = "spec.resourceName";
     if name.is_empty() {
         validation.add_error(FieldError::required(field, RESOURCE_NAME));
@@ -63,6 +86,8 @@ fn check_resource(name: &str, validation: &mut Validation) {
         validation.add_error(FieldError::too_long(field, MAX_LABEL));
     } else if let Err(reason) = check_resource_name(name) {
         validation.add_error(FieldError::invalid(field, name, reason));
+    } else {
+        validation.add_errors(socket_error(prefix, name));
     }
 }
 
@@ -249,6 +274,8 @@ fn check_modes(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
     if device_type == "vfio-pci" && spec.is_rdma == Some(true) {
         let detail = "must be false with deviceType vfio-pci, because vfio-pci replaces the driver that RDMA needs";
         validation.add_error(FieldError::invalid("spec.isRdma", true, detail));
+    } else {
+        validation.add_errors(selector_error(spec));
     }
     let link_type = non_empty(spec.link_type.as_ref());
     if let Some(link) = link_type.filter(|link| is_switchdev && !is_ethernet(link)) {

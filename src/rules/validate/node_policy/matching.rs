@@ -2,12 +2,9 @@
 //!
 //! One loop over the selected nodes also finds the `conflicts` with other policies.
 
-use super::{
-    conflicts::{Conflicts, OtherPolicies},
-    nic_place::NicPlace,
-    no_match,
-    rollout::{NodeSetup, PolicyRollout},
-};
+use std::collections::BTreeMap;
+
+use super::{conflicts::Conflicts, nic_place::NicPlace, no_match, shared_resource::SharedResource};
 use crate::{
     api::SriovNetworkNodePolicySpec,
     base::{
@@ -17,10 +14,16 @@ use crate::{
     rules::{
         model::{
             ClusterView, Node, ParsedPolicy,
+            daemon_settings::DaemonSettings,
             nic_selector::{MELLANOX, Nic, NicQuery},
             vf_range::NicEntry,
         },
-        validate::{Validation, ValidationSettings},
+        node::config_daemon::limits::{PfLimit, PfLimits, PfRequest},
+        validate::{
+            Validation, ValidationSettings,
+            other_policies::OtherPolicies,
+            rollout::{NodeSetup, Rollout},
+        },
     },
 };
 
@@ -32,7 +35,7 @@ pub(crate) fn check<'a>(
     policy: &'a ParsedPolicy,
     view: ClusterView<'a>,
     settings: &ValidationSettings,
-    rollout: &mut PolicyRollout<'a>,
+    rollout: &mut Rollout<'a>,
     validation: &mut Validation,
 ) {
     let (cluster, selector) = (view.cluster, policy.nics());
@@ -47,8 +50,9 @@ pub(crate) fn check<'a>(
         return;
     }
 
-    let others = OtherPolicies::new(policy, view);
+    let others = OtherPolicies::new(policy.name(), view);
     let mut conflicts = Conflicts::new(policy);
+    let mut resource = SharedResource::new(policy);
     let mut limits = NicLimits::default();
     let mut names = NamePresence::new(selector, nodes.len());
     let mut unreported = ShortList::default();
@@ -60,7 +64,7 @@ pub(crate) fn check<'a>(
         conflicts.compare_resources(node.name(), &others);
         match cluster.nics(node.name()) {
             None => {}
-            Some([]) => {
+            Some([]) if !cluster.has_found_no_nic(node.name()) => {
                 unreported.add(|| node.name().to_owned());
                 conflicts.compare_names(node.name(), &others);
             }
@@ -68,6 +72,7 @@ pub(crate) fn check<'a>(
                 reported.push((node, nics));
                 names.search(node.name(), nics);
                 rollout.add_selected(node, nics, &others);
+                resource.compare(node.name(), nics, &others);
                 // Most nodes have the same NICs and policies as the previous one. If that node has no conflict, they have none either.
                 let is_compared = previous.is_some_and(|previous| previous.is_same(nics, &others))
                     && !conflicts.has_nic_conflict();
@@ -83,7 +88,7 @@ pub(crate) fn check<'a>(
                         || selector.is_nic_supported(nic, node.provider_id(), cluster.nic_ids())
                     {
                         has_match = true;
-                        limits.check(spec, &place);
+                        limits.check(policy, &place, cluster.daemon_settings());
                     }
                 }
                 previous = Some(NodeSetup { nics, others });
@@ -91,11 +96,10 @@ pub(crate) fn check<'a>(
         }
     }
 
-    for (node, nics) in rollout.released_nodes() {
-        rollout.add_released(node, nics, &others.selecting(node));
-    }
+    rollout.add_released(&others);
 
-    limits.report(spec, validation);
+    limits.report(policy, validation);
+    resource.report(validation);
     conflicts.report(spec, validation);
     if has_match {
         names.report(reported.len(), validation);
@@ -122,68 +126,50 @@ pub(crate) fn selected_nodes<'a>(policy: &ParsedPolicy, view: ClusterView<'a>) -
 /// The NICs that do not support a setting of the policy.
 #[derive(Default)]
 struct NicLimits {
-    num_vfs: ShortList,
+    exceeded: BTreeMap<PfLimit, ShortList>,
     vdpa_type: ShortList,
     external_num_vfs: ShortList,
-    external_mtu: ShortList,
-    external_link_type: ShortList,
+    /// The NICs of virtual machines, if the policy has an MTU.
+    ignored_mtu: ShortList,
 }
 
 impl NicLimits {
-    fn check(&mut self, spec: &SriovNetworkNodePolicySpec, place: &NicPlace<'_>) {
-        let nic = place.nic;
-        let max_vfs = nic.max_vfs();
-        if spec.num_vfs > max_vfs {
-            self.num_vfs
-                .add(|| format!("{place} supports {max_vfs} VFs"));
+    fn check(&mut self, policy: &ParsedPolicy, place: &NicPlace<'_>, settings: DaemonSettings) {
+        let (spec, nic) = (policy.spec(), place.nic);
+        let (limits, request) = (PfLimits::of_nic(nic, settings), PfRequest::from(policy));
+        for limit in limits.exceeded(request) {
+            let nics = self.exceeded.entry(limit).or_default();
+            nics.add(|| format!("{place} {}", limits.describe(limit, request)));
         }
         if non_empty(spec.vdpa_type.as_ref()).is_some() && &*nic.vendor != MELLANOX {
             self.vdpa_type
                 .add(|| format!("{place} has vendor {}", nic.vendor));
         }
-        if spec.externally_managed != Some(true) {
-            return;
+        if nic.net_filter.is_some() && policy.mtu().is_some_and(|mtu| mtu != nic.mtu) {
+            self.ignored_mtu.add(|| format!("{place} has {}", nic.mtu));
         }
-        if spec.num_vfs > nic.num_vfs {
+        if policy.is_externally_managed() && spec.num_vfs > nic.num_vfs {
             self.external_num_vfs
                 .add(|| format!("{place} has {} of {}", nic.num_vfs, spec.num_vfs));
         }
-        if spec.mtu.is_some_and(|mtu| mtu > nic.mtu) {
-            self.external_mtu.add(|| format!("{place} has {}", nic.mtu));
-        }
-        let link_type = non_empty(spec.link_type.as_ref());
-        if link_type.is_some_and(|link| !link.eq_ignore_ascii_case(&nic.link_type)) {
-            self.external_link_type
-                .add(|| format!("{place} has {}", quote(&nic.link_type)));
-        }
     }
 
-    fn report(&self, spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
-        let mut report = |field: &str, value: serde_json::Value, rule: &str, nics: &ShortList| {
-            if !nics.is_empty() {
-                let detail = format!("{rule}{}", nics.join("; "));
-                validation.add_error(FieldError::invalid(field, value, detail));
-            }
-        };
-        report("spec.numVfs", spec.num_vfs.into(), "", &self.num_vfs);
-        report(
-            "spec.mtu",
-            spec.mtu.into(),
-            "an externally managed PF must already have at least this MTU: ",
-            &self.external_mtu,
-        );
-        report(
-            "spec.linkType",
-            spec.link_type.clone().into(),
-            "an externally managed PF must already have this link type: ",
-            &self.external_link_type,
-        );
-        report(
-            "spec.vdpaType",
-            spec.vdpa_type.clone().into(),
-            "vDPA needs Mellanox NICs (vendor 15b3): ",
-            &self.vdpa_type,
-        );
+    fn report(&self, policy: &ParsedPolicy, validation: &mut Validation) {
+        for (limit, nics) in &self.exceeded {
+            validation.add_error(limit.error(policy.into(), &nics.join("; ")));
+        }
+        if !self.vdpa_type.is_empty() {
+            let nics = self.vdpa_type.join("; ");
+            let detail = format!("vDPA needs Mellanox NICs (vendor 15b3): {nics}");
+            let vdpa_type = &policy.spec().vdpa_type;
+            validation.add_error(FieldError::invalid("spec.vdpaType", vdpa_type, detail));
+        }
+        if !self.ignored_mtu.is_empty() {
+            validation.add_warning(format!(
+                "spec.mtu: has no effect in a virtual machine: {}",
+                self.ignored_mtu.join("; ")
+            ));
+        }
         if !self.external_num_vfs.is_empty() {
             // The tool that creates the VFs may run later.
             validation.add_warning(format!(

@@ -3,7 +3,7 @@
 //! - `consistency`: the fields of the spec fit together.
 //! - `matching`: the selected nodes and NICs exist, and the NICs support the settings. `no_match` explains why nothing matches.
 //! - `conflicts`: no two policies claim the same virtual function.
-//! - `rollout` warns about the nodes that drain or restart.
+//! - `shared_resource`: the policies of one resource fit together.
 
 mod claims;
 mod conflicts;
@@ -11,13 +11,15 @@ mod consistency;
 mod matching;
 mod nic_place;
 mod no_match;
-mod rollout;
+mod shared_resource;
 
 use serde::Deserialize;
 
 pub use self::claims::{NicClaim, claims};
-use self::rollout::PolicyRollout;
+pub(crate) use self::consistency::BRIDGE_WITHOUT_GATE;
 use super::{
+    other_policies::OtherPolicies,
+    rollout::Rollout,
     subject::{ValidationSettings, ValidationSubject},
     validation::Validation,
 };
@@ -45,6 +47,9 @@ pub(crate) fn validate(
 ) {
     let has_effect = subject.namespace == settings.namespace;
     if has_effect && subject.name == DEFAULT_POLICY_NAME {
+        validation.add_warning(format!(
+            "metadata.name: the policy {DEFAULT_POLICY_NAME:?} has no effect; choose another name"
+        ));
         return;
     }
     subject.warn_outside_operator_namespace("policies", settings, validation);
@@ -52,14 +57,9 @@ pub(crate) fn validate(
         return;
     };
     let (policy, errors) = ParsedPolicy::parse(subject.name, &spec);
-    let nic_ids = view.cluster.nic_ids();
-    consistency::check(&spec, &policy, &errors, nic_ids, settings, validation);
-    let old_spec = subject
-        .old_spec
-        .map(SriovNetworkNodePolicySpec::deserialize);
-    let old_spec = old_spec.and_then(Result::ok);
-    let old = old_spec.map(|spec| ParsedPolicy::parse(subject.name, &spec).0);
-    let mut rollout = PolicyRollout::new(&policy, old.as_ref(), view.cluster);
+    consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
+    let old = stored_policy(subject);
+    let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
     matching::check(&spec, &policy, view, settings, &mut rollout, validation);
     if has_effect && validation.is_allowed() {
         rollout.report(validation);
@@ -67,6 +67,23 @@ pub(crate) fn validate(
     if has_effect && !policy.name().is_empty() {
         validation.admit(policy);
     }
+}
+
+/// Warns about the nodes that drain or restart after the deletion of a policy.
+pub(crate) fn warn_about_deletion(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    let old = stored_policy(subject);
+    let mut rollout = Rollout::new(None, old.as_ref(), view.cluster);
+    rollout.add_released(&OtherPolicies::new(subject.name, view));
+    rollout.report(validation);
+}
+
+fn stored_policy(subject: &ValidationSubject<'_>) -> Option<ParsedPolicy> {
+    let spec = SriovNetworkNodePolicySpec::deserialize(subject.old_spec?).ok()?;
+    Some(ParsedPolicy::parse(subject.name, &spec).0)
 }
 
 #[cfg(test)]

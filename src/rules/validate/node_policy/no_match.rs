@@ -53,7 +53,7 @@ pub(crate) fn no_node_error(selector: &BTreeMap<String, String>, nodes: &Nodes) 
     FieldError::invalid("spec.nodeSelector", selector, detail)
 }
 
-/// Adds the errors for a policy that matches no NIC of a selected node. `nodes` are the selected nodes that report NICs.
+/// Adds the errors for a policy that matches no NIC of a selected node. `nodes` are the selected nodes that have reported.
 pub(crate) fn add_no_nic_errors(
     spec: &SriovNetworkNodePolicySpec,
     policy: &ParsedPolicy,
@@ -65,6 +65,15 @@ pub(crate) fn add_no_nic_errors(
         let detail = "no selected node has a SriovNetworkNodeState, because the config daemon does not run there";
         let selector = &spec.node_selector;
         validation.add_error(FieldError::invalid("spec.nodeSelector", selector, detail));
+        return;
+    };
+    let Some(first) = nodes.iter().find(|(_, nics)| !nics.is_empty()) else {
+        let detail = format!(
+            "no selected node has an SR-IOV NIC; the config daemon of node {} reports none, and lists only the NICs of the ConfigMap {CONFIG_MAP}",
+            first.0.name()
+        );
+        let selector = &spec.nic_selector;
+        validation.add_error(FieldError::invalid("spec.nicSelector", selector, detail));
         return;
     };
     let mut names: Vec<(&str, NicEntry)> = policy.nics().names().collect();

@@ -102,8 +102,12 @@ fn pools_without_effect_cause_a_warning() {
 
 #[test]
 fn an_rdma_mode_with_hardware_offload_causes_a_warning() {
+    // A virtual machine causes its own warning.
+    let mut bare_metal = world();
+    bare_metal.remove_state("os-0");
+    bare_metal.remove_state("aws-0");
     let with = |spec: Value| {
-        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&world(), &rules())
+        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&bare_metal, &rules())
     };
     let offload = json!({"name": "worker"});
     for mode in ["shared", "exclusive"] {

@@ -3,6 +3,7 @@
 mod configs;
 mod conformance;
 mod kinds;
+mod networks;
 mod properties;
 mod rollouts;
 mod scale;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::support::{NAMESPACE, TestObject, rules, world};
 use crate::rules::{
     model::{Cluster, daemon_settings::DaemonSettings},
-    validate::ResourceKind,
+    validate::{ResourceKind, deletion_warnings},
 };
 
 /// Returns a cluster whose nodes have one NIC with eight virtual functions each. The fields of `nic` replace those of the NIC.
@@ -134,5 +134,98 @@ fn the_number_of_compared_nodes_is_limited() {
     assert_eq!(
         warnings(&cluster, &json!({"numVfs": 16})),
         ["at least 16 nodes will be drained"]
+    );
+}
+
+#[test]
+fn a_deletion_counts_the_nodes_that_it_drains() {
+    let part = |vfs: &str| spec(&json!({"nicSelector": {"pfNames": [vfs]}}));
+    let deleted = |cluster: &Cluster, kind, spec: Value| {
+        let object = TestObject::update(kind, "p", spec, Value::Null);
+        deletion_warnings(&object.subject(), cluster.into(), &rules())
+    };
+    let mut cluster = cluster(3, |_| json!({}));
+    assert_eq!(
+        deleted(&cluster, ResourceKind::NodePolicy, part("ens1f0#0-3")),
+        ["3 nodes will be drained one at a time; see: sriov-operator plan"]
+    );
+    let pool = deleted(
+        &cluster,
+        ResourceKind::PoolConfig,
+        json!({"rdmaMode": "exclusive"}),
+    );
+    assert!(
+        pool[0].starts_with("3 nodes will restart one at a time (rdmaMode: exclusive -> none"),
+        "{pool:?}"
+    );
+    for harmless in [
+        json!("no spec"),
+        Value::Null,
+        spec(&json!({"externallyManaged": true})),
+    ] {
+        assert_eq!(
+            deleted(&cluster, ResourceKind::NodePolicy, harmless),
+            [""; 0]
+        );
+    }
+    // Another policy keeps the virtual functions.
+    let other = TestObject::create(ResourceKind::NodePolicy, "other", part("ens1f0#4-7"));
+    cluster.insert_object(&other.object, NAMESPACE);
+    assert_eq!(
+        deleted(&cluster, ResourceKind::NodePolicy, part("ens1f0#0-3")),
+        [""; 0]
+    );
+}
+
+#[test]
+fn a_possible_drain_has_its_condition() {
+    let cluster = cluster(1, |_| json!({}));
+    for (change, expected) in [
+        (
+            json!({"isRdma": true}),
+            "1 node may be drained (isRdma of VFs 0-7, if their GUID is zero)",
+        ),
+        (
+            json!({"mtu": 1400}),
+            "1 node may be drained (mtu of VFs 0-7: 1400, if they have another MTU)",
+        ),
+    ] {
+        assert_eq!(warnings(&cluster, &change), [expected]);
+    }
+}
+
+#[test]
+fn a_restart_of_the_config_daemon_compares_all_nodes() {
+    let changed = |cluster: &Cluster, old: Value, new: Value| {
+        warnings_of(
+            cluster,
+            &TestObject::update(ResourceKind::OperatorConfig, "default", old, new),
+        )
+    };
+    let with_policy = |change: Value| {
+        let mut cluster = mixed();
+        let policy = TestObject::create(ResourceKind::NodePolicy, "p", spec(&change));
+        cluster.insert_object(&policy.object, NAMESPACE);
+        cluster
+    };
+    let variables = || json!({"configDaemonEnvVars": {"A": "b"}});
+    assert_eq!(
+        changed(&with_policy(json!({})), json!({}), variables()),
+        [""; 0]
+    );
+    let external = with_policy(json!({"externallyManaged": true}));
+    assert_eq!(
+        changed(&external, json!({}), variables()),
+        ["12 nodes will be drained one at a time"]
+    );
+    assert_eq!(
+        changed(&external, json!({}), json!({"logLevel": 2})),
+        [""; 0]
+    );
+    let systemd = |gate: bool| json!({"configurationMode": "systemd", "featureGates": {"manageSoftwareBridges": gate}});
+    let restarts = changed(&mixed(), systemd(true), systemd(false));
+    assert!(
+        restarts[0].starts_with("12 nodes will restart"),
+        "{restarts:?}"
     );
 }

@@ -265,10 +265,8 @@ fn different_settings_for_a_shared_nic_cause_a_warning() {
             json!({"mtu": 1500}),
             "spec.mtu: policy \"old\" has another value for the same NIC: node bm-0, interface ens1f0",
         ),
-        (
-            json!({"linkType": "ib", "eSwitchMode": "legacy"}),
-            "spec.linkType: policy",
-        ),
+        (json!({"numVfs": 8}), "spec.numVfs: policy"),
+        (json!({"bridge": {"ovs": {}}}), "spec.bridge: policy"),
         (json!({"eSwitchMode": null}), "spec.eSwitchMode: policy"),
     ] {
         assert_allowed(&new(change), &[warning]);
@@ -283,7 +281,22 @@ fn different_settings_for_a_shared_nic_cause_a_warning() {
         &cluster,
         json!({"nicSelector": {"vendor": "8086"}, "mtu": 1500}),
     );
-    assert_no_warnings(&by_vendor);
+    assert_allowed(
+        &by_vendor,
+        &["spec.priority: policy \"old\" selects the same VFs, and only that policy gets them"],
+    );
+    assert!(
+        !by_vendor
+            .warnings()
+            .iter()
+            .any(|it| it.starts_with("spec.mtu"))
+    );
+    let connect_x = |vfs: &str, link: &str| json!({"nodeSelector": {"rack": "b"}, "nicSelector": {"pfNames": [vfs]}, "linkType": link});
+    let cluster = world_with("old", connect_x("ens2f0#0-1", "eth"));
+    assert_allowed(
+        &validated_in(&cluster, connect_x("ens2f0#2-3", "ib")),
+        &["spec.linkType: policy"],
+    );
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::rules::{
 
 #[test]
 fn resource_names_are_checked() {
-    let longest = "a".repeat(63);
+    let longest = "a".repeat(55);
     for valid in ["a", "9", "AbC", "a_b", "a-b", "a__b", &longest] {
         assert_allowed(&validated(json!({"resourceName": valid})), &[]);
     }
@@ -268,7 +268,7 @@ fn modes_must_fit_together() {
         json!({"isRdma": true}),
         json!({"eSwitchMode": "switchdev", "linkType": "eth"}),
         json!({"eSwitchMode": "switchdev", "bridge": {"ovs": {}}}),
-        json!({"eSwitchMode": "legacy", "linkType": "IB"}),
+        json!({"eSwitchMode": "legacy", "linkType": "IB", "nodeSelector": {"rack": "b"}, "nicSelector": {"pfNames": ["ens2f0"]}}),
         json!({"bridge": {}}),
     ] {
         assert_allowed(&validated(change), &[]);

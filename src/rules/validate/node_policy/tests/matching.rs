@@ -283,7 +283,12 @@ fn an_externally_managed_nic_must_already_have_the_settings() {
             "spec.numVfs: the operator uses the VFs of externally managed PFs as soon as they exist: node bm-1, interface ens2f0 has 2 of 3",
         ],
     );
-    assert_allowed(&validated(json!({"mtu": 9000, "linkType": "IB"})), &[]);
+    assert_allowed(
+        &validated(
+            json!({"nodeSelector": {"rack": "b"}, "nicSelector": {"pfNames": ["ens2f0"]}, "mtu": 9000, "linkType": "IB"}),
+        ),
+        &[],
+    );
 }
 
 #[test]

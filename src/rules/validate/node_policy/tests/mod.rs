@@ -15,6 +15,7 @@ mod conflicts;
 mod consistency;
 mod decoding;
 mod matching;
+mod node_programs;
 
 use serde_json::{Value, json};
 

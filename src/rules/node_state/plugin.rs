@@ -4,18 +4,24 @@
 //! The upstream operator writes the same selectors, so that a migration does not restart the device plugin. Otherwise, the selectors
 //! name each NIC with its ranges.
 
-mod selection;
-
 use serde::Serialize;
 
-pub use self::selection::Selectors;
-use self::selection::{NameMatch, NodeDevices, ParsedSelectors, normalized, range_list};
 use super::merge::{MergedNic, MergedVfGroup};
+pub use crate::rules::node::device_plugin::selection::Selectors;
 use crate::{
     base::names::check_resource_name,
-    rules::model::{
-        ParsedPolicy, net_filter::NetFilter, nic_selector::Nic, supported_nics::NicIds,
-        vf_range::VfRange,
+    rules::{
+        model::{
+            ParsedPolicy,
+            net_filter::NetFilter,
+            nic_selector::Nic,
+            supported_nics::NicIds,
+            vf_range::{VfRange, intersection, normalized, range_list},
+        },
+        node::device_plugin::{
+            selection::{self, ConfiguredNic, ParsedSelectors},
+            selector_error,
+        },
     },
 };
 
@@ -94,13 +100,14 @@ fn terse(resource: &Resource) -> Resource {
     resource
 }
 
-/// Returns the resources of a node, in the order of their weakest policies.
+/// Returns the resources of a node, in the order of their weakest policies. Leaves out the policies that would stop the device plugin.
 pub(crate) fn resources(nics: &[Nic], merged: &[MergedNic<'_>], ids: &NicIds) -> Vec<Resource> {
     let mut parts: Vec<ResourceVfs<'_>> = Vec::new();
     for merged in merged {
         for group in &merged.groups {
-            let name = group.policy.spec().resource_name.as_str();
-            if check_resource_name(name).is_err() {
+            let spec = group.policy.spec();
+            let name = spec.resource_name.as_str();
+            if check_resource_name(name).is_err() || selector_error(spec).is_some() {
                 continue;
             }
             match parts.iter_mut().find(|part| part.name == name) {
@@ -120,6 +127,25 @@ pub(crate) fn resources(nics: &[Nic], merged: &[MergedNic<'_>], ids: &NicIds) ->
     });
     let devices = NodeDevices { nics, merged, ids };
     parts.iter().map(|part| part.resource(&devices)).collect()
+}
+
+/// The NICs of a node with their future settings.
+struct NodeDevices<'a> {
+    nics: &'a [Nic],
+    merged: &'a [MergedNic<'a>],
+    ids: &'a NicIds,
+}
+
+impl NodeDevices<'_> {
+    fn configured<'n>(&'n self, nic: &'n Nic) -> ConfiguredNic<'n> {
+        let merged = self.merged.iter().find(|it| std::ptr::eq(it.nic, nic));
+        ConfiguredNic {
+            nic,
+            num_vfs: merged.map_or(nic.num_vfs, |merged| merged.num_vfs),
+            // A policy with a link type that the NIC cannot get is not applied.
+            link_type: merged.and_then(|it| it.link_type).unwrap_or(&nic.link_type),
+        }
+    }
 }
 
 /// The virtual functions of one resource.
@@ -199,8 +225,7 @@ impl<'a> ResourceVfs<'a> {
         }
     }
 
-    /// Returns selectors that every version of the device plugin understands in the same way. In a virtual machine, the NIC itself is
-    /// the device.
+    /// Returns selectors that also work for a NIC without a name. In a virtual machine, the NIC itself is the device.
     fn address_selectors(&self, devices: &NodeDevices<'_>) -> Selectors {
         let mut selectors = Selectors {
             link_types: self.link_types(),
@@ -228,7 +253,7 @@ impl<'a> ResourceVfs<'a> {
             .map(|(nic, ranges)| {
                 let ranges = normalized(ranges.clone());
                 let word = word(nic);
-                if ranges.as_slice() == devices.all_vfs(nic).as_slice() {
+                if ranges.as_slice() == devices.configured(nic).all_vfs().as_slice() {
                     word.to_owned()
                 } else {
                     format!("{word}#{}", range_list(&ranges))
@@ -248,17 +273,21 @@ impl<'a> ResourceVfs<'a> {
             .collect()
     }
 
-    /// Returns whether selectors match exactly these virtual functions of the node, in every version of the device plugin.
+    /// Returns whether selectors match exactly these virtual functions of the node.
     fn is_exact(&self, selectors: &Selectors, devices: &NodeDevices<'_>) -> bool {
+        // The node state of a virtual machine lists the NICs of all its networks.
+        let is_virtual = devices.nics.iter().all(|nic| nic.net_filter.is_some());
+        if !is_virtual && selectors.can_select_unlisted_pfs() {
+            return false;
+        }
         let parsed = ParsedSelectors::new(selectors);
         devices.nics.iter().all(|nic| {
             let mine = self.nics.iter().find(|(n, _)| std::ptr::eq(*n, nic));
             let ranges = mine.map(|(_, ranges)| ranges.clone()).unwrap_or_default();
             // A policy can name virtual functions that the NIC will not have.
-            let wanted = selection::intersection(&devices.all_vfs(nic), &normalized(ranges));
-            [NameMatch::Exact, NameMatch::Expression]
-                .into_iter()
-                .all(|name_match| devices.selected_vfs(&parsed, nic, name_match) == wanted)
+            let nic = devices.configured(nic);
+            let wanted = intersection(&nic.all_vfs(), &normalized(ranges));
+            nic.selected_vfs(&parsed, devices.ids) == wanted
         })
     }
 }
@@ -337,18 +366,14 @@ pub(crate) fn is_exact_selection(
 ) -> bool {
     let devices = NodeDevices { nics, merged, ids };
     let parsed = ParsedSelectors::new(&resource.selectors);
-    [NameMatch::Exact, NameMatch::Expression]
-        .into_iter()
-        .all(|name_match| {
-            nics.iter().all(|nic| {
-                let groups = merged.iter().filter(|m| std::ptr::eq(m.nic, nic));
-                let ranges = groups
-                    .flat_map(|m| &m.groups)
-                    .filter(|g| g.policy.spec().resource_name == resource.resource_name)
-                    .map(|g| g.range);
-                let all = devices.all_vfs(nic);
-                let wanted = selection::intersection(&all, &normalized(ranges.collect()));
-                devices.selected_vfs(&parsed, nic, name_match) == wanted
-            })
-        })
+    nics.iter().all(|nic| {
+        let groups = merged.iter().filter(|m| std::ptr::eq(m.nic, nic));
+        let ranges = groups
+            .flat_map(|m| &m.groups)
+            .filter(|g| g.policy.spec().resource_name == resource.resource_name)
+            .map(|g| g.range);
+        let nic = devices.configured(nic);
+        let wanted = intersection(&nic.all_vfs(), &normalized(ranges.collect()));
+        nic.selected_vfs(&parsed, ids) == wanted
+    })
 }

@@ -1,22 +1,23 @@
-//! Warns about the nodes that drain or restart because of a policy.
+//! Warns about the nodes that drain or restart because of a new, changed or deleted policy, or because of the config.
 //!
 //! Nodes with the same NICs and the same policies have the same result, so that only one of them is compared. Most clusters have a
 //! few such groups, however many nodes they have.
 
+use super::{other_policies::OtherPolicies, validation::Validation};
 use crate::{
-    api::{SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec},
+    api::SriovNetworkNodePolicySpec,
     rules::{
         model::{
-            Cluster, Node, ParsedPolicy,
+            Cluster, ClusterView, Node, ParsedPolicy,
+            daemon_settings::DaemonSettings,
             nic_selector::Nic,
             pool::{Pool, common_drain_limit},
         },
         node::config_daemon::{
             NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, predict_changes,
         },
-        node_state,
+        node_state::{self, refusal::remove_refused, waiting_nics},
         rollout::plan::AffectedNodes,
-        validate::Validation,
     },
 };
 
@@ -25,10 +26,14 @@ const MAX_GROUPS: usize = 16;
 /// The most steps of all comparisons. Only nodes that report hundreds of NICs, and policies with hundreds of entries, need more.
 const MAX_STEPS: usize = 20_000;
 
-/// The nodes that a new policy, or its stored version, selects.
-pub(crate) struct PolicyRollout<'a> {
-    new: &'a ParsedPolicy,
+/// The nodes that a change can affect.
+pub(crate) struct Rollout<'a> {
+    /// The new version of a policy. `None` for a deletion, and for a change of the config.
+    new: Option<&'a ParsedPolicy>,
     old: Option<&'a ParsedPolicy>,
+    /// The settings after the change.
+    settings: DaemonSettings,
+    settings_before: DaemonSettings,
     cluster: &'a Cluster,
     groups: Vec<NodeGroup<'a>>,
     /// True if there are more than [`MAX_GROUPS`] groups.
@@ -58,35 +63,57 @@ struct NodeGroup<'a> {
     nodes: Vec<&'a Node>,
 }
 
-impl<'a> PolicyRollout<'a> {
+impl<'a> Rollout<'a> {
     pub(crate) fn new(
-        new: &'a ParsedPolicy,
+        new: Option<&'a ParsedPolicy>,
         old: Option<&'a ParsedPolicy>,
         cluster: &'a Cluster,
     ) -> Self {
         Self {
             new,
             old,
+            settings: cluster.daemon_settings(),
+            settings_before: cluster.daemon_settings(),
             cluster,
             groups: Vec::new(),
             has_more: false,
         }
     }
 
-    /// Returns the nodes with their NICs that only the stored version selects.
-    pub(crate) fn released_nodes(&self) -> Vec<(&'a Node, &'a [Nic])> {
+    /// Returns the rollout of new settings of the config daemon to all nodes.
+    pub(crate) fn of_config(
+        view: ClusterView<'a>,
+        before: DaemonSettings,
+        after: DaemonSettings,
+    ) -> Self {
+        let mut rollout = Self {
+            settings: after,
+            settings_before: before,
+            ..Self::new(None, None, view.cluster)
+        };
+        let policies = OtherPolicies::new("", view);
+        for node in view.cluster.daemon_nodes() {
+            let nics = view.cluster.nics(node.name()).unwrap_or_default();
+            rollout.add(node, nics, &policies.selecting(node), None, None);
+        }
+        rollout
+    }
+
+    /// Adds the nodes that only the stored version of the policy selects.
+    pub(crate) fn add_released(&mut self, others: &OtherPolicies<'a>) {
         let nodes = self.cluster.nodes();
         let selection = self
             .old
             .and_then(|old| nodes.selection(old.node_selector()));
         let selected = selection.map(|selection| nodes.selected(&selection));
-        let released = selected
-            .into_iter()
-            .flatten()
-            .filter(|node| !node.has_labels(self.new.node_selector()));
-        released
-            .filter_map(|node| Some((node, self.cluster.nics(node.name())?)))
-            .collect()
+        for node in selected.into_iter().flatten() {
+            let is_selected = self
+                .new
+                .is_some_and(|new| node.has_labels(new.node_selector()));
+            if let Some(nics) = self.cluster.nics(node.name()).filter(|_| !is_selected) {
+                self.add(node, nics, &others.selecting(node), self.old, None);
+            }
+        }
     }
 
     /// Adds a node that the new policy selects, with the other policies that select it.
@@ -98,17 +125,7 @@ impl<'a> PolicyRollout<'a> {
     ) {
         let old = self.old;
         let old = old.filter(|old| node.has_labels(old.node_selector()));
-        self.add(node, nics, others, old, Some(self.new));
-    }
-
-    /// Adds a node of [`Self::released_nodes`].
-    pub(crate) fn add_released(
-        &mut self,
-        node: &'a Node,
-        nics: &'a [Nic],
-        others: &[&'a ParsedPolicy],
-    ) {
-        self.add(node, nics, others, self.old, None);
+        self.add(node, nics, others, old, self.new);
     }
 
     fn add(
@@ -152,7 +169,7 @@ impl<'a> PolicyRollout<'a> {
                 affected.set_partial();
                 break;
             }
-            let changes = group.changes(self.cluster);
+            let changes = group.changes(self.settings_before, self.settings);
             affected.add(group.nodes.len(), &changes);
             let effect = certain_effect(&changes);
             if matches!(effect, NodeEffect::Drain | NodeEffect::Restart) {
@@ -162,7 +179,7 @@ impl<'a> PolicyRollout<'a> {
         if self.has_more {
             affected.set_partial();
         }
-        if !self.cluster.daemon_settings().disables_drain {
+        if !self.settings.disables_drain {
             let pools: Vec<&Pool> = self.cluster.pools().collect();
             affected.set_limit(common_drain_limit(&pools, self.cluster.nodes(), &drained));
         }
@@ -185,28 +202,31 @@ impl NodeGroup<'_> {
         nics.len() * (nics.len() + entries)
     }
 
-    fn changes(&self, cluster: &Cluster) -> Vec<NodeChange> {
+    fn changes(
+        &self,
+        settings_before: DaemonSettings,
+        settings: DaemonSettings,
+    ) -> Vec<NodeChange> {
         let NodeSetup { nics, others } = &self.setup;
-        let interfaces = |own: Option<&ParsedPolicy>| {
-            let policies = others.iter().copied().chain(own);
-            let policies: Vec<&ParsedPolicy> = policies.collect();
-            node_state::interfaces(nics, &policies)
+        let mut others = others.clone();
+        remove_refused(&mut others, nics, settings_before);
+        let spec = |own: Option<&ParsedPolicy>, settings: DaemonSettings| {
+            let policies: Vec<&ParsedPolicy> = others.iter().copied().chain(own).collect();
+            node_state::nic_settings(nics, &policies, settings)
         };
-        let (before, after) = (interfaces(self.old), interfaces(self.new));
-        let is_spec_changed = before != after;
-        let reported = ReportedNode::assumed(nics, &before);
-        let spec = |interfaces| SriovNetworkNodeStateSpec {
-            interfaces: Some(interfaces),
-            ..SriovNetworkNodeStateSpec::default()
-        };
-        let settings = cluster.daemon_settings();
-        predict_changes(&RolloutView {
+        let (before, after) = (spec(self.old, settings_before), spec(self.new, settings));
+        let reported =
+            ReportedNode::assumed(nics, before.interfaces.as_deref().unwrap_or_default());
+        let mut changes = predict_changes(&RolloutView {
             reported: &reported,
-            before: &spec(before),
-            after: &spec(after),
-            is_spec_changed,
-            settings_before: settings,
+            before: &before,
+            after: &after,
+            is_spec_changed: before != after,
+            settings_before,
             settings,
-        })
+        });
+        let waiting = waiting_nics(nics, self.new.as_slice());
+        changes.extend(waiting.iter().map(|nic| nic.later_change(settings)));
+        changes
     }
 }

@@ -1,11 +1,12 @@
-//! Computes which virtual functions of a node the device plugin selects. A device must match all fields of the selectors. In a list
-//! of names or addresses, the first matching entry decides.
+//! Computes which devices of a node the device plugin v3.11.0 selects. A device must match all fields of the selectors. In a list of
+//! names or addresses, the first entry that is equal to the name decides.
 
 use serde::Serialize;
 
-use crate::rules::{
-    model::{nic_selector::Nic, supported_nics::NicIds, vf_range::VfRange},
-    node_state::merge::MergedNic,
+use crate::rules::model::{
+    nic_selector::Nic,
+    supported_nics::NicIds,
+    vf_range::{VfRange, intersection, normalized},
 };
 
 /// Selects the devices of a resource. A device must match every field that is set, and one entry of each list.
@@ -41,11 +42,26 @@ pub struct Selectors {
     pub vdpa_type: String,
 }
 
-/// The devices that the device plugin of a node will find.
-pub(crate) struct NodeDevices<'a> {
-    pub(crate) nics: &'a [Nic],
-    pub(crate) merged: &'a [MergedNic<'a>],
-    pub(crate) ids: &'a NicIds,
+impl Selectors {
+    /// Returns true if the selectors can also match NICs that the node state does not list. The device plugin offers each PF that
+    /// has no VFs and no default route, and only these fields exclude such a PF.
+    pub(crate) fn can_select_unlisted_pfs(&self) -> bool {
+        let lists = [
+            &self.devices,
+            &self.pci_addresses,
+            &self.pf_names,
+            &self.root_devices,
+        ];
+        lists.iter().all(|list| list.is_empty())
+    }
+}
+
+/// A NIC as the device plugin finds it after the config daemon has configured the node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ConfiguredNic<'a> {
+    pub(crate) nic: &'a Nic,
+    pub(crate) num_vfs: i64,
+    pub(crate) link_type: &'a str,
 }
 
 /// The selectors of a resource, which are parsed once for all NICs of a node.
@@ -65,17 +81,13 @@ struct SelectorEntry {
 
 impl<'a> ParsedSelectors<'a> {
     pub(crate) fn new(selectors: &'a Selectors) -> Self {
-        let names = selectors.pf_names.iter();
+        let parse = |list: &[String]| -> Vec<SelectorEntry> {
+            list.iter().map(|entry| SelectorEntry::new(entry)).collect()
+        };
         Self {
             selectors,
-            pf_names: names
-                .map(|entry| SelectorEntry::new(&entry.to_ascii_lowercase()))
-                .collect(),
-            root_devices: selectors
-                .root_devices
-                .iter()
-                .map(|entry| SelectorEntry::new(entry))
-                .collect(),
+            pf_names: parse(&selectors.pf_names),
+            root_devices: parse(&selectors.root_devices),
         }
     }
 }
@@ -93,74 +105,55 @@ impl SelectorEntry {
     }
 }
 
-/// The way in which the device plugin compares an entry of `pfNames` with a name. This depends on its version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NameMatch {
-    Exact,
-    /// The entry is a regular expression, so that it also matches longer names.
-    Expression,
-}
-
-impl NodeDevices<'_> {
-    /// Returns all virtual functions that a NIC will have. In a virtual machine, the NIC itself is the only one.
-    pub(crate) fn all_vfs(&self, nic: &Nic) -> Vec<VfRange> {
-        let count = match self.configured(nic) {
-            _ if nic.net_filter.is_some() => 1,
-            Some(merged) => merged.num_vfs,
-            None => nic.num_vfs,
-        };
+impl ConfiguredNic<'_> {
+    /// Returns all virtual functions of the NIC. In a virtual machine, the NIC itself is the only one.
+    pub(crate) fn all_vfs(&self) -> Vec<VfRange> {
+        let count = if self.is_virtual() { 1 } else { self.num_vfs };
         let count = u32::try_from(count.max(0)).unwrap_or(u32::MAX);
         VfRange::whole(count).into_iter().collect()
     }
 
-    /// Returns the virtual functions of a NIC that match the selectors, in order.
-    pub(crate) fn selected_vfs(
-        &self,
-        parsed: &ParsedSelectors<'_>,
-        nic: &Nic,
-        name_match: NameMatch,
-    ) -> Vec<VfRange> {
-        let selectors = parsed.selectors;
+    pub(crate) fn is_virtual(&self) -> bool {
+        self.nic.net_filter.is_some()
+    }
+
+    /// Returns the virtual functions that match the selectors, in order.
+    pub(crate) fn selected_vfs(&self, parsed: &ParsedSelectors<'_>, ids: &NicIds) -> Vec<VfRange> {
+        let (nic, selectors, is_virtual) = (self.nic, parsed.selectors, self.is_virtual());
         let any = |list: &[String], fits: &dyn Fn(&str) -> bool| {
             list.is_empty() || list.iter().any(|item| fits(item))
         };
-        let link = self
-            .configured(nic)
-            .and_then(|merged| merged.link_type)
-            .unwrap_or(&nic.link_type);
         let device = |id: &str| {
-            self.ids
-                .vfs_of_pf(Some(&nic.vendor), &nic.device_id)
-                .contains(id)
+            if is_virtual {
+                id == &*nic.device_id
+            } else {
+                ids.vfs_of_pf(Some(&nic.vendor), &nic.device_id)
+                    .contains(id)
+            }
         };
         let holds = any(&selectors.vendors, &|vendor| vendor == &*nic.vendor)
             && any(&selectors.devices, &device)
             && any(&selectors.pci_addresses, &|address| {
-                nic.net_filter.is_some() && address == &*nic.pci_address
+                is_virtual && address == &*nic.pci_address
             })
             && any(&selectors.link_types, &|word| {
-                word == plugin_link_type(link)
+                word == plugin_link_type(self.link_type)
             });
         if !holds {
             return Vec::new();
         }
-        let name = nic.name.to_ascii_lowercase();
-        let by_name = allowed_vfs(&parsed.pf_names, |entry| {
-            name == entry || name_match == NameMatch::Expression && name.contains(entry)
-        });
-        let by_address = allowed_vfs(&parsed.root_devices, |entry| entry == &*nic.pci_address);
+        // The device of a virtual machine has no PF, so that no name and no address of a PF selects it.
+        let is_pf = |entry: &str, word: &str| {
+            !is_virtual && !word.is_empty() && entry.eq_ignore_ascii_case(word)
+        };
+        let by_name = allowed_vfs(&parsed.pf_names, |entry| is_pf(entry, &nic.name));
+        let by_address = allowed_vfs(&parsed.root_devices, |entry| is_pf(entry, &nic.pci_address));
         [by_name, by_address]
             .into_iter()
-            .fold(self.all_vfs(nic), |vfs, allowed| match allowed {
+            .fold(self.all_vfs(), |vfs, allowed| match allowed {
                 AllowedVfs::All => vfs,
                 AllowedVfs::Ranges(ranges) => intersection(&vfs, &normalized(ranges)),
             })
-    }
-
-    fn configured(&self, nic: &Nic) -> Option<&MergedNic<'_>> {
-        self.merged
-            .iter()
-            .find(|merged| std::ptr::eq(merged.nic, nic))
     }
 }
 
@@ -197,55 +190,10 @@ fn read_range(text: &str) -> Option<VfRange> {
     VfRange::new(start.parse().ok()?, end.parse().ok()?)
 }
 
-/// Sorts ranges, and joins those that overlap or meet.
-pub(crate) fn normalized(mut ranges: Vec<VfRange>) -> Vec<VfRange> {
-    ranges.sort_unstable();
-    let mut joined: Vec<VfRange> = Vec::new();
-    for range in ranges {
-        let last = joined
-            .last_mut()
-            .filter(|last| last.end().saturating_add(1) >= range.start());
-        match last {
-            Some(last) => *last = last.joined(range),
-            None => joined.push(range),
-        }
-    }
-    joined
-}
-
-pub(crate) fn intersection(a: &[VfRange], b: &[VfRange]) -> Vec<VfRange> {
-    let pairs = a.iter().flat_map(|a| b.iter().map(move |b| (a, b)));
-    normalized(pairs.filter_map(|(a, b)| a.common(*b)).collect())
-}
-
-/// Returns the ranges as a text such as `0-1,4-5`.
-pub(crate) fn range_list(ranges: &[VfRange]) -> String {
-    let texts: Vec<String> = ranges.iter().map(ToString::to_string).collect();
-    texts.join(",")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn ranges(list: &[(u32, u32)]) -> Vec<VfRange> {
-        list.iter()
-            .filter_map(|(start, end)| VfRange::new(*start, *end))
-            .collect()
-    }
-
-    #[test]
-    fn neighboring_ranges_are_joined() {
-        assert_eq!(
-            normalized(ranges(&[(4, 5), (0, 1), (2, 3), (8, 9), (9, 12)])),
-            ranges(&[(0, 5), (8, 12)])
-        );
-        assert_eq!(
-            intersection(&ranges(&[(0, 7)]), &ranges(&[(2, 3), (6, 9)])),
-            ranges(&[(2, 3), (6, 7)])
-        );
-        assert_eq!(range_list(&ranges(&[(0, 1), (4, 4)])), "0-1,4-4");
-    }
+    use crate::rules::model::vf_range::range_list;
 
     #[test]
     fn the_first_matching_entry_decides() {

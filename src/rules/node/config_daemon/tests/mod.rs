@@ -1,5 +1,7 @@
 //! One case for each rule, on a node with one NIC unless the case says more.
 
+mod conditions;
+
 use serde_json::{Value, json};
 
 use super::*;
@@ -104,10 +106,6 @@ fn a_setting_of_a_nic_with_virtual_functions_needs_a_drain() {
     for (change, text) in [
         (json!({"numVfs": 8}), "numVfs: 4 -> 8"),
         (json!({"mtu": 9000}), "mtu: 1500 -> 9000"),
-        (
-            json!({"eSwitchMode": "switchdev"}),
-            "eSwitchMode: legacy -> switchdev",
-        ),
         (group(json!({"mtu": 9000})), "mtu of VFs 0-3: 1500 -> 9000"),
         (
             group(json!({"vdpaType": "virtio"})),
@@ -166,11 +164,13 @@ fn the_first_vfio_pci_may_restart_the_node() {
         ],
     );
     // A virtual machine needs neither the arguments nor a drain.
+    let vf = json!({"vfID": 0, "pciAddress": "", "driver": "iavf"});
+    let one = |settings: Value| with(settings, json!({"numVfs": 1}));
     check(
-        nic(json!({"netFilter": "openstack/NetworkID:a"})),
-        settings(json!({})),
-        vfio(),
-        &[&format!("Configure ens1f0: {driver}")],
+        nic(json!({"netFilter": "openstack/NetworkID:a", "numVfs": 1, "Vfs": [vf]})),
+        one(settings(json!({}))),
+        one(vfio()),
+        &["Configure ens1f0: driver of VFs 0-0: iavf -> vfio-pci"],
     );
     let vf = json!({"vfID": 0, "pciAddress": "", "driver": "vfio-pci"});
     let bound = nic(json!({"numVfs": 1, "Vfs": [vf]}));
@@ -249,7 +249,7 @@ fn a_change_of_the_firmware_restarts_the_node() {
         disables_mellanox_plugin: true,
         ..daemon
     };
-    assert_eq!(describe_changes(&[vfs(0, 16)], disabled), [""; 0]);
+    assert_eq!(describe_changes(&[vfs(0, 4)], disabled), [""; 0]);
 }
 
 #[test]
@@ -357,16 +357,14 @@ fn the_warning_counts_the_nodes_and_names_the_worst_change() {
     };
     let warning =
         |nodes: &[(usize, NodeEffect, bool)], is_partial| limited(nodes, None, is_partial);
-    assert_eq!(
-        warning(&[(5, Configure, true), (5, Drain, false)], false),
-        None
-    );
+    assert_eq!(warning(&[(5, Configure, true)], false), None);
     for (nodes, expected) in [
         (
             vec![(9, Drain, true), (3, Restart, true)],
             "12 nodes will be drained, 3 of them will restart (Restart)",
         ),
         (vec![(1, Drain, true)], "1 node will be drained"),
+        (vec![(5, Drain, false)], "5 nodes may be drained (Drain)"),
         (vec![(2, Restart, true)], "2 nodes will restart (Restart)"),
         (vec![(2, Restart, false)], "2 nodes may restart (Restart)"),
         (

@@ -1,0 +1,50 @@
+//! The flags and variables of the operator that decide if an object works.
+
+use crate::settings::{
+    ClusterType, ComponentSettings, DEFAULT_RESOURCE_PREFIX, InstallationSettings,
+};
+
+/// The settings of the operator that admission and the predictions depend on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Installation {
+    /// The prefix of resource names. Empty if it is unknown.
+    pub(crate) resource_prefix: Box<str>,
+    /// `None` if the platform is unknown.
+    pub(crate) cluster_type: Option<ClusterType>,
+    /// False if the operator ignores networks outside its namespace.
+    pub(crate) networks_in_all_namespaces: bool,
+}
+
+impl Default for Installation {
+    fn default() -> Self {
+        Self {
+            resource_prefix: DEFAULT_RESOURCE_PREFIX.into(),
+            cluster_type: None,
+            networks_in_all_namespaces: true,
+        }
+    }
+}
+
+impl From<&ComponentSettings> for Installation {
+    fn from(settings: &ComponentSettings) -> Self {
+        Self {
+            resource_prefix: settings.resource_prefix.as_str().into(),
+            cluster_type: Some(settings.cluster_type),
+            networks_in_all_namespaces: settings.networks_in_all_namespaces,
+        }
+    }
+}
+
+impl From<&InstallationSettings> for Installation {
+    fn from(settings: &InstallationSettings) -> Self {
+        Self {
+            resource_prefix: settings
+                .resource_prefix
+                .as_deref()
+                .unwrap_or_default()
+                .into(),
+            cluster_type: settings.cluster_type,
+            networks_in_all_namespaces: settings.networks_in_all_namespaces,
+        }
+    }
+}

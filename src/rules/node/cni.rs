@@ -1,0 +1,121 @@
+//! The rules with which the CNI plugins check their configuration: sriov-cni v2.10.0, ib-sriov-cni v1.3.0 and ovs-cni v0.39.0. If a
+//! plugin rejects the configuration of a network, no pod of this network starts.
+
+use serde_json::{Map, Value};
+
+use crate::{
+    api::{OVSNetworkSpec, SriovNetworkSpec, ovs_network::Trunk},
+    base::field_error::FieldError,
+};
+
+/// The highest VLAN id of sriov-cni. The CRD has the same limit, but older CRDs allow more.
+const MAX_VLAN: i64 = 4094;
+
+/// Returns the errors that sriov-cni finds (`LoadConf`), and those of the kernel when the plugin sets the rates.
+pub(crate) fn sriov_errors(spec: &SriovNetworkSpec) -> Vec<FieldError> {
+    let mut errors = Vec::new();
+    let vlan = spec.vlan.unwrap_or_default();
+    if !(0..=MAX_VLAN).contains(&vlan) {
+        let detail = format!("must be from 0 to {MAX_VLAN}");
+        errors.push(FieldError::invalid("spec.vlan", vlan, detail));
+    }
+    let needs_vlan = "needs a vlan other than 0, because the CNI plugin rejects it without one";
+    if let Some(qos) = spec.vlan_qos.filter(|qos| *qos != 0 && vlan == 0) {
+        errors.push(FieldError::invalid("spec.vlanQoS", qos, needs_vlan));
+    }
+    let proto = spec.vlan_proto.as_deref();
+    if let Some(proto) = proto.filter(|it| it.eq_ignore_ascii_case("802.1ad") && vlan == 0) {
+        errors.push(FieldError::invalid("spec.vlanProto", proto, needs_vlan));
+    }
+    if let Some((min, max)) = spec.min_tx_rate.zip(spec.max_tx_rate)
+        && max != 0
+        && min > max
+    {
+        let detail = format!("must be at most maxTxRate, which is {max}");
+        errors.push(FieldError::invalid("spec.minTxRate", min, detail));
+    }
+    errors
+}
+
+/// Returns the error that ib-sriov-cni finds (`runIPAMPlugin`).
+pub(crate) fn infiniband_error(ipam: &Map<String, Value>) -> Option<FieldError> {
+    (ipam_type(ipam)? == "dhcp").then(|| {
+        let detail = "the type must not be dhcp, because the CNI plugin for InfiniBand rejects it";
+        FieldError::invalid("spec.ipam", "dhcp", detail)
+    })
+}
+
+/// Returns the errors that ovs-cni finds (`splitVlanIds`).
+pub(crate) fn ovs_errors(spec: &OVSNetworkSpec) -> Vec<FieldError> {
+    let trunk = spec.trunk.as_deref().unwrap_or_default();
+    let reversed = trunk.iter().enumerate().filter_map(|(index, vlans)| {
+        let (min, max) = vlans.min_id.zip(vlans.max_id)?;
+        (min > max).then(|| {
+            let detail = format!("must be at most maxID, which is {max}");
+            FieldError::invalid(format!("spec.trunk[{index}].minID"), min, detail)
+        })
+    });
+    let mut errors: Vec<FieldError> = reversed.collect();
+    let has_vlan = |vlans: &Trunk| vlans.id.is_some() || has_range(vlans);
+    if errors.is_empty() && !trunk.is_empty() && !trunk.iter().any(has_vlan) {
+        let detail = "must contain an id, or a range with minID and maxID from 1, because the CNI plugin rejects a trunk without VLANs";
+        errors.push(FieldError::invalid("spec.trunk", trunk, detail));
+    }
+    errors
+}
+
+/// Returns a warning for each field that ovs-cni ignores (`CmdAdd`, `splitVlanIds`).
+pub(crate) fn ovs_warnings(spec: &OVSNetworkSpec) -> Vec<String> {
+    let trunk = spec.trunk.as_deref().unwrap_or_default();
+    let mut warnings = Vec::new();
+    if !trunk.is_empty() && spec.vlan.is_some_and(|vlan| vlan != 0) {
+        warnings.push("spec.vlan: has no effect together with trunk".to_owned());
+    }
+    for (index, vlans) in trunk.iter().enumerate() {
+        if (vlans.min_id.is_some() || vlans.max_id.is_some()) && !has_range(vlans) {
+            warnings.push(format!(
+                "spec.trunk[{index}]: the range has no effect, because it needs minID and maxID from 1"
+            ));
+        }
+    }
+    warnings
+}
+
+fn has_range(vlans: &Trunk) -> bool {
+    let mut bounds = [vlans.min_id, vlans.max_id].into_iter();
+    bounds.all(|id| id.is_some_and(|id| id > 0))
+}
+
+/// Returns the error that each plugin finds in `ipam`: the type names a program in the directory of the plugins.
+pub(crate) fn ipam_error(ipam: &Map<String, Value>) -> Option<FieldError> {
+    let name = ipam_type(ipam)?;
+    let is_name = name.as_str().is_some_and(|name| !name.contains('/'));
+    (!is_name).then(|| {
+        let detail = "the type must be the name of an IPAM plugin, such as host-local";
+        FieldError::invalid("spec.ipam", name, detail)
+    })
+}
+
+/// Returns a warning if the plugins ignore `ipam`.
+pub(crate) fn ipam_warning(ipam: &Map<String, Value>) -> Option<String> {
+    let has_type = ipam_type(ipam).is_some_and(|name| name != "");
+    (!ipam.is_empty() && !has_type).then(|| {
+        "spec.ipam: has no effect without a \"type\", so that pods get no address".to_owned()
+    })
+}
+
+/// Returns the error that each plugin finds in `capabilities`, which it decodes as booleans.
+pub(crate) fn capabilities_error(capabilities: &Map<String, Value>) -> Option<FieldError> {
+    let mut entries = capabilities.iter();
+    let (name, _) = entries.find(|(_, value)| !value.is_boolean() && !value.is_null())?;
+    let detail = "the value of a capability must be true or false, without quotes";
+    Some(FieldError::invalid("spec.capabilities", name, detail))
+}
+
+/// Returns the type of the IPAM plugin. Go decodes the keys of JSON in any letter case.
+fn ipam_type(ipam: &Map<String, Value>) -> Option<&Value> {
+    let types = ipam
+        .iter()
+        .filter(|(key, _)| key.eq_ignore_ascii_case("type"));
+    types.map(|(_, name)| name).find(|name| !name.is_null())
+}

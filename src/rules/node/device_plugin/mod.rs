@@ -1,0 +1,68 @@
+//! The rules of sriov-network-device-plugin v3.11.0: the configurations that end its process, and the devices that it selects.
+//!
+//! One process offers all resources of a node. If it rejects one resource, the node loses all of them.
+
+pub(crate) mod restart;
+pub(crate) mod selection;
+
+use crate::{
+    api::SriovNetworkNodePolicySpec,
+    base::{field_error::FieldError, text::non_empty},
+};
+
+/// The longest path of a Unix socket, in bytes.
+const MAX_SOCKET_PATH: usize = 107;
+/// The path of the socket of a resource, without the prefix before the `_` and the name after it.
+const SOCKET_PATH: &str = "/var/lib/kubelet/plugins_registry/_.sock";
+
+/// Returns an error if the device plugin cannot create the socket of a resource (`NewResourceServer`).
+pub(crate) fn socket_error(prefix: &str, name: &str) -> Option<FieldError> {
+    let max = (MAX_SOCKET_PATH - SOCKET_PATH.len()).saturating_sub(prefix.len());
+    (name.len() > max).then(|| {
+        let detail = format!(
+            "may have at most {max} characters with the prefix {prefix:?}, because the device plugin puts both into the path of a socket"
+        );
+        FieldError::invalid("spec.resourceName", name, detail)
+    })
+}
+
+/// Returns an error if the device plugin rejects the selectors of a policy (`ValidConfig`).
+pub(crate) fn selector_error(spec: &SriovNetworkNodePolicySpec) -> Option<FieldError> {
+    let vdpa_type = non_empty(spec.vdpa_type.as_ref())?;
+    (spec.is_rdma == Some(true)).then(|| {
+        let detail = format!(
+            "must be false with vdpaType {vdpa_type}, because the device plugin rejects a resource with both"
+        );
+        FieldError::invalid("spec.isRdma", true, detail)
+    })
+}
+
+/// A setting of a resource with which the device plugin offers only some VFs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum DeviceFilter {
+    Rdma,
+    Vdpa,
+}
+
+impl DeviceFilter {
+    /// Returns the filter that removes all VFs of `other` from a resource with the settings of `resource` (`GetFilteredDevices`).
+    pub(crate) fn removing(
+        resource: &SriovNetworkNodePolicySpec,
+        other: &SriovNetworkNodePolicySpec,
+    ) -> Option<Self> {
+        let vdpa_type = non_empty(resource.vdpa_type.as_ref());
+        if vdpa_type.is_some() && vdpa_type != non_empty(other.vdpa_type.as_ref()) {
+            return Some(Self::Vdpa);
+        }
+        let is_vfio = other.device_type.as_deref() == Some("vfio-pci");
+        (resource.is_rdma == Some(true) && is_vfio).then_some(Self::Rdma)
+    }
+
+    /// Returns the effect of the filter, as a part of a message.
+    pub(crate) fn effect(self) -> &'static str {
+        match self {
+            Self::Rdma => "a resource with isRdma contains no VFs with deviceType vfio-pci",
+            Self::Vdpa => "a resource with a vdpaType contains only VFs of this type",
+        }
+    }
+}

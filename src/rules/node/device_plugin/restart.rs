@@ -1,0 +1,34 @@
+//! Predicts what happens to the pod of the device plugin during a change. From its end until the node is configured, all SR-IOV
+//! resources of the node are 0. Running pods keep their VFs.
+
+use serde::Serialize;
+
+/// The effect of a change on the device plugin of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum PluginEffect {
+    Start,
+    Restart,
+    Stop,
+}
+
+impl PluginEffect {
+    /// Returns the effect on a device plugin that ran before the change, runs after it, or both. The config daemon (commit 249e2001)
+    /// deletes the pod each time that it applies a spec, also if no NIC changes.
+    pub(crate) fn predict(was_enabled: bool, is_enabled: bool) -> Option<Self> {
+        match (was_enabled, is_enabled) {
+            (false, false) => None,
+            (false, true) => Some(Self::Start),
+            (true, true) => Some(Self::Restart),
+            (true, false) => Some(Self::Stop),
+        }
+    }
+
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::Start => "the device plugin starts",
+            Self::Restart => "the device plugin restarts: new pods with VFs wait",
+            Self::Stop => "the device plugin stops",
+        }
+    }
+}

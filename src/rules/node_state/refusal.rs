@@ -1,0 +1,191 @@
+//! Finds the stored policies that do not work on a node. The webhook denies them, but it is optional, and nodes can join later.
+//!
+//! - A policy that exceeds a limit of a NIC is not applied to this node, because the failing config daemon would block the resources of
+//!   all policies. If the node has VFs of the policy, a hold keeps them.
+//! - A policy that would stop the device plugin gets its VFs, but no resource.
+
+use super::merge::{MergedNic, PolicyProblem, merge};
+use crate::{
+    api::node_policy::DEFAULT_POLICY_NAME,
+    base::{field_error::FieldError, names::check_resource_name, text::quote},
+    rules::{
+        model::{
+            Cluster, ClusterView, Node, ParsedPolicy, daemon_settings::DaemonSettings,
+            nic_selector::Nic,
+        },
+        node::{
+            config_daemon::limits::{PfLimits, PfRequest},
+            device_plugin::{DeviceFilter, selector_error, socket_error},
+        },
+    },
+};
+
+/// The effect of a policy that the device plugin rejects.
+const NOT_OFFERED: &str = "the virtual functions are created, but not offered";
+/// The effect of a policy that exceeds a limit of a NIC.
+pub(crate) const NOT_APPLIED: &str = "the policy is not applied to this node";
+
+/// Removes the policies that the NICs of a node cannot get, and returns the reasons.
+pub(crate) fn remove_refused(
+    policies: &mut Vec<&ParsedPolicy>,
+    nics: &[Nic],
+    settings: DaemonSettings,
+) -> Vec<PolicyProblem> {
+    let mut problems = Vec::new();
+    // The removal of a policy can uncover a weaker one.
+    while let Some(problem) = first_refused(policies, nics, settings) {
+        policies.retain(|policy| policy.name() != &*problem.policy);
+        problems.push(problem);
+    }
+    problems
+}
+
+fn first_refused(
+    policies: &[&ParsedPolicy],
+    nics: &[Nic],
+    settings: DaemonSettings,
+) -> Option<PolicyProblem> {
+    let limits = |nic| PfLimits::of_nic(nic, settings);
+    let has_limit = |policy: &&ParsedPolicy| {
+        let mut nics = nics.iter().filter(|nic| policy.nics().is_match(nic));
+        nics.any(|nic| {
+            limits(nic)
+                .exceeded(PfRequest::from(*policy))
+                .next()
+                .is_some()
+        })
+    };
+    if !policies.iter().any(has_limit) {
+        return None;
+    }
+    // Only the merged settings count, because a stronger policy can replace those of a weaker one.
+    let policies = applied(policies);
+    merge(nics, &policies, &mut Vec::new())
+        .iter()
+        .find_map(|merged| {
+            let (nic, limits) = (merged.nic, limits(merged.nic));
+            let limit = limits
+                .exceeded(PfRequest::from(&merged.interface()))
+                .next()?;
+            let policy = policies.iter().rev().find(|policy| {
+                let mut exceeded = limits.exceeded(PfRequest::from(**policy));
+                policy.nics().is_match(nic) && exceeded.any(|own| own == limit)
+            });
+            // An externally managed policy can inherit the setting from a weaker one.
+            let policy = policy
+                .copied()
+                .or_else(|| Some(merged.groups.first()?.policy))?;
+            let request = PfRequest::from(policy);
+            let place = format!(
+                "interface {} {}",
+                nic.label(),
+                limits.describe(limit, request)
+            );
+            Some(PolicyProblem {
+                policy: policy.name().into(),
+                error: limit.error(request, &place).with_effect(NOT_APPLIED),
+            })
+        })
+}
+
+/// Returns the policies that have an effect, with the weakest one first.
+pub(super) fn applied<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
+    let mut policies = policies.to_vec();
+    policies.retain(|policy| policy.name() != DEFAULT_POLICY_NAME && policy.vf_count() > 0);
+    policies.sort_by(|a, b| a.compare_strength(b));
+    policies
+}
+
+/// Returns the policies that are not applied to a node with these NICs.
+pub(crate) fn refused_policies(cluster: &Cluster, node: &str, nics: &[Nic]) -> Vec<PolicyProblem> {
+    let Some(node) = cluster.nodes().get(node) else {
+        return Vec::new();
+    };
+    remove_refused(
+        &mut policies_of(cluster, node),
+        nics,
+        cluster.daemon_settings(),
+    )
+}
+
+fn policies_of<'a>(cluster: &'a Cluster, node: &Node) -> Vec<&'a ParsedPolicy> {
+    cluster
+        .policies_of(node)
+        .into_iter()
+        .map(AsRef::as_ref)
+        .collect()
+}
+
+/// Returns why no device plugin offers the resource of a policy.
+pub(crate) fn resource_error(policy: &ParsedPolicy, prefix: &str) -> Option<FieldError> {
+    let spec = policy.spec();
+    let name = &spec.resource_name;
+    let invalid = check_resource_name(name).err();
+    let error = invalid.map(|reason| FieldError::invalid("spec.resourceName", name, reason));
+    let error = error.or_else(|| socket_error(prefix, name));
+    Some(
+        error
+            .or_else(|| selector_error(spec))?
+            .with_effect(NOT_OFFERED),
+    )
+}
+
+/// Returns the first reason why a policy does not work on one of the nodes that it selects, for its condition.
+pub(crate) fn find_fault(
+    policy: &ParsedPolicy,
+    nodes: &[&Node],
+    cluster: &Cluster,
+) -> Option<String> {
+    if let Some(error) = resource_error(policy, &cluster.installation().resource_prefix) {
+        return Some(error.to_string());
+    }
+    let settings = cluster.daemon_settings();
+    let mut others = ClusterView::from(cluster).policies_except(policy.name());
+    let can_be_filtered = others.any(|other| filter_of(other, policy).is_some());
+    nodes.iter().find_map(|node| {
+        let nics = cluster.nics(node.name())?;
+        let mut own = nics.iter().filter(|nic| policy.nics().is_match(nic));
+        let has_limit = own.any(|nic| {
+            let mut exceeded = PfLimits::of_nic(nic, settings).exceeded(policy.into());
+            policy.is_externally_managed() || exceeded.next().is_some()
+        });
+        if !has_limit && !can_be_filtered {
+            return None;
+        }
+        let mut policies = policies_of(cluster, node);
+        let mut refused = remove_refused(&mut policies, nics, settings).into_iter();
+        let refused = refused.find(|problem| &*problem.policy == policy.name());
+        let fault = refused
+            .map(|problem| problem.error.to_string())
+            .or_else(|| {
+                let policies = applied(&policies);
+                describe_filter(policy, &merge(nics, &policies, &mut Vec::new()))
+            })?;
+        Some(format!("node {}: {fault}", node.name()))
+    })
+}
+
+/// Returns the filter with which a stronger policy of the same resource removes the VFs of a weaker one.
+pub(crate) fn filter_of(stronger: &ParsedPolicy, weaker: &ParsedPolicy) -> Option<DeviceFilter> {
+    let is_same_resource = stronger.spec().resource_name == weaker.spec().resource_name;
+    let is_offered = selector_error(stronger.spec()).is_none();
+    (is_same_resource && is_offered && stronger.compare_strength(weaker).is_gt())
+        .then(|| DeviceFilter::removing(stronger.spec(), weaker.spec()))?
+}
+
+fn describe_filter(policy: &ParsedPolicy, merged: &[MergedNic<'_>]) -> Option<String> {
+    let owners = || {
+        merged
+            .iter()
+            .flat_map(|nic| &nic.groups)
+            .map(|group| group.policy)
+    };
+    owners().find(|owner| owner.name() == policy.name())?;
+    let sharing = owners().filter(|it| it.spec().resource_name == policy.spec().resource_name);
+    let strongest = sharing.max_by(|a, b| a.compare_strength(b))?;
+    let effect = filter_of(strongest, policy)?.effect();
+    Some(format!(
+        "the device plugin does not offer the VFs, because policy {} has the same resourceName, and {effect}",
+        quote(strongest.name())
+    ))
+}
