@@ -50,7 +50,7 @@ impl AdmissionWebhook for DefaultingWebhook {
     }
 }
 
-/// Validates new and changed custom resources.
+/// Validates new and changed custom resources, and warns about the effects of a deletion.
 pub struct ValidatingWebhook {
     stores: Arc<ClusterStores>,
     settings: ValidationSettings,
@@ -62,6 +62,12 @@ impl ValidatingWebhook {
     }
 
     async fn validate(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
+        if request.operation == Operation::Delete {
+            return Ok(Decision::allow_with(
+                None,
+                self.deletion_warnings(request).unwrap_or_default(),
+            ));
+        }
         let unavailable = |error: StoreUnavailable| DecisionError::Unavailable(error.to_string());
         let mut is_listed = false;
         loop {
@@ -74,6 +80,25 @@ impl ValidatingWebhook {
         }
     }
 
+    /// Returns the warnings about a deletion, or `None` if the request has no object that can be decoded.
+    fn deletion_warnings(&self, request: &AdmissionRequest<'_>) -> Option<Vec<String>> {
+        let kind = ResourceKind::parse(&request.kind).filter(|_| request.group == api::GROUP)?;
+        let stored = request.old_object?;
+        let (metadata, old_spec) = (ResourceMetadata::of(&stored).ok()?, spec(&stored).ok()?);
+        let subject = ValidationSubject {
+            kind,
+            // The deletion of a collection has no name in its requests.
+            name: metadata.name.as_deref().unwrap_or(&request.name),
+            namespace: &request.namespace,
+            is_being_deleted: true,
+            spec: &Value::Null,
+            old_spec: Some(&old_spec),
+            annotations: &Value::Null,
+            old_annotations: None,
+        };
+        Some(self.stores.deletion_warnings(&subject, &self.settings))
+    }
+
     /// Validates the object. Returns `None` if the decision needs a new list of the policies. A decoded object can take a hundred
     /// times the memory of its review, so the webhook drops it before the list.
     fn validate_now(
@@ -84,7 +109,6 @@ impl ValidatingWebhook {
         let resource = match CustomResource::new(request) {
             Some(Ok(resource)) => resource,
             Some(Err(denial)) => return Ok(Some(Decision::deny(denial))),
-            // A deletion is allowed even if a cache is not filled yet.
             None => return Ok(Some(Decision::allow())),
         };
         let subject = resource.subject();

@@ -33,7 +33,7 @@ use super::{
     line_limit::LineLimit,
     metrics::WebhookMetrics,
     request_head::{check_head, time_limit},
-    review::{self, AdmissionRequest, InvalidReview},
+    review::{self, AdmissionRequest, InvalidReview, Operation},
     turns::{ReviewTurns, TurnError},
     webhook::AdmissionWebhook,
 };
@@ -359,8 +359,11 @@ impl WebhookRoute {
         self.metrics.record_bug(bug);
         let message = format!("{message} (request {})", quote(&request.uid));
         match self.webhook.failure_policy() {
-            FailurePolicy::Fail => Decision::deny(Denial::internal(message)),
-            FailurePolicy::Ignore => {
+            // No webhook ever denies a deletion.
+            FailurePolicy::Fail if request.operation != Operation::Delete => {
+                Decision::deny(Denial::internal(message))
+            }
+            FailurePolicy::Fail | FailurePolicy::Ignore => {
                 Decision::allow_with(None, vec![format!("allowed without changes: {message}")])
             }
         }

@@ -1,4 +1,3 @@
-# No rule contains DELETE, because the webhook never denies a deletion.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -32,3 +31,27 @@ webhooks:
       {% endfor %}
     sideEffects: None
     timeoutSeconds: 10
+  # Only warns about the drains and reboots after a deletion. Without a server, the deletion continues after the timeout.
+  - name: deletions.operator-webhook.sriovnetwork.openshift.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ validating.ca_bundle }}
+      service:
+        name: operator-webhook-service
+        namespace: {{ namespace }}
+        path: /validating-custom-resource
+        port: 443
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ namespace }}
+    objectSelector: {}
+    rules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [sriovnetworknodepolicies, sriovnetworkpoolconfigs]
+        scope: "*"
+    sideEffects: None
+    timeoutSeconds: 2

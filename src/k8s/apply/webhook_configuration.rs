@@ -18,7 +18,7 @@ pub struct LiveWebhookConfiguration {
     pub is_own: bool,
     /// The `resourceVersion`.
     pub version: String,
-    /// True if the API server ignores a failed call (`failurePolicy: Ignore`).
+    /// True if the API server ignores a failed call of each webhook (`failurePolicy: Ignore`).
     pub ignores_failures: bool,
     /// True if the configuration asks OpenShift's service CA to write the bundles.
     pub asks_service_ca: bool,
@@ -49,9 +49,10 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
             .iter()
             .all(|webhook| has_own_bundle(object, &webhook["name"])),
         version: object.metadata.resource_version.clone().unwrap_or_default(),
-        ignores_failures: webhooks
-            .iter()
-            .any(|webhook| webhook["failurePolicy"] == "Ignore"),
+        ignores_failures: !webhooks.is_empty()
+            && webhooks
+                .iter()
+                .all(|webhook| webhook["failurePolicy"] == "Ignore"),
         asks_service_ca: object
             .metadata
             .annotations
@@ -111,6 +112,7 @@ mod tests {
         annotations.insert(INJECT_SERVICE_CA.into(), "true".into());
         assert!(decode(&asking).asks_service_ca);
         assert_eq!(read(json!([with, without])).ca_bundle, None);
+        assert!(!read(json!([without, with])).ignores_failures);
         assert_eq!(read(json!(null)).ca_bundle, None);
     }
 

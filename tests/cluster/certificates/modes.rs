@@ -67,7 +67,9 @@ async fn set_bundle(
     manager: &str,
 ) -> Result<()> {
     let mut webhooks = scene.admin().must_get(kind, name).await?["webhooks"].clone();
-    webhooks[0]["clientConfig"]["caBundle"] = bundle.clone();
+    for webhook in webhooks.as_array_mut().into_iter().flatten() {
+        webhook["clientConfig"]["caBundle"] = bundle.clone();
+    }
     let path = format!("{}/{name}?fieldManager={manager}", kind.collection(None));
     let merge = "application/merge-patch+json";
     let answer = scene

@@ -174,6 +174,34 @@ webhooks:
     scope: "*"
   sideEffects: None
   timeoutSeconds: 10
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: operator-webhook-service
+      namespace: sriov
+      path: /validating-custom-resource
+      port: 443
+  failurePolicy: Ignore
+  matchPolicy: Equivalent
+  name: deletions.operator-webhook.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
+  objectSelector: {}
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - DELETE
+    resources:
+    - sriovnetworknodepolicies
+    - sriovnetworkpoolconfigs
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 2
 ---
 # injector
 apiVersion: v1

@@ -181,6 +181,12 @@ spec:
           value: ""
         - name: ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME
           value: operator-webhook-cert
+        - name: RESOURCE_PREFIX
+          value: openshift.io
+        - name: CLUSTER_TYPE
+          value: kubernetes
+        - name: NETWORKS_IN_ALL_NAMESPACES
+          value: "true"
         image: example.com/sriov-operator
         livenessProbe:
           failureThreshold: 6
@@ -383,6 +389,35 @@ webhooks:
     scope: "*"
   sideEffects: None
   timeoutSeconds: 10
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    caBundle: dGhlIGJ1bmRsZQo=
+    service:
+      name: operator-webhook-service
+      namespace: sriov
+      path: /validating-custom-resource
+      port: 443
+  failurePolicy: Ignore
+  matchPolicy: Equivalent
+  name: deletions.operator-webhook.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
+  objectSelector: {}
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - DELETE
+    resources:
+    - sriovnetworknodepolicies
+    - sriovnetworkpoolconfigs
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 2
 ---
 # injector
 apiVersion: v1

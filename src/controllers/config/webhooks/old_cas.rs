@@ -44,17 +44,23 @@ impl WebhookPlanner {
         if after == before {
             return Ok(());
         }
-        let patch = json!([
-            { "op": "test", "path": "/metadata/resourceVersion", "value": live.version },
-            { "op": "replace", "path": "/webhooks/0/clientConfig/caBundle",
-                "value": STANDARD.encode(after.to_pem()) },
-        ]);
-        let Ok(patch) = serde_json::from_value(patch) else {
-            return Ok(());
-        };
         let api = configuration
             .kind()
             .api_in_all_namespaces(&self.context.client);
+        // Each webhook has its own copy of the bundle.
+        let stored = call("read", configuration, api.get(configuration.name())).await?;
+        let webhooks = stored.data["webhooks"].as_array().map_or(0, Vec::len);
+        let bundle = STANDARD.encode(after.to_pem());
+        let test =
+            json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.version });
+        let replacements = (0..webhooks).map(|index| {
+            let path = format!("/webhooks/{index}/clientConfig/caBundle");
+            json!({ "op": "replace", "path": path, "value": bundle })
+        });
+        let patch = std::iter::once(test).chain(replacements).collect();
+        let Ok(patch) = serde_json::from_value(patch) else {
+            return Ok(());
+        };
         let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
         let request = api.patch(configuration.name(), &params, &patch);
         let answer = call("remove an old CA from", configuration, request).await?;
