@@ -16,7 +16,7 @@ use crate::{
     process::default_control_switches,
     rules::{
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
-        model::{Cluster, NodeSummary, ReportedState, pool::Pool},
+        model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
         node::config_daemon::ReportedNode,
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
         rollout::{
@@ -25,7 +25,7 @@ use crate::{
         },
         validate::ResourceKind,
     },
-    settings::Settings,
+    settings::{ClusterType, Settings},
 };
 
 /// The name prefix of a placeholder node, which represents all nodes that one node selector selects.
@@ -63,13 +63,22 @@ type ResourceId = (&'static str, String, String);
 impl ClusterState {
     /// Returns the state of an empty cluster whose operator has these settings.
     pub(crate) fn new(settings: Settings) -> Self {
+        let mut installation = Installation::from(&settings.components);
+        // Without the Deployment, Kubernetes is only the default.
+        installation
+            .cluster_type
+            .take_if(|it| *it == ClusterType::Kubernetes);
+        // The checker names an ignored network itself, together with the setting.
+        installation.networks_in_all_namespaces = true;
+        let mut cluster = Cluster::default();
+        cluster.set_installation(installation);
         Self {
             namespace: settings.process.namespace.clone(),
             is_complete: true,
             has_nodes: true,
             daemon_selector: None,
             plugins: None,
-            cluster: Cluster::default(),
+            cluster,
             nads: Nads::default(),
             // The content of the ConfigMap that the operator creates.
             control_switches: ControlSwitches {
@@ -150,7 +159,9 @@ impl ClusterState {
                 }
                 let status = SriovNetworkNodeStateStatus::deserialize(&object["status"]).ok();
                 if let Some(status) = &status {
-                    self.reported.insert(name.to_owned(), status.into());
+                    let mut reported = ReportedNode::from(status);
+                    reported.is_synced &= !has_unanswered_spec(object);
+                    self.reported.insert(name.to_owned(), reported);
                 }
                 if let Ok(summary) = NodeStateSummary::of(object) {
                     self.node_states.insert(name.to_owned(), summary);
@@ -168,6 +179,17 @@ impl ClusterState {
         }
         let ignored = self.cluster.insert_object(object, &self.namespace);
         self.ignored.extend(ignored.iter().map(ToString::to_string));
+    }
+
+    /// Removes a policy or a pool of the operator's namespace. Returns false if it does not exist.
+    pub(super) fn remove(&mut self, kind: ResourceKind, name: &str) -> bool {
+        match kind {
+            ResourceKind::NodePolicy => self.cluster.remove_policy(name),
+            ResourceKind::PoolConfig => self.cluster.set_pool(name, None),
+            _ => return false,
+        }
+        let id = (kind.as_str(), self.namespace.clone(), name.to_owned());
+        self.stored.remove(&id).is_some()
     }
 
     /// Returns the stored version of a custom resource.
@@ -238,6 +260,18 @@ impl ClusterState {
         pools.sort_by(|a, b| a.name().cmp(b.name()));
         pools
     }
+}
+
+/// Returns true if the conditions of a node state say that its spec is not applied yet. `syncStatus` is still that of the previous spec
+/// until the config daemon has read the new one.
+fn has_unanswered_spec(state: &Value) -> bool {
+    let generation = state["metadata"]["generation"].as_i64();
+    let conditions = state["status"]["conditions"].as_array();
+    conditions.into_iter().flatten().any(|condition| {
+        let observed = condition["observedGeneration"].as_i64();
+        let is_outdated = observed.is_some() && observed < generation;
+        condition["type"] == "Progressing" && (condition["status"] == "True" || is_outdated)
+    })
 }
 
 /// Adds the annotations that only the stored object has. Like `kubectl apply`, leaves out those of the last applied file.

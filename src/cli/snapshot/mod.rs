@@ -12,6 +12,7 @@ pub(crate) mod checker;
 pub(crate) mod client;
 pub(crate) mod cluster_state;
 pub(crate) mod daemon_log;
+pub(crate) mod deletions;
 pub(crate) mod file;
 pub(crate) mod held_nodes;
 pub(crate) mod images;

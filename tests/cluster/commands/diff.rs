@@ -115,6 +115,10 @@ async fn an_idle_operator_changes_nothing_and_other_settings_do() -> Result<()> 
     scene.is_quiet("after the installation").await?;
     shows_nothing(&reader).await?;
 
+    let deleted = names(&reader, &["--delete", "fast"]).await?;
+    let state = "change SriovNetworkNodeState worker-0".to_owned();
+    ensure!(deleted.contains(&state), "{deleted:?}");
+
     // A flag and a changed Deployment mean the same.
     let timeout = ["change MutatingWebhookConfiguration network-resources-injector-config"];
     ensure!(names(&reader, &["--injector-timeout=7s"]).await? == timeout);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use crate::support::kinds::{NETWORK, POLICY};
+use crate::support::kinds::{NETWORK, NODE_STATE, POLICY};
 use crate::support::operator::binary;
-use crate::support::scene::Scene;
+use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, cli, world};
 
@@ -54,6 +54,46 @@ async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
         is_restarted(&plan(&scene, &[])?)
     })
     .await
+}
+
+#[tokio::test]
+async fn a_deletion_is_in_the_plan_and_in_a_warning_and_needs_no_server() -> Result<()> {
+    let mut scene = Scene::registered().await?;
+    let admin = scene.admin().clone();
+    let spec = json!({
+        "resourceName": "fast", "numVfs": 4, "nicSelector": { "pfNames": ["ens1f0"] },
+        "nodeSelector": { "kubernetes.io/hostname": "worker-0" },
+    });
+    let policy = world::custom(POLICY, "fast", &spec);
+    admin.create(&policy).await?;
+    let mut status = admin.must_get(NODE_STATE, "worker-0").await?["status"].take();
+    status["interfaces"][0]["numVfs"] = 4.into();
+    let status = json!({ "interfaces": status["interfaces"] });
+    admin.merge_status(NODE_STATE, "worker-0", &status).await?;
+    let vf = json!({ "openshift.io/fast": "1" });
+    let owner = json!({ "apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "u", "controller": true });
+    let container =
+        json!({ "name": "c", "image": "example.com/router:1", "resources": { "limits": vf } });
+    let pod = json!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": { "name": "router-a", "namespace": "default", "ownerReferences": [owner] },
+        "spec": { "nodeName": "worker-0", "containers": [container] },
+    });
+    admin.create(&pod).await?;
+
+    eventually(PATIENCE, "the drain of a deletion", async || {
+        let plan = plan(&scene, &["--delete", "fast"])?;
+        ensure!(plan["nodes"][0]["effect"] == "drain", "{plan:#}");
+        ensure!(plan["daemonSetPods"][0]["name"] == "router-a", "{plan:#}");
+        let warnings = admin.ask_delete(&policy).await?.warnings;
+        let expected = "1 node will be drained; see: sriov-operator plan";
+        ensure!(warnings == [expected], "{warnings:?}");
+        Ok(())
+    })
+    .await?;
+
+    scene.operator.kill();
+    admin.delete(POLICY, "fast").await
 }
 
 #[tokio::test]

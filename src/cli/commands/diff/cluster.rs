@@ -13,6 +13,7 @@ use crate::{
         checker::Checker,
         client::ConnectedCluster,
         cluster_state::ClusterState,
+        deletions::DeletionArgs,
         input::Document,
         lists::{allow_unknown_kind, list},
         live::Snapshot,
@@ -51,6 +52,7 @@ impl DiffCluster {
     pub(super) async fn read(
         connected: &ConnectedCluster,
         settings: &Settings,
+        deletions: &DeletionArgs,
         documents: Vec<Document>,
     ) -> Result<Self> {
         let client = &connected.client;
@@ -73,6 +75,7 @@ impl DiffCluster {
         if settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(client).await?;
         }
+        deletions.apply(&mut cluster.state)?;
         cluster.with_documents(documents)
     }
 

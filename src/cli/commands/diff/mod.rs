@@ -30,6 +30,7 @@ use crate::{
         output::{self, ColorArgs, print_error},
         snapshot::{
             client::ClusterArgs,
+            deletions::DeletionArgs,
             file::FileLimit,
             input::{self, Document},
             operator_settings,
@@ -58,6 +59,7 @@ const FAILED: u8 = 2;
 #[command(after_help = "Examples:
   sriov-operator diff
   sriov-operator diff -f config.yaml
+  sriov-operator diff --delete fast
   helm template sriov-network-operator deploy/chart | sriov-operator diff -f -")]
 pub(crate) struct DiffCommand {
     /// YAML or JSON file with objects that you want to apply: the SriovOperatorConfig, policies, pools, networks, or the Deployment of the
@@ -67,6 +69,8 @@ pub(crate) struct DiffCommand {
     /// Does the same, because users know the arguments from `check`.
     #[arg(value_name = "FILE", hide = true)]
     files: Vec<PathBuf>,
+    #[command(flatten)]
+    deletions: DeletionArgs,
     /// Format of the differences.
     #[arg(short, long, value_enum, default_value_t)]
     output: DiffFormat,
@@ -106,7 +110,13 @@ impl DiffCommand {
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
         let connected = self.cluster.connect().await?;
         let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
-        let cluster = Box::pin(DiffCluster::read(&connected, &settings, documents)).await?;
+        let cluster = Box::pin(DiffCluster::read(
+            &connected,
+            &settings,
+            &self.deletions,
+            documents,
+        ))
+        .await?;
         let mut report = DiffReport::default();
         components::compare(&cluster, &settings, &mut report).await?;
         nodes::compare(&cluster, &mut report);

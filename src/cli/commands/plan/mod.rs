@@ -5,6 +5,8 @@
 //! PodDisruptionBudgets, pods -> protected_pods ----------------'
 //! ```
 
+mod daemon_set_pods;
+mod nodes;
 mod protected_pods;
 mod report;
 #[cfg(test)]
@@ -14,13 +16,14 @@ use std::{io::stdout, path::PathBuf};
 
 use anyhow::{Context, Result};
 
-use self::report::RolloutReport;
+use self::{nodes::Baseline, report::RolloutReport};
 use crate::{
     cli::{
         output::{self, ColorArgs, ReportFormat},
         snapshot::{
             checker::Checker,
             cluster_state::ClusterState,
+            deletions::DeletionArgs,
             file::FileLimit,
             input::{self, Document},
             live,
@@ -34,14 +37,15 @@ use crate::{
 /// Show which nodes a change drains or reboots, and why.
 ///
 /// With files, the command shows what happens if their objects replace the stored objects. `kubectl apply` merges objects instead,
-/// so put all fields into the files. Without a file, the command shows what is pending now. It reads the cluster with your
-/// permissions and changes nothing.
+/// so put all fields into the files. Without a file or --delete, the command shows what is pending now. It reads the cluster
+/// with your permissions and changes nothing.
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator plan
-  sriov-operator plan -f policy.yaml")]
+  sriov-operator plan -f policy.yaml
+  sriov-operator plan --delete fast")]
 pub(crate) struct PlanCommand {
     /// YAML or JSON file with policies, pools or the SriovOperatorConfig. - means standard input. You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
@@ -49,6 +53,8 @@ pub(crate) struct PlanCommand {
     /// Does the same, because users know the arguments from `check`.
     #[arg(value_name = "FILE", hide = true)]
     files: Vec<PathBuf>,
+    #[command(flatten)]
+    deletions: DeletionArgs,
     /// Format of the plan.
     #[arg(short, long, value_enum, default_value_t)]
     output: ReportFormat,
@@ -62,7 +68,7 @@ impl PlanCommand {
     pub(crate) fn run(&self) -> Result<()> {
         let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
         let report = match self.source.read_dump()? {
-            Some(state) => plan_rollout(state, &documents)?,
+            Some(state) => plan_rollout(state, &self.deletions, &documents)?,
             None => process::runtime()?.block_on(self.live_report(&documents))?,
         };
         let text = || Ok(report.text(self.color.is_enabled())?);
@@ -77,7 +83,7 @@ impl PlanCommand {
         let state = live::read(&cluster, &self.source.given_settings(), &kinds).await;
         let state = state.context("failed to read the cluster")?;
         let prefix = &state.settings.components.resource_prefix.clone();
-        let mut report = plan_rollout(state, documents)?;
+        let mut report = plan_rollout(state, &self.deletions, documents)?;
         let evictions = report.evictions();
         let pods = protected_pods::find(&cluster.client, &evictions, prefix).await;
         match pods {
@@ -86,14 +92,23 @@ impl PlanCommand {
                 .notes
                 .push(format!("PodDisruptionBudgets: {error:#}")),
         }
+        match daemon_set_pods::find(&cluster.client, &report.disturbed_nodes(), prefix).await {
+            Ok(pods) => report.daemon_set_pods = pods,
+            Err(error) => report.notes.push(format!("pods of DaemonSets: {error:#}")),
+        }
         Ok(report)
     }
 }
 
-/// Returns the plan for these objects. Fails if admission would deny one of them.
-fn plan_rollout(state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
-    let settings_before = state.cluster.daemon_settings();
+/// Returns the plan for these deletions and objects. Fails if admission would deny one of the objects.
+fn plan_rollout(
+    mut state: ClusterState,
+    deletions: &DeletionArgs,
+    documents: &[Document],
+) -> Result<RolloutReport> {
+    let before = Baseline::new(&state);
+    deletions.apply(&mut state)?;
     let mut checker = Checker::new(state);
     checker.accept_all(documents)?;
-    Ok(RolloutReport::new(&checker.state, settings_before))
+    Ok(RolloutReport::new(&checker.state, &before))
 }

@@ -6,25 +6,23 @@ use jiff::Timestamp;
 use minijinja::Error;
 use serde::Serialize;
 
-use super::protected_pods::ProtectedPod;
+use super::{
+    daemon_set_pods::DaemonSetPod,
+    nodes::{Baseline, NodeComparison, PlannedNode},
+    protected_pods::ProtectedPod,
+};
 use crate::{
-    api::SriovNetworkNodeStateSpec,
     base::text::ShortList,
     cli::{
         output,
         snapshot::{
             cluster_state::ClusterState,
             held_nodes::{self, HeldGroup},
-            planner::NodeStatePlanner,
         },
     },
     rules::{
         drain::{DrainRequest, queue::drain_queues},
-        model::daemon_settings::DaemonSettings,
-        node::config_daemon::{
-            NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect, predict_changes,
-        },
-        node_state::hash_spec,
+        node::config_daemon::NodeEffect,
     },
 };
 
@@ -41,6 +39,8 @@ pub(crate) struct RolloutReport {
     held: Vec<HeldGroup>,
     /// The pods that drains evict and that a `PodDisruptionBudget` protects. Empty without a running cluster.
     pub(crate) protected_pods: Vec<ProtectedPod>,
+    /// The pods that keep running while their VFs change. Empty without a running cluster.
+    pub(crate) daemon_set_pods: Vec<DaemonSetPod>,
     /// The parts that the plan does not contain, with the reasons.
     pub(crate) notes: Vec<String>,
 }
@@ -55,17 +55,6 @@ struct EffectCounts {
     nothing: usize,
     /// The nodes for which a worse effect is possible. They are also counted under their certain effect.
     unclear: usize,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct PlannedNode {
-    name: String,
-    effect: NodeEffect,
-    /// A worse effect that is possible.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    possible_effect: Option<NodeEffect>,
-    changes: Vec<NodeChange>,
 }
 
 /// The nodes that drain under one limit.
@@ -83,9 +72,9 @@ struct PlannedDrains {
 }
 
 impl RolloutReport {
-    /// Compares all nodes with their future states. `settings_before` are those before a change of the config.
-    pub(crate) fn new(state: &ClusterState, settings_before: DaemonSettings) -> Self {
-        let planner = NodeStatePlanner::new(state);
+    /// Compares all nodes with their future states.
+    pub(crate) fn new(state: &ClusterState, before: &Baseline) -> Self {
+        let mut comparison = NodeComparison::new(state, before, Timestamp::now());
         let mut names: Vec<&str> = state.cluster.nodes().names().collect();
         names.sort_unstable();
         let mut notes = state.ignored.clone();
@@ -93,35 +82,31 @@ impl RolloutReport {
         let mut nodes = Vec::new();
         let mut summary = EffectCounts::default();
         for name in names {
-            let Some(changes) = changes(state, &planner, name, settings_before) else {
+            let Some(node) = comparison.compare(name) else {
                 continue;
             };
-            if changes.is_empty() {
+            if node.changes.is_empty() {
                 summary.nothing += 1;
                 continue;
             }
-            let (effect, possible_effect) = (certain_effect(&changes), possible_effect(&changes));
-            summary.unclear += usize::from(possible_effect.is_some());
-            match effect {
+            summary.unclear += usize::from(node.possible_effect.is_some());
+            match node.effect {
                 NodeEffect::Nothing => {}
                 NodeEffect::Configure => summary.configure += 1,
                 NodeEffect::Drain => summary.drain += 1,
                 NodeEffect::Restart => summary.restart += 1,
                 NodeEffect::Fail => summary.fail += 1,
             }
-            nodes.push(PlannedNode {
-                name: name.to_owned(),
-                effect,
-                possible_effect,
-                changes,
-            });
+            nodes.push(node);
         }
+        notes.append(&mut comparison.notes);
         Self {
             summary,
             drains: drains(state, &nodes),
             nodes,
             held: held_nodes::find(state, Timestamp::now()),
             protected_pods: Vec::new(),
+            daemon_set_pods: Vec::new(),
             notes,
         }
     }
@@ -141,6 +126,12 @@ impl RolloutReport {
             Some((node.name.as_str(), request))
         });
         evictions.collect()
+    }
+
+    /// Returns the nodes whose pods can lose their VFs.
+    pub(crate) fn disturbed_nodes(&self) -> BTreeSet<&str> {
+        let nodes = self.nodes.iter().filter(|node| node.disturbs_pods);
+        nodes.map(|node| node.name.as_str()).collect()
     }
 
     /// Returns the plan for people.
@@ -165,37 +156,6 @@ fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<Strin
         let nodes = busy.join(", ");
         format!("the drain of {nodes} has begun, and continues after a pause or a revert")
     })
-}
-
-/// Returns the changes of a node. `None` if no config daemon runs there.
-fn changes(
-    state: &ClusterState,
-    planner: &NodeStatePlanner<'_>,
-    name: &str,
-    settings_before: DaemonSettings,
-) -> Option<Vec<NodeChange>> {
-    let Some((plan, _)) = planner.plan(name) else {
-        return planner.is_unselected(name).then(|| {
-            let text = "the config does not select the node: config daemon and device plugin stop";
-            vec![NodeChange::of_node(NodeEffect::Configure, text)]
-        });
-    };
-    let reported = state.reported(name).filter(|node| !node.pfs.is_empty());
-    let Some(reported) = reported else {
-        let node = state.cluster.nodes().get(name)?;
-        let is_selected = !state.cluster.policies_of(node).is_empty();
-        return Some(is_selected.then(NodeChange::unknown).into_iter().collect());
-    };
-    let empty = SriovNetworkNodeStateSpec::default();
-    let before = state.node_state_spec(name).unwrap_or(&empty);
-    Some(predict_changes(&RolloutView {
-        reported,
-        before,
-        after: &plan.spec,
-        is_spec_changed: hash_spec(before) != hash_spec(&plan.spec),
-        settings_before,
-        settings: state.cluster.daemon_settings(),
-    }))
 }
 
 fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {

@@ -1,6 +1,8 @@
 //! The plan for the recorded cluster in `tests/data/rollout.yaml`, and the pods that delay drains.
 
-use std::collections::BTreeMap;
+mod recordings;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Parser;
 use serde_json::{Value, json};
@@ -13,14 +15,26 @@ use crate::{
 
 /// Returns the plan as JSON, after these objects are applied.
 fn plan(objects: &[Value]) -> Result<Value> {
+    plan_with(&[], objects)
+}
+
+fn command(flags: &[&str]) -> Result<PlanCommand> {
     #[derive(Parser)]
     struct Line {
         #[command(flatten)]
         plan: PlanCommand,
     }
+    Ok(Line::try_parse_from(["plan"].iter().chain(flags).copied())?.plan)
+}
+
+fn plan_with(flags: &[&str], objects: &[Value]) -> Result<Value> {
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
-    let command = Line::try_parse_from(["plan", "--cluster-state", dump])?;
-    let command = command.plan;
+    let command = command(&[flags, &["--cluster-state", dump]].concat())?;
+    let state = command.source.read_dump()?.context("no dump")?;
+    plan_of(state, &command, objects)
+}
+
+fn plan_of(state: ClusterState, command: &PlanCommand, objects: &[Value]) -> Result<Value> {
     let documents: Vec<Document> = objects
         .iter()
         .map(|object| Document {
@@ -28,7 +42,7 @@ fn plan(objects: &[Value]) -> Result<Value> {
             object: object.clone(),
         })
         .collect();
-    let report = plan_rollout(command.source.read_dump()?.context("no dump")?, &documents)?;
+    let report = plan_rollout(state, &command.deletions, &documents)?;
     assert!(report.text(false)?.contains("nodes: "));
     Ok(serde_json::to_value(&report)?)
 }
@@ -185,7 +199,7 @@ fn the_plan_names_a_drain_that_has_begun() {
     let annotations = json!({"sriovnetwork.openshift.io/current-state": "Draining"});
     let metadata = json!({"name": "a", "namespace": "sriov", "annotations": annotations});
     state.insert(&json!({"kind": "SriovNetworkNodeState", "metadata": metadata}));
-    let report = RolloutReport::new(&state, state.cluster.daemon_settings());
+    let report = RolloutReport::new(&state, &Baseline::new(&state));
     let text = report.text(false).unwrap();
     assert!(text.contains("note: the drain of a has begun"), "{text}");
 }
@@ -199,4 +213,106 @@ fn with_disable_drain_a_node_restarts_without_a_drain() {
     let plan = plan(&[config, policy(&json!({"numVfs": 16}))]).unwrap();
     assert_eq!(effects(&plan)[0], "worker-0 restart");
     assert_eq!(plan["drains"], json!([]));
+}
+
+#[test]
+fn a_deletion_drains_the_nodes_with_virtual_functions() {
+    for name in [
+        "fast",
+        "policy/fast",
+        "sriovnetworknodepolicy.sriovnetwork.openshift.io/fast",
+    ] {
+        let plan = plan_with(&["--delete", name, "--delete", name], &[]).unwrap();
+        assert_eq!(effects(&plan), ["worker-0 drain", "worker-1 drain"]);
+        assert_eq!(plan["nodes"][0]["devicePlugin"], "stop");
+    }
+    let more = [policy(&json!({"numVfs": 16}))];
+    let without_pool = plan_with(&["--delete", "SriovNetworkPoolConfig/workers"], &more).unwrap();
+    assert_eq!(without_pool["drains"][0]["pool"], Value::Null);
+    // A policy with another name replaces the deleted one.
+    let mut renamed = policy(&json!({}));
+    renamed["metadata"]["name"] = "faster".into();
+    let plan = plan_with(&["--delete", "fast"], &[renamed]).unwrap();
+    assert_eq!(plan["summary"]["configure"], 3);
+}
+
+#[test]
+fn a_deletion_must_name_a_policy_or_a_pool_that_exists() {
+    for (name, says) in [
+        ("slow", r#"there is no SriovNetworkNodePolicy "slow""#),
+        ("pool/fast", r#"there is no SriovNetworkPoolConfig "fast""#),
+        ("pod/fast", "the kind must be policy"),
+        ("pool/", "the name must not be empty"),
+    ] {
+        let error = plan_with(&["--delete", name], &[]).unwrap_err().to_string();
+        assert!(error.contains(says), "{error}");
+    }
+}
+
+#[test]
+fn a_change_of_only_the_device_plugin_is_in_the_plan() {
+    let config = json!({
+        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig",
+        "metadata": {"name": "default"}, "spec": {"useCDI": true},
+    });
+    for object in [policy(&json!({"needVhostNet": true})), config] {
+        let node = plan(&[object]).unwrap()["nodes"][0].take();
+        assert_eq!(
+            [&node["name"], &node["effect"], &node["devicePlugin"]],
+            ["worker-0", "configure", "restart"]
+        );
+        assert_eq!(node["changes"].as_array().unwrap().len(), 1, "{node}");
+    }
+}
+
+#[test]
+fn a_stored_policy_that_a_nic_cannot_get_fails_and_drains_no_node() {
+    let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
+    let command = command(&["--cluster-state", dump]).unwrap();
+    let mut state = command.source.read_dump().unwrap().unwrap();
+    state.insert(&policy(&json!({"numVfs": 500})));
+    let plan = plan_of(state, &command, &[]).unwrap();
+    assert_eq!(
+        effects(&plan),
+        ["worker-0 fail", "worker-1 fail", "worker-2 fail"]
+    );
+    assert_eq!(plan["drains"], json!([]));
+    assert_eq!(plan["held"][0]["nodes"], json!(["worker-0"]));
+}
+
+#[tokio::test]
+async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
+    let api = FakeApi::default();
+    let owner = json!([{"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "u", "controller": true}]);
+    let vf = json!({"openshift.io/fast_nics": "1"});
+    for (name, node, owners, requests) in [
+        ("stays", "drained", &owner, &vf),
+        ("is-evicted", "drained", &json!([]), &vf),
+        ("uses-none", "drained", &owner, &json!({})),
+        ("elsewhere", "other", &owner, &vf),
+    ] {
+        let container = json!({"name": "c", "resources": {"requests": requests}});
+        let pod = json!({
+            "metadata": {"name": name, "namespace": "apps", "ownerReferences": owners},
+            "spec": {"nodeName": node, "containers": [container]},
+        });
+        api.put("/api/v1/pods", pod);
+    }
+    let many: Vec<String> = (0..50).map(|number| number.to_string()).collect();
+    for (others, lists) in [(&many[..0], 1), (&many[..], 2)] {
+        let nodes: BTreeSet<&str> = others
+            .iter()
+            .map(String::as_str)
+            .chain(["drained"])
+            .collect();
+        let found = daemon_set_pods::find(&api.client(), &nodes, "openshift.io")
+            .await
+            .unwrap();
+        let found: Vec<_> = found
+            .iter()
+            .map(|it| (&*it.name, it.daemon_set.as_deref()))
+            .collect();
+        assert_eq!(found, [("stays", Some("router"))]);
+        assert_eq!(api.requests("/pods?").len(), lists);
+    }
 }

@@ -1,0 +1,66 @@
+//! The pods that use VFs and that no drain evicts: those of DaemonSets, and static pods. They lose their VFs if the config daemon
+//! creates the VFs again.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use k8s_openapi::api::core::v1::Pod;
+use kube::Client;
+use serde::Serialize;
+
+use crate::{
+    cli::snapshot::lists::for_each,
+    k8s::collection::Collection,
+    rules::drain::{
+        DrainRequest,
+        drained_pod::{DrainedPod, PodFields},
+        pods::should_evict,
+    },
+};
+
+/// Up to this number of nodes, the pods are listed for each node. For more nodes, one list of all pods needs fewer requests.
+const MAX_SINGLE_NODES: usize = 10;
+
+/// A pod with VFs that stays on its node during a drain.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct DaemonSetPod {
+    pub(crate) node: String,
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    /// `None` for a static pod.
+    pub(crate) daemon_set: Option<String>,
+}
+
+/// Returns the pods on these nodes, sorted by node. `prefix` is the prefix of the SR-IOV resources.
+pub(crate) async fn find(
+    client: &Client,
+    nodes: &BTreeSet<&str>,
+    prefix: &str,
+) -> Result<Vec<DaemonSetPod>> {
+    let all = || Collection::of::<Pod>(None);
+    let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
+        let of_node = |node: &&str| all().with_field("spec.nodeName", node).in_small_pages();
+        nodes.iter().map(of_node).collect()
+    } else {
+        vec![all()]
+    };
+    let mut pods = BTreeSet::new();
+    for collection in &collections {
+        let add = |pod: PodFields| {
+            let pod = DrainedPod::new(pod, prefix);
+            let view = pod.view(pod.daemon_set.is_some());
+            let stays = !view.is_finished && !should_evict(view, DrainRequest::Drain);
+            if view.has_virtual_functions && stays && nodes.contains(&*pod.node) {
+                pods.insert(DaemonSetPod {
+                    node: pod.node.into(),
+                    namespace: pod.namespace.into(),
+                    name: pod.name.into(),
+                    daemon_set: pod.daemon_set.map(String::from),
+                });
+            }
+        };
+        for_each(client, collection, add).await?;
+    }
+    Ok(pods.into_iter().collect())
+}

@@ -1,0 +1,222 @@
+//! Compares each node with its future state.
+
+use std::collections::HashMap;
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    base::fingerprint::fingerprint,
+    cli::snapshot::{cluster_state::ClusterState, planner::NodeStatePlanner},
+    rules::{
+        drain::{DRAIN_REQUIRED, REBOOT_REQUIRED},
+        model::daemon_settings::DaemonSettings,
+        node::{
+            config_daemon::{
+                NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect,
+                predict_changes,
+            },
+            device_plugin::restart::PluginEffect,
+        },
+        node_state::{
+            NodePlan, hash_spec, is_same_plugin_config,
+            plugin::{PluginFormat, format_config},
+            refusal::refused_policies,
+        },
+        rollout::plugin_map::PluginMap,
+    },
+};
+
+/// The parts of the cluster that the files and deletions replace.
+pub(super) struct Baseline {
+    settings: DaemonSettings,
+    /// The fingerprint of the configuration of each device plugin, if the cluster state lacks the ConfigMap.
+    plugins: HashMap<String, u64>,
+}
+
+impl Baseline {
+    pub(super) fn new(state: &ClusterState) -> Self {
+        let planner = NodeStatePlanner::new(state);
+        let names = state
+            .cluster
+            .nodes()
+            .names()
+            .filter(|_| state.plugins.is_none());
+        let plugins = names.filter_map(|name| {
+            let config = plugin_config(&planner.plan(name)?.0)?;
+            Some((name.to_owned(), fingerprint(config)))
+        });
+        Self {
+            settings: state.cluster.daemon_settings(),
+            plugins: plugins.collect(),
+        }
+    }
+}
+
+/// A node with its changes.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct PlannedNode {
+    pub(super) name: String,
+    pub(super) effect: NodeEffect,
+    /// A worse effect that is possible.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) possible_effect: Option<NodeEffect>,
+    pub(super) changes: Vec<NodeChange>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    device_plugin: Option<PluginEffect>,
+    /// True if the pods of the node can lose their VFs. With `disableDrain`, the effect does not show this.
+    #[serde(skip)]
+    pub(super) disturbs_pods: bool,
+}
+
+/// Computes the changes of nodes.
+pub(super) struct NodeComparison<'a> {
+    state: &'a ClusterState,
+    before: &'a Baseline,
+    planner: NodeStatePlanner<'a>,
+    now: Timestamp,
+    /// The policies that a node with other changes does not get.
+    pub(super) notes: Vec<String>,
+}
+
+impl<'a> NodeComparison<'a> {
+    pub(super) fn new(state: &'a ClusterState, before: &'a Baseline, now: Timestamp) -> Self {
+        Self {
+            state,
+            before,
+            planner: NodeStatePlanner::new(state),
+            now,
+            notes: Vec::new(),
+        }
+    }
+
+    /// Returns a node with its changes, which can be none. `None` if no config daemon runs there.
+    pub(super) fn compare(&mut self, name: &str) -> Option<PlannedNode> {
+        let Some((plan, _)) = self.planner.plan(name) else {
+            let text = "the config does not select the node: config daemon and device plugin stop";
+            let changes = vec![NodeChange::of_node(NodeEffect::Configure, text)];
+            let stopped = self.planned(name, changes, Some(PluginEffect::Stop));
+            return self.planner.is_unselected(name).then_some(stopped);
+        };
+        let empty = SriovNetworkNodeStateSpec::default();
+        let stored = self.state.node_state_spec(name).unwrap_or(&empty);
+        let was_enabled = stored.interfaces.as_ref().is_some_and(|it| !it.is_empty());
+        let mut changes = self.daemon_changes(name, stored, &plan);
+        let has_new_plugin = was_enabled && self.has_new_plugin(name, &plan);
+
+        let cluster = &self.state.cluster;
+        let refused = refused_policies(cluster, name, cluster.nics(name).unwrap_or_default());
+        let texts = refused
+            .iter()
+            .map(|it| format!("policy {}: {}", it.policy, it.error));
+        let view = self.state.view(name, self.now);
+        let is_used = |policy: &str| {
+            view.as_ref()
+                .is_some_and(|it| it.state.written.policies.contains(policy))
+        };
+        let is_held = refused.iter().any(|it| is_used(&it.policy));
+        if is_held || (!refused.is_empty() && changes.is_empty() && !has_new_plugin) {
+            let failures = texts.map(|text| NodeChange::of_node(NodeEffect::Fail, text));
+            return Some(self.planned(name, failures.collect(), None));
+        }
+        self.notes
+            .extend(texts.map(|text| format!("node {name}: {text}")));
+
+        let request = view.and_then(|view| view.request);
+        changes.extend(request.and_then(|request| requested_change(request, &changes)));
+        let is_applied = has_new_plugin || certain_effect(&changes) != NodeEffect::Nothing;
+        let plugin = PluginEffect::predict(was_enabled, plan.enabled).filter(|_| is_applied);
+        changes.extend(plugin.map(|it| NodeChange::of_node(NodeEffect::Configure, it.text())));
+        let settings = cluster.daemon_settings();
+        changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
+        Some(self.planned(name, changes, plugin))
+    }
+
+    /// Returns the changes that the config daemon makes, with their drains also if the config disables drains.
+    fn daemon_changes(
+        &self,
+        name: &str,
+        stored: &SriovNetworkNodeStateSpec,
+        plan: &NodePlan,
+    ) -> Vec<NodeChange> {
+        let cluster = &self.state.cluster;
+        let reported = self.state.reported(name);
+        let has_reported = cluster.has_found_no_nic(name);
+        let Some(reported) = reported.filter(|node| has_reported || !node.pfs.is_empty()) else {
+            let node = cluster.nodes().get(name);
+            let is_selected = node.is_some_and(|node| !cluster.policies_of(node).is_empty());
+            return is_selected.then(NodeChange::unknown).into_iter().collect();
+        };
+        predict_changes(&RolloutView {
+            reported,
+            before: stored,
+            after: &plan.spec,
+            is_spec_changed: hash_spec(stored) != hash_spec(&plan.spec),
+            settings_before: self.before.settings,
+            settings: DaemonSettings {
+                disables_drain: false,
+                ..cluster.daemon_settings()
+            },
+        })
+    }
+
+    /// Returns true if the device plugin gets another configuration or another pod. The operator then restarts it.
+    fn has_new_plugin(&self, name: &str, plan: &NodePlan) -> bool {
+        let has_new_config = plugin_config(plan).is_some_and(|config| match &self.state.plugins {
+            Some(map) => PluginMap(map)
+                .get(name)
+                .is_some_and(|stored| !is_same_plugin_config(stored, &config)),
+            None => self
+                .before
+                .plugins
+                .get(name)
+                .is_some_and(|before| *before != fingerprint(&config)),
+        });
+        has_new_config
+            || self.before.settings.plugin_pod != self.state.cluster.daemon_settings().plugin_pod
+    }
+
+    fn planned(
+        &self,
+        name: &str,
+        changes: Vec<NodeChange>,
+        device_plugin: Option<PluginEffect>,
+    ) -> PlannedNode {
+        let disturbs_pods = matches!(
+            certain_effect(&changes),
+            NodeEffect::Drain | NodeEffect::Restart
+        );
+        let settings = self.state.cluster.daemon_settings();
+        let changes: Vec<NodeChange> = changes
+            .into_iter()
+            .map(|it| it.with_settings(settings))
+            .collect();
+        PlannedNode {
+            name: name.to_owned(),
+            effect: certain_effect(&changes),
+            possible_effect: possible_effect(&changes),
+            changes,
+            device_plugin,
+            disturbs_pods,
+        }
+    }
+}
+
+/// Returns the drain or reboot that the config daemon has requested, unless the changes explain it.
+fn requested_change(request: &str, changes: &[NodeChange]) -> Option<NodeChange> {
+    let (effect, text) = match request {
+        DRAIN_REQUIRED => (NodeEffect::Drain, "the config daemon has requested a drain"),
+        REBOOT_REQUIRED => (
+            NodeEffect::Restart,
+            "the config daemon has requested a reboot",
+        ),
+        _ => return None,
+    };
+    (certain_effect(changes) < effect).then(|| NodeChange::of_node(effect, text))
+}
+
+fn plugin_config(plan: &NodePlan) -> Option<String> {
+    Some(format_config(plan.resources.as_ref()?, PluginFormat::Full))
+}
