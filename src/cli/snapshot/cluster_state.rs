@@ -15,6 +15,7 @@ use crate::{
     },
     process::default_control_switches,
     rules::{
+        drain::VfResources,
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
         node::config_daemon::ReportedNode,
@@ -217,6 +218,21 @@ impl ClusterState {
             Observer::Command,
             now,
         ))
+    }
+
+    /// Returns the resources with which pods get VFs, by node.
+    pub(crate) fn vf_resources(&self) -> BTreeMap<String, VfResources> {
+        let prefix = &self.settings.components.resource_prefix;
+        let of_node = |node: &str| {
+            let stored = self
+                .daemon(node)
+                .map(|daemon| &daemon.summary.written.resources);
+            (
+                node.to_owned(),
+                VfResources::of_node(prefix, &self.cluster, node, stored),
+            )
+        };
+        self.cluster.nodes().names().map(of_node).collect()
     }
 
     /// Returns the stored custom resources of a kind.

@@ -24,7 +24,7 @@ use crate::{
     },
     rules::{
         drain::{
-            DrainRequest,
+            DrainRequest, VfResources,
             drained_pod::{DrainedPod, PodDeletion},
             pods::{EvictionRounds, should_evict},
         },
@@ -65,6 +65,8 @@ pub(crate) enum EvictionProgress {
 /// The evictions of one node.
 pub(crate) struct Evictions {
     pods: Cache<DrainedPod>,
+    /// The resources with which the pods were decoded.
+    pub(super) resources: VfResources,
     _subscription: Subscription,
     rounds: EvictionRounds,
     /// The last attempt to evict each pod, by uid.
@@ -79,19 +81,20 @@ pub(crate) struct Evictions {
 
 impl Evictions {
     /// Starts to watch the pods of a node. The node must be cordoned, so that the first list contains all pods to evict.
-    /// `prefix` is the prefix of the SR-IOV resources.
     pub(crate) fn start(
         client: &Client,
         node: &str,
-        prefix: &str,
+        resources: VfResources,
         queue: &Queue<DrainKey>,
     ) -> Self {
         let pods = Collection::new("/api/v1/pods")
             .with_field("spec.nodeName", node)
             .in_small_pages()
             .required();
-        let prefix = prefix.to_owned();
-        let decode = move |text: &str| Ok(DrainedPod::new(from_json(text)?, &prefix));
+        let decode = {
+            let resources = resources.clone();
+            move |text: &str| Ok(DrainedPod::new(from_json(text)?, &resources))
+        };
         let (pods, watch) = Cache::new(client, pods, decode);
         let key = DrainKey::Node(node.into());
         let subscription = pods.subscribe({
@@ -114,6 +117,7 @@ impl Evictions {
         };
         Self {
             pods,
+            resources,
             _subscription: subscription,
             rounds: EvictionRounds::default(),
             attempts: HashMap::new(),
@@ -427,7 +431,8 @@ mod tests {
         let client = api.client();
         let calls = PodCalls::new(&client, &client, &CallSlots::default());
         let queue = Queue::new(Duration::from_secs(30));
-        let evictions = Evictions::start(&client, "a", "openshift.io", &queue);
+        let resources = VfResources::new("openshift.io", ["fast"]);
+        let evictions = Evictions::start(&client, "a", resources, &queue);
         sleep(Duration::from_secs(1)).await;
         (calls, evictions)
     }

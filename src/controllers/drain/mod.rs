@@ -55,10 +55,12 @@ use super::{
 use crate::{
     api::event_reason::Reason,
     base::{text::quote, time::span},
-    caches::Cached,
+    caches::{Cached, ClusterStores},
     k8s::call::CallSlots,
     rules::{
-        drain::{CordonAction, DrainRequest, DrainStep, STATE, find_next_step, protocol},
+        drain::{
+            CordonAction, DrainRequest, DrainStep, STATE, VfResources, find_next_step, protocol,
+        },
         model::{NodeSummary, drain_timeout::TimeoutAction},
         rollout::{stored::NodeStateSummary, tracker::RolloutTracker},
     },
@@ -72,6 +74,7 @@ pub struct DrainController {
     client: Client,
     namespace: String,
     resource_prefix: String,
+    cluster: Arc<ClusterStores>,
     caches: Arc<DrainCaches>,
     queue: Queue<DrainKey>,
     writer: Arc<DrainWriter>,
@@ -95,6 +98,8 @@ impl Controller for DrainController {
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
         let namespace = context.caches.namespace();
         let caches = DrainCaches::new(context, inputs);
+        // The policies name the resources whose pods a drain evicts.
+        inputs.read(context.caches.policies());
         let slots = CallSlots::default();
         let writer = Arc::new(DrainWriter::new(context, &slots, &caches));
         let queue = inputs.queue();
@@ -104,6 +109,7 @@ impl Controller for DrainController {
             client: context.client.clone(),
             namespace: namespace.to_owned(),
             resource_prefix: context.settings.components.resource_prefix.clone(),
+            cluster: Arc::clone(&context.cluster),
             queue: queue.clone(),
             pod_calls: PodCalls::new(&context.client, &context.client_without_retry, &slots),
             machine_pools: MachinePools::new(&caches, &writer, &context.delays),
@@ -350,10 +356,7 @@ impl DrainController {
             .as_ref()
             .map(|limit| limit.remaining(Timestamp::now()));
         let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
-        let known = self.evictions.lock().remove(name);
-        let mut evictions = known.unwrap_or_else(|| {
-            Evictions::start(&self.client, name, &self.resource_prefix, &self.queue)
-        });
+        let mut evictions = self.take_evictions(name, state);
         let progress = evictions
             .advance(
                 &self.pod_calls,
@@ -389,6 +392,17 @@ impl DrainController {
                 ))
             }
         }
+    }
+
+    /// Returns the evictions of a node. They start again if the node has got other resources.
+    fn take_evictions(&self, name: &str, state: &NodeStateSummary) -> Evictions {
+        let (prefix, stored) = (&self.resource_prefix, Some(&state.written.resources));
+        let resources = self
+            .cluster
+            .read(|cluster| VfResources::of_node(prefix, cluster, name, stored));
+        let known = self.evictions.lock().remove(name);
+        let known = known.filter(|known| known.resources == resources);
+        known.unwrap_or_else(|| Evictions::start(&self.client, name, resources, &self.queue))
     }
 
     async fn complete(

@@ -12,7 +12,7 @@ use crate::{
     k8s::apply::{FieldManagerConflict, RepairReason},
     rules::{
         drain::protocol::has_drain_request,
-        node_state::{NodePlan, hash_spec, placement::SelectedNode, plugin_label},
+        node_state::{NodePlan, ResourceNames, hash_spec, placement::SelectedNode, plugin_label},
         rollout::{
             hold::{CanaryMark, PendingChange},
             plugin_map::PluginEdit,
@@ -29,6 +29,22 @@ fn is_new_spec(known: Option<&Cached<NodeStateSummary>>, has_plugin: bool, spec_
     match known {
         Some(known) => known.written.spec_hash != spec_hash,
         None => has_plugin || spec_hash != empty(),
+    }
+}
+
+/// Returns the resources of a node state after it has got this spec.
+fn resources_after(
+    known: Option<&Cached<NodeStateSummary>>,
+    spec: &SriovNetworkNodeStateSpec,
+    cause: Option<WriteCause>,
+) -> ResourceNames {
+    match known.map(|known| &known.written.resources) {
+        // No policy has defined the resources that another program wrote into the spec.
+        Some(stored) if cause == Some(WriteCause::Drifted) => {
+            ResourceNames::new(spec, stored.former())
+        }
+        Some(stored) => stored.with_spec(spec),
+        None => ResourceNames::new(spec, None),
     }
 }
 
@@ -108,6 +124,7 @@ impl PolicyController {
                     ChangeRelease::Normal => known.and_then(|known| known.written.canary),
                     ChangeRelease::Canary => Some(CanaryMark::new(Timestamp::now())),
                 },
+                resources: resources_after(known, &plan.spec, cause),
                 ..WrittenState::new(&plan.spec, spec_hash, Some(owner.clone()))
             };
             // The config daemon may have sent a request during the other writes.

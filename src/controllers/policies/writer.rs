@@ -9,7 +9,7 @@ use kube::{
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
@@ -24,6 +24,7 @@ use crate::{
         object::RawObject,
     },
     rules::{
+        node_state::ResourceNames,
         render::DEVICE_PLUGIN,
         rollout::{
             state_object::{new_state, state_patch},
@@ -112,7 +113,20 @@ impl NodeWriter {
         written: WrittenState,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
         if let Some(state) = state {
-            return self.change_state(node, state, Some(spec), written).await;
+            let former = state.written.resources.former();
+            let without_record = (written.resources.former() != former).then(|| WrittenState {
+                resources: ResourceNames::new(spec, former),
+                ..written.clone()
+            });
+            let result = self.change_state(node, state, Some(spec), written).await;
+            return match (result, without_record) {
+                // A node can fill the annotations of its node state, which must not keep the spec from changing.
+                (Err(error), Some(written)) if error.is_invalid() => {
+                    warn!(node, %error, "failed to record the former resources of a node");
+                    self.change_state(node, state, Some(spec), written).await
+                }
+                (result, _) => result,
+            };
         }
         let metadata = self.create_state(node, spec, &written).await?;
         Ok(Some(cached(metadata, NodeStateSummary::created(written))))
@@ -143,7 +157,13 @@ impl NodeWriter {
     ) -> Result<ObjectMeta, Error> {
         info!(node, "creating the node state");
         let owner = written.owner.as_deref().unwrap_or_default();
-        let object = new_state(node, spec, owner, written.canary);
+        let object = new_state(
+            node,
+            spec,
+            owner,
+            written.canary,
+            written.resources.former(),
+        );
         let name = state_of(node);
         let object: SriovNetworkNodeState =
             serde_json::from_value(object).map_err(|error| undecodable(&name, error))?;

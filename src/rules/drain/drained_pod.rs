@@ -7,8 +7,11 @@ use k8s_openapi::{
 };
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::pods::PodView;
+use super::{pods::PodView, vf_resources::VfResources};
 use crate::base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION};
+
+/// The annotation in which Multus lists the networks of a pod, with the devices that the device plugin has assigned.
+const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,9 +78,16 @@ struct PodStatusFields {
     phase: Option<String>,
 }
 
+impl PodFields {
+    /// Returns the node of the pod, if it has one.
+    pub(crate) fn node(&self) -> Option<&str> {
+        self.spec.as_ref()?.node_name.as_deref()
+    }
+}
+
 impl DrainedPod {
-    /// `prefix` is the prefix of the SR-IOV resources, without the slash.
-    pub(crate) fn new(pod: PodFields, prefix: &str) -> Self {
+    /// `resources` are those of the pod's node.
+    pub(crate) fn new(pod: PodFields, resources: &VfResources) -> Self {
         let PodFields {
             metadata,
             spec,
@@ -107,19 +117,18 @@ impl DrainedPod {
         let mut requests = containers
             .filter_map(|container| container.resources?.requests)
             .flatten();
-        let has_virtual_functions = requests.any(|(resource, _)| {
-            let rest = resource.strip_prefix(prefix);
-            rest.is_some_and(|rest| rest.starts_with('/'))
-        });
+        let annotations = metadata.annotations.unwrap_or_default();
+        let networks = annotations.get(NETWORK_STATUS);
+        let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
+        let has_virtual_functions =
+            requests.any(|(resource, _)| resources.is_vf(&resource, has_pci_nic));
         Self {
             namespace: metadata.namespace.unwrap_or_default().into(),
             name: metadata.name.unwrap_or_default().into(),
             node: spec.node_name.unwrap_or_default(),
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
-            is_mirror: metadata
-                .annotations
-                .is_some_and(|all| all.contains_key(MIRROR_ANNOTATION)),
+            is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
             is_finished: matches!(phase.as_deref(), Some("Succeeded" | "Failed")),
             has_virtual_functions,
         }
@@ -143,7 +152,8 @@ mod tests {
     use super::*;
 
     fn decode(pod: Value) -> DrainedPod {
-        DrainedPod::new(serde_json::from_value(pod).unwrap(), "openshift.io")
+        let resources = VfResources::new("openshift.io", ["x", "y"]);
+        DrainedPod::new(serde_json::from_value(pod).unwrap(), &resources)
     }
 
     fn pod(metadata: &Value) -> DrainedPod {
@@ -181,6 +191,7 @@ mod tests {
     fn a_resource_with_a_similar_name_is_no_virtual_function() {
         for resource in [
             "cpu",
+            "openshift.io/gpu",
             "openshift.iox/y",
             "openshift.io",
             "example.com/openshift.io/y",
@@ -189,6 +200,19 @@ mod tests {
             let pod = decode(json!({"metadata": {}, "spec": {"containers": [container]}}));
             assert!(!pod.view(false).has_virtual_functions, "{resource}");
         }
+    }
+
+    #[test]
+    fn the_status_of_multus_shows_a_vf_of_an_unknown_resource() {
+        let has_vf = |network: Value| {
+            let annotations = json!({NETWORK_STATUS: json!([network]).to_string()});
+            let container = json!({"resources": {"requests": {"openshift.io/old": "1"}}});
+            let pod = json!({"metadata": {"annotations": annotations}, "spec": {"containers": [container]}});
+            decode(pod).view(false).has_virtual_functions
+        };
+        let device = json!({"type": "pci", "pci": {"pci-address": "0000:18:02.0"}});
+        assert!(has_vf(json!({"name": "ns/fast", "device-info": device})));
+        assert!(!has_vf(json!({"name": "cluster", "default": true})));
     }
 
     #[test]

@@ -33,12 +33,14 @@ pub mod queue;
 #[cfg(test)]
 mod simulation;
 mod time_limit;
+mod vf_resources;
 
 pub use crate::rules::model::pool::Pool;
 pub use budget::{DrainBudget, DrainDenial};
 pub use machine_pool::MachinePool;
 pub use protocol::{CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step};
 pub use time_limit::TimeLimit;
+pub(crate) use vf_resources::VfResources;
 
 /// Annotation of a Node: the request of its config daemon. Annotation of a MachineConfigPool: whether the operator paused it.
 pub const STATE: &str = "sriovnetwork.openshift.io/state";

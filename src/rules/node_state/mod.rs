@@ -35,6 +35,7 @@ pub mod placement;
 pub mod plugin;
 pub mod rdma;
 pub(crate) mod refusal;
+mod resource_names;
 mod unreported_node;
 mod waiting;
 
@@ -56,6 +57,8 @@ pub use desired_state::{NodePlan, NodeView};
 use merge::MergedNic;
 pub use merge::PolicyProblem;
 pub use plugin::Resource;
+pub(crate) use resource_names::FORMER_RESOURCES;
+pub use resource_names::ResourceNames;
 pub use waiting::{WaitingNic, waiting_nics};
 
 /// Computes the desired state of a node.

@@ -8,7 +8,10 @@ use super::{
 };
 use crate::{
     api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
-    rules::drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
+    rules::{
+        drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
+        node_state::FORMER_RESOURCES,
+    },
 };
 
 /// Returns the node state to create.
@@ -17,9 +20,13 @@ pub(crate) fn new_state(
     spec: &SriovNetworkNodeStateSpec,
     owner: &str,
     canary: Option<CanaryMark>,
+    former_resources: Option<&str>,
 ) -> Value {
     // The config daemon waits until both annotations exist.
     let mut annotations = json!({ DESIRED_STATE: IDLE, CURRENT_STATE: IDLE });
+    if let Some(former) = former_resources {
+        annotations[FORMER_RESOURCES] = former.into();
+    }
     if let Some(canary) = canary {
         annotations[CANARY_SINCE] = json!(canary.since);
         if let Some(ready_since) = canary.ready_since {
@@ -50,6 +57,9 @@ pub(crate) fn state_patch(
     let mut annotations = json!({});
     if before.keep_until.is_some() {
         annotations[KEEP_UNTIL] = Value::Null;
+    }
+    if before.resources.former() != after.resources.former() {
+        annotations[FORMER_RESOURCES] = json!(after.resources.former());
     }
     if before.canary != after.canary {
         let since = after.canary.map(|canary| canary.since);
@@ -110,7 +120,7 @@ mod tests {
     fn a_new_node_state_has_the_mark_of_a_canary() {
         let spec = SriovNetworkNodeStateSpec::default();
         let annotations = |canary| {
-            let state = new_state("a", &spec, "c", canary);
+            let state = new_state("a", &spec, "c", canary, None);
             state["metadata"]["annotations"].clone()
         };
         let idle = json!({DESIRED_STATE: IDLE, CURRENT_STATE: IDLE});

@@ -1,7 +1,7 @@
 //! The pods that use VFs and that no drain evicts: those of DaemonSets, and static pods. They lose their VFs if the config daemon
 //! creates the VFs again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use k8s_openapi::api::core::v1::Pod;
@@ -12,7 +12,7 @@ use crate::{
     cli::snapshot::lists::for_each,
     k8s::collection::Collection,
     rules::drain::{
-        DrainRequest,
+        DrainRequest, VfResources,
         drained_pod::{DrainedPod, PodFields},
         pods::should_evict,
     },
@@ -32,11 +32,11 @@ pub(crate) struct DaemonSetPod {
     pub(crate) daemon_set: Option<String>,
 }
 
-/// Returns the pods on these nodes, sorted by node. `prefix` is the prefix of the SR-IOV resources.
+/// Returns the pods on these nodes, sorted by node.
 pub(crate) async fn find(
     client: &Client,
     nodes: &BTreeSet<&str>,
-    prefix: &str,
+    resources: &BTreeMap<String, VfResources>,
 ) -> Result<Vec<DaemonSetPod>> {
     let all = || Collection::of::<Pod>(None);
     let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
@@ -48,7 +48,10 @@ pub(crate) async fn find(
     let mut pods = BTreeSet::new();
     for collection in &collections {
         let add = |pod: PodFields| {
-            let pod = DrainedPod::new(pod, prefix);
+            let Some(resources) = pod.node().and_then(|node| resources.get(node)) else {
+                return;
+            };
+            let pod = DrainedPod::new(pod, resources);
             let view = pod.view(pod.daemon_set.is_some());
             let stays = !view.is_finished && !should_evict(view, DrainRequest::Drain);
             if view.has_virtual_functions && stays && nodes.contains(&*pod.node) {

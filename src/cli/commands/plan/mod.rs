@@ -82,17 +82,17 @@ impl PlanCommand {
         kinds.insert(ResourceKind::NodePolicy.as_str());
         let state = live::read(&cluster, &self.source.given_settings(), &kinds).await;
         let state = state.context("failed to read the cluster")?;
-        let prefix = &state.settings.components.resource_prefix.clone();
+        let resources = state.vf_resources();
         let mut report = plan_rollout(state, &self.deletions, documents)?;
         let evictions = report.evictions();
-        let pods = protected_pods::find(&cluster.client, &evictions, prefix).await;
+        let pods = protected_pods::find(&cluster.client, &evictions, &resources).await;
         match pods {
             Ok(pods) => report.protected_pods = pods,
             Err(error) => report
                 .notes
                 .push(format!("PodDisruptionBudgets: {error:#}")),
         }
-        match daemon_set_pods::find(&cluster.client, &report.disturbed_nodes(), prefix).await {
+        match daemon_set_pods::find(&cluster.client, &report.disturbed_nodes(), &resources).await {
             Ok(pods) => report.daemon_set_pods = pods,
             Err(error) => report.notes.push(format!("pods of DaemonSets: {error:#}")),
         }

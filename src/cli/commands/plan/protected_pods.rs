@@ -12,7 +12,7 @@ use crate::{
     cli::{output::print_to_stderr, snapshot::lists::for_each},
     k8s::collection::Collection,
     rules::drain::{
-        DrainRequest,
+        DrainRequest, VfResources,
         drained_pod::{DrainedPod, PodFields},
         pods::should_evict,
     },
@@ -36,11 +36,11 @@ pub(crate) struct ProtectedPod {
     pub(crate) allowed_evictions: i32,
 }
 
-/// Returns the protected pods on these nodes, sorted by node. `prefix` is the prefix of the SR-IOV resources.
+/// Returns the protected pods on these nodes, sorted by node.
 pub(crate) async fn find(
     client: &Client,
     evictions: &BTreeMap<&str, DrainRequest>,
-    prefix: &str,
+    resources: &BTreeMap<String, VfResources>,
 ) -> Result<Vec<ProtectedPod>> {
     let mut pods = Vec::new();
     if evictions.is_empty() {
@@ -55,7 +55,7 @@ pub(crate) async fn find(
     for budgets in budgets.chunks(CONCURRENT) {
         let found = budgets
             .iter()
-            .map(|budget| pods_of(client, budget, evictions, prefix));
+            .map(|budget| pods_of(client, budget, evictions, resources));
         pods.extend(try_join_all(found).await?.into_iter().flatten());
     }
     pods.sort_unstable();
@@ -96,12 +96,15 @@ async fn pods_of(
     client: &Client,
     budget: &ListedBudget,
     evictions: &BTreeMap<&str, DrainRequest>,
-    prefix: &str,
+    resources: &BTreeMap<String, VfResources>,
 ) -> Result<Vec<ProtectedPod>> {
     let mut pods = Vec::new();
     let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
     let add = |pod: PodFields| {
-        let pod = DrainedPod::new(pod, prefix);
+        let Some(resources) = pod.node().and_then(|node| resources.get(node)) else {
+            return;
+        };
+        let pod = DrainedPod::new(pod, resources);
         let request = evictions.get(&*pod.node);
         if request.is_some_and(|request| should_evict(pod.view(pod.daemon_set.is_some()), *request))
         {

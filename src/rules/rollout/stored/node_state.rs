@@ -25,7 +25,7 @@ use crate::{
             nics::{retain_usable, sorted},
         },
         node::resources::existing_vfs,
-        node_state::hash_spec,
+        node_state::{FORMER_RESOURCES, ResourceNames, hash_spec},
         rollout::{
             hold::{CanaryMark, UsedPolicies},
             status::{
@@ -81,6 +81,8 @@ pub struct WrittenState {
     pub configures: bool,
     /// The policies in its spec.
     pub policies: UsedPolicies,
+    /// The resources that its spec has or had.
+    pub resources: ResourceNames,
     /// The RDMA mode of its spec.
     pub rdma_mode: Option<Box<str>>,
     /// The uid of the config, if the config is the only owner, with the right fields.
@@ -151,6 +153,7 @@ impl WrittenState {
             spec_hash,
             configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
             policies: UsedPolicies::new(spec),
+            resources: ResourceNames::new(spec, None),
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             owner,
             keep_until: None,
@@ -266,6 +269,13 @@ impl NodeStateSummary {
             ignored_nics,
             written: WrittenState {
                 keep_until: metadata.annotations.remove(KEEP_UNTIL),
+                resources: ResourceNames::new(
+                    &spec,
+                    metadata
+                        .annotations
+                        .get(FORMER_RESOURCES)
+                        .map(AsRef::as_ref),
+                ),
                 canary: CanaryMark::read(|key| metadata.annotations.get(key).map(AsRef::as_ref)),
                 ..WrittenState::new(&spec, hash_spec(&spec), owner)
             },

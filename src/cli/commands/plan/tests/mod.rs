@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::snapshot::operator_settings, k8s::fake_api::FakeApi, rules::drain::DrainRequest,
+    cli::snapshot::operator_settings,
+    k8s::fake_api::FakeApi,
+    rules::drain::{DrainRequest, VfResources},
     settings::GivenSettings,
 };
 
@@ -160,6 +162,7 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
     for (name, node, requests) in [
         ("uses-a-vf", "drained", &vf),
         ("uses-none", "drained", &json!({})),
+        ("uses-a-gpu", "drained", &json!({"openshift.io/gpu": "1"})),
         ("elsewhere", "other", &vf),
         ("anything", "restarted", &json!({})),
     ] {
@@ -174,7 +177,14 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         ("drained", DrainRequest::Drain),
         ("restarted", DrainRequest::Reboot),
     ]);
-    let found = protected_pods::find(&api.client(), &evictions, "openshift.io").await;
+    let resources = ["drained", "restarted", "other"].map(|node| {
+        (
+            node.to_owned(),
+            VfResources::new("openshift.io", ["fast_nics"]),
+        )
+    });
+    let resources = BTreeMap::from(resources);
+    let found = protected_pods::find(&api.client(), &evictions, &resources).await;
     let found = found.unwrap();
     let names: Vec<&str> = found.iter().map(|pod| &*pod.name).collect();
     assert_eq!(names, ["uses-a-vf", "anything"]);
@@ -182,7 +192,7 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
     let lists = api.requests("/pods?");
     assert!(lists[0].contains("labelSelector=app"), "{lists:?}");
 
-    let none = protected_pods::find(&api.client(), &BTreeMap::new(), "openshift.io").await;
+    let none = protected_pods::find(&api.client(), &BTreeMap::new(), &resources).await;
     assert_eq!(none.unwrap(), []);
     assert_eq!(
         api.requests("").len(),
@@ -289,6 +299,12 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
         ("stays", "drained", &owner, &vf),
         ("is-evicted", "drained", &json!([]), &vf),
         ("uses-none", "drained", &owner, &json!({})),
+        (
+            "uses-a-gpu",
+            "drained",
+            &owner,
+            &json!({"openshift.io/gpu": "1"}),
+        ),
         ("elsewhere", "other", &owner, &vf),
     ] {
         let container = json!({"name": "c", "resources": {"requests": requests}});
@@ -298,6 +314,13 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
         });
         api.put("/api/v1/pods", pod);
     }
+    let resources = ["drained", "other"].map(|node| {
+        (
+            node.to_owned(),
+            VfResources::new("openshift.io", ["fast_nics"]),
+        )
+    });
+    let resources = BTreeMap::from(resources);
     let many: Vec<String> = (0..50).map(|number| number.to_string()).collect();
     for (others, lists) in [(&many[..0], 1), (&many[..], 2)] {
         let nodes: BTreeSet<&str> = others
@@ -305,7 +328,7 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
             .map(String::as_str)
             .chain(["drained"])
             .collect();
-        let found = daemon_set_pods::find(&api.client(), &nodes, "openshift.io")
+        let found = daemon_set_pods::find(&api.client(), &nodes, &resources)
             .await
             .unwrap();
         let found: Vec<_> = found
