@@ -30,6 +30,18 @@ pub enum ReconcileOutcome {
     Retry,
 }
 
+impl ReconcileOutcome {
+    /// Returns the outcome with which the next reconcile comes after this pause at the latest.
+    #[must_use]
+    pub(super) fn requeue_within(self, pause: Option<Duration>) -> Self {
+        match (self, pause) {
+            (Self::Done, Some(pause)) => Self::RequeueAfter(pause),
+            (Self::RequeueAfter(own), Some(pause)) => Self::RequeueAfter(own.min(pause)),
+            (outcome, _) => outcome,
+        }
+    }
+}
+
 /// A queue of keys. Clones are the same queue.
 pub struct Queue<K>(Arc<SharedQueue<K>>);
 

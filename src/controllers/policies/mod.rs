@@ -21,11 +21,16 @@ mod deleted_states;
 mod key;
 mod node;
 mod plugin_config;
+mod reports;
 mod rollout;
 mod stale;
 mod writer;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Resource;
@@ -55,7 +60,7 @@ use crate::{
     rules::{
         model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
         node_state::{
-            self,
+            self, NicReports,
             placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
         },
         render::CONFIG_DAEMON,
@@ -79,6 +84,7 @@ pub struct PolicyController {
     nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
     deleted_states: DeletedStates,
+    reports: Mutex<HashMap<Box<str>, NicReports>>,
     policies: Cache<StoredPolicy>,
     pools: Cache<StoredPool>,
     daemon_sets: Cache<LiveObject>,
@@ -131,7 +137,7 @@ impl Controller for PolicyController {
             }
         });
         let nodes = queue.watch(inputs, caches.nodes(), |change, queue| {
-            if change.has_changed(|node| (&node.labels, &node.provider_id)) {
+            if change.has_changed(|node| (&node.labels, &node.provider_id, node.is_down)) {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             // With other labels, one of the first nodes of a pool can leave the pool.
@@ -191,6 +197,7 @@ impl Controller for PolicyController {
             nodes,
             states,
             deleted_states,
+            reports: Mutex::default(),
             policies,
             pools,
             daemon_sets,
@@ -389,6 +396,7 @@ impl PolicyController {
         let placement = self.placement(name, known.as_ref().map(|state| &state.body));
         if !matches!(placement, DaemonPlacement::Selected(_)) {
             self.queue.record(RolloutEvent::Unselected(name));
+            self.reports.lock().remove(name);
         }
         match placement {
             DaemonPlacement::InvalidSelector => Ok(ReconcileOutcome::Done),
@@ -403,9 +411,14 @@ impl PolicyController {
             DaemonPlacement::Unselected { has_label } => {
                 self.clean_up(name, has_label, state.as_deref()).await
             }
-            DaemonPlacement::Selected(node) => {
+            DaemonPlacement::Selected(mut node) => {
                 let (state, known) = (state.as_deref(), known.as_deref());
-                self.configure(name, state, known, &node).await
+                let doubt = state.and_then(|state| self.doubt(name, state));
+                if let Some(doubt) = &doubt {
+                    node.set_nics(&doubt.nics);
+                }
+                let outcome = self.configure(name, state, known, &node, doubt.is_some());
+                Ok(outcome.await?.requeue_within(doubt.map(|doubt| doubt.left)))
             }
         }
     }

@@ -49,6 +49,28 @@ fn resources_after(
 }
 
 impl PolicyController {
+    /// Returns the desired state of a node. `is_doubted` is true if the spec must not follow the report yet.
+    async fn plan_node(
+        &self,
+        name: &str,
+        state: Option<&Cached<NodeStateSummary>>,
+        selected: &SelectedNode,
+        is_doubted: bool,
+    ) -> Result<NodePlan, NodeWriteError> {
+        // If NICs are missing, the plan keeps a part of the stored spec, which the cache does not contain.
+        let stored = match state {
+            Some(state) if state.written.configures && (is_doubted || state.nics.is_empty()) => {
+                self.writer.read_spec(name).await?
+            }
+            _ => None,
+        };
+        let mut plan = selected.plan(stored.as_ref());
+        if is_doubted && plan.resources.is_none() && self.plugin.get(name).is_none() {
+            plan.resources = Some(selected.resources_of(&plan.spec));
+        }
+        Ok(plan)
+    }
+
     /// Writes the objects of a node that differ from its desired state. `known` is the node state, or the deleted one.
     pub(super) async fn configure(
         &self,
@@ -56,16 +78,10 @@ impl PolicyController {
         state: Option<&Cached<NodeStateSummary>>,
         known: Option<&Cached<NodeStateSummary>>,
         selected: &SelectedNode,
+        is_doubted: bool,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
         let SelectedNode { label, owner, .. } = selected;
-        // If the node reports no NICs, the plan keeps a part of the stored spec, which the cache does not contain.
-        let stored = match state {
-            Some(state) if state.written.configures && state.nics.is_empty() => {
-                self.writer.read_spec(name).await?
-            }
-            _ => None,
-        };
-        let plan = selected.plan(stored.as_ref());
+        let plan = self.plan_node(name, state, selected, is_doubted).await?;
         self.record_problems(name, state, &plan, selected.rdma_note.as_deref());
         let spec_hash = hash_spec(&plan.spec);
         let has_spec = state.is_some_and(|state| state.written.spec_hash == spec_hash);

@@ -213,7 +213,7 @@ impl PolicyController {
         names.iter().map(AsRef::as_ref).filter_map(view).collect()
     }
 
-    /// Returns the new spec of a node with its hash, if its config daemon has reported the NICs.
+    /// Returns the new spec of a node with its hash, if its config daemon has reported all NICs.
     fn new_spec(
         &self,
         node: &str,
@@ -223,7 +223,9 @@ impl PolicyController {
         let DaemonPlacement::Selected(selected) = placement else {
             return None;
         };
-        let spec = (!state.nics.is_empty()).then(|| selected.plan(None).spec)?;
+        let spec = self
+            .is_report_complete(node, state)
+            .then(|| selected.plan(None).spec)?;
         let spec_hash = hash_spec(&spec);
         Some((spec, spec_hash))
     }

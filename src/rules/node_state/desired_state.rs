@@ -19,7 +19,8 @@ pub struct NodeView<'a> {
     pub bridges: bool,
     /// The desired RDMA mode.
     pub rdma_mode: Option<&'a str>,
-    /// The stored spec of the node state. The plan needs it only if there are no NICs.
+    /// The stored spec of the node state. The plan keeps its parts that the reported NICs do not confirm. With `None`, the
+    /// plan follows the report.
     pub stored: Option<&'a SriovNetworkNodeStateSpec>,
 }
 
@@ -30,7 +31,7 @@ pub struct NodePlan {
     pub spec: SriovNetworkNodeStateSpec,
     /// The device plugin runs on the node.
     pub enabled: bool,
-    /// The resources of the device plugin. `None` means that they do not change, because the NICs are not known.
+    /// The resources of the device plugin. `None` means that they do not change, because NICs are not known.
     pub resources: Option<Vec<Resource>>,
     /// The parts of the policies that have no effect on this node.
     pub problems: Vec<PolicyProblem>,

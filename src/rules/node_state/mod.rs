@@ -25,17 +25,21 @@
 //! - An externally managed NIC has only the virtual functions that exist. Without any, the node state does not contain the NIC.
 //! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that still select it.
 //! - A policy that exceeds a limit of a NIC is not applied to that node, and a resource that would stop the device plugin is left out.
+//! - The same holds for a single NIC that a report lacks, until the report has been stable for some minutes (`incomplete_report`).
 //! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual functions.
 
 mod bridges;
 mod comparison;
 mod desired_state;
+mod incomplete_report;
 mod merge;
+mod nic_reports;
 pub mod placement;
 pub mod plugin;
 pub mod rdma;
 pub(crate) mod refusal;
 mod resource_names;
+mod spec_resources;
 mod unreported_node;
 mod waiting;
 
@@ -54,8 +58,11 @@ use crate::{
 pub use comparison::{hash_spec, is_same_plugin_config};
 pub(crate) use desired_state::plugin_label;
 pub use desired_state::{NodePlan, NodeView};
+pub use incomplete_report::ConfiguredNics;
+use incomplete_report::IncompleteReport;
 use merge::MergedNic;
 pub use merge::PolicyProblem;
+pub(crate) use nic_reports::{DoubtedReport, NicReports};
 pub use plugin::Resource;
 pub(crate) use resource_names::FORMER_RESOURCES;
 pub use resource_names::ResourceNames;
@@ -63,6 +70,19 @@ pub use waiting::{WaitingNic, waiting_nics};
 
 /// Computes the desired state of a node.
 pub fn plan(view: &NodeView<'_>) -> NodePlan {
+    let Some(report) = IncompleteReport::find(view) else {
+        return plan_reported(view);
+    };
+    let plan = plan_reported(&NodeView {
+        nics: &report.nics,
+        stored: None,
+        ..*view
+    });
+    report.complete(plan, view)
+}
+
+/// Computes the desired state of a node whose report is complete or empty.
+fn plan_reported(view: &NodeView<'_>) -> NodePlan {
     let mut policies = order_weakest_first(view.policies);
     let system = System {
         rdma_mode: view.rdma_mode.map(str::to_owned),

@@ -5,8 +5,10 @@ use std::{collections::BTreeMap, sync::Arc};
 use super::{
     desired_state::{NodePlan, NodeView},
     plan,
+    plugin::Resource,
     rdma::{self, RdmaMode},
     refusal::remove_refused,
+    spec_resources::spec_resources,
 };
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
@@ -63,7 +65,7 @@ impl SelectedNode {
         self.nics = Arc::clone(nics);
     }
 
-    /// Computes the desired state of the node. `stored` is the spec of its node state, of which a node without reported NICs keeps a
+    /// Computes the desired state of the node. `stored` is the spec of its node state, of which a node with an incomplete report keeps a
     /// part.
     ///
     /// This takes long if the node reports many NICs. It uses copies of the data, so that the cluster is not locked meanwhile.
@@ -83,6 +85,14 @@ impl SelectedNode {
             resources.retain(|it| socket_error(&self.resource_prefix, &it.resource_name).is_none());
         }
         plan
+    }
+
+    /// Returns the resources of the device plugin for a spec that the policies may not describe.
+    pub(crate) fn resources_of(&self, spec: &SriovNetworkNodeStateSpec) -> Vec<Resource> {
+        let policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
+        let mut resources = spec_resources(spec, &self.nics, &policies);
+        resources.retain(|it| socket_error(&self.resource_prefix, &it.resource_name).is_none());
+        resources
     }
 }
 

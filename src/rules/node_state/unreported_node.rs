@@ -34,13 +34,26 @@ fn stored_parts(
     policies: &[&ParsedPolicy],
     bridges: bool,
 ) -> (Vec<Interface>, Bridges) {
+    let interfaces = selected_interfaces(stored, policies);
+    let kept = stored
+        .and_then(|spec| spec.bridges.clone())
+        .filter(|_| bridges && !interfaces.is_empty())
+        .unwrap_or_default();
+    (interfaces, kept)
+}
+
+/// Returns the stored interfaces with the groups of these policies. Omits an interface without such a group.
+pub(super) fn selected_interfaces(
+    stored: Option<&SriovNetworkNodeStateSpec>,
+    policies: &[&ParsedPolicy],
+) -> Vec<Interface> {
     let selected = |name: &Option<String>| {
         let name = name.as_deref().unwrap_or_default();
         policies
             .iter()
             .any(|policy| policy.name() == name && policy.vf_count() > 0)
     };
-    let interfaces: Vec<Interface> = stored
+    stored
         .and_then(|spec| spec.interfaces.clone())
         .unwrap_or_default()
         .into_iter()
@@ -49,10 +62,5 @@ fn stored_parts(
             groups.retain(|group| selected(&group.policy_name));
             (!groups.is_empty()).then_some(interface)
         })
-        .collect();
-    let kept = stored
-        .and_then(|spec| spec.bridges.clone())
-        .filter(|_| bridges && !interfaces.is_empty())
-        .unwrap_or_default();
-    (interfaces, kept)
+        .collect()
 }

@@ -38,12 +38,14 @@ pub(crate) mod log;
 mod nics;
 mod node;
 mod reported;
+mod timing;
 mod view;
 
 pub(crate) use applied::all_differences;
 pub use applied::{READ_WITHIN, first_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
+pub(crate) use timing::settle_time;
 pub use view::RolloutView;
 
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.

@@ -10,6 +10,7 @@
 
 mod bridges;
 mod examples;
+mod incomplete_reports;
 mod plugin;
 mod properties;
 mod refusals;

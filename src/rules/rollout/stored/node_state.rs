@@ -25,7 +25,7 @@ use crate::{
             nics::{retain_usable, sorted},
         },
         node::resources::existing_vfs,
-        node_state::{FORMER_RESOURCES, ResourceNames, hash_spec},
+        node_state::{ConfiguredNics, FORMER_RESOURCES, ResourceNames, hash_spec},
         rollout::{
             hold::{CanaryMark, UsedPolicies},
             status::{
@@ -81,6 +81,8 @@ pub struct WrittenState {
     pub configures: bool,
     /// The policies in its spec.
     pub policies: UsedPolicies,
+    /// The NICs in its spec.
+    pub nics: ConfiguredNics,
     /// The resources that its spec has or had.
     pub resources: ResourceNames,
     /// The RDMA mode of its spec.
@@ -153,6 +155,7 @@ impl WrittenState {
             spec_hash,
             configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
             policies: UsedPolicies::new(spec),
+            nics: ConfiguredNics::new(spec),
             resources: ResourceNames::new(spec, None),
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             owner,

@@ -1,0 +1,159 @@
+//! Keeps the settings of NICs that a report omits or shows in a passing state.
+//!
+//! A config daemon omits a PF whose driver, name or VFs it cannot read. After a boot, it can also report a PF before udev has renamed it,
+//! or before another tool has created its VFs. If the spec followed such a report, the config daemon would drain the node and delete the
+//! VFs as soon as the PF is back.
+
+use super::{
+    comparison::hash_spec,
+    desired_state::{NodePlan, NodeView},
+    spec_resources::spec_resources,
+    unreported_node::selected_interfaces,
+    waiting::waiting_nics,
+};
+use crate::{
+    api::{SriovNetworkNodeStateSpec, node_state::Interface},
+    base::{fingerprint::fingerprint, text::non_empty},
+    rules::model::{ParsedPolicy, nic_selector::Nic},
+};
+
+/// The NICs in the spec of a node state, as far as a report must confirm them. Fingerprints need less memory than the spec.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ConfiguredNics(Box<[ConfiguredNic]>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct ConfiguredNic {
+    pci_address: u64,
+    name: Option<u64>,
+    external_vfs: i64,
+}
+
+impl ConfiguredNics {
+    pub(crate) fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
+        let nics = spec
+            .interfaces
+            .iter()
+            .flatten()
+            .map(|interface| ConfiguredNic {
+                pci_address: fingerprint(interface.pci_address.as_str()),
+                name: non_empty(interface.name.as_ref()).map(fingerprint),
+                external_vfs: external_vfs(interface),
+            });
+        Self(nics.collect())
+    }
+
+    /// Returns true if a report lacks one of the NICs, its name or its externally managed VFs. Then a plan needs the stored spec.
+    pub(crate) fn has_gaps(&self, reported: &[Nic]) -> bool {
+        !self.0.iter().all(|configured| {
+            reported.iter().any(|nic| {
+                fingerprint(&*nic.pci_address) == configured.pci_address
+                    && configured
+                        .name
+                        .is_none_or(|name| fingerprint(&*nic.name) == name)
+                    && nic.num_vfs >= configured.external_vfs
+            })
+        })
+    }
+}
+
+/// A report that lacks parts of the stored spec.
+pub(super) struct IncompleteReport<'a> {
+    stored: &'a SriovNetworkNodeStateSpec,
+    /// The NICs to which the policies apply. An externally managed NIC has at least the VFs of the stored spec.
+    pub(super) nics: Vec<Nic>,
+    /// The stored settings of the other NICs.
+    kept: Vec<Interface>,
+}
+
+impl<'a> IncompleteReport<'a> {
+    /// Returns `None` if the report is complete or empty, or if the view has no stored spec.
+    pub(super) fn find(view: &NodeView<'a>) -> Option<Self> {
+        let has_gaps = |stored: &&_| ConfiguredNics::new(stored).has_gaps(view.nics);
+        let stored = view
+            .stored
+            .filter(|_| !view.nics.is_empty())
+            .filter(has_gaps)?;
+        let (mut nics, mut kept) = (view.nics.to_vec(), Vec::new());
+        for interface in selected_interfaces(Some(stored), view.policies) {
+            let is_same = |nic: &Nic| *nic.pci_address == *interface.pci_address;
+            nics.retain(|nic| !is_same(nic) || !is_lost_by_rename(&interface, nic, view.policies));
+            match nics.iter_mut().find(|nic| is_same(nic)) {
+                Some(nic) => nic.num_vfs = nic.num_vfs.max(external_vfs(&interface)),
+                None => kept.push(interface),
+            }
+        }
+        Some(Self { stored, nics, kept })
+    }
+
+    /// Adds the kept settings to the plan for [`Self::nics`].
+    pub(super) fn complete(self, mut plan: NodePlan, view: &NodeView<'_>) -> NodePlan {
+        plan.waiting = waiting_nics(view.nics, view.policies);
+        if self.kept.is_empty() {
+            return plan;
+        }
+        plan.enabled = true;
+        if view.bridges {
+            self.keep_bridges(&mut plan.spec);
+        }
+        let interfaces = plan.spec.interfaces.get_or_insert_default();
+        interfaces.extend(self.kept.iter().cloned());
+        if hash_spec(&plan.spec) == hash_spec(self.stored) {
+            plan.resources = None;
+            return plan;
+        }
+        let mut kept = spec_resources(&plan.spec, view.nics, view.policies);
+        kept.retain(|resource| self.has_resource(&resource.resource_name));
+        let resources = plan.resources.get_or_insert_default();
+        resources.retain(|resource| !self.has_resource(&resource.resource_name));
+        resources.append(&mut kept);
+        plan
+    }
+
+    fn keep_bridges(&self, spec: &mut SriovNetworkNodeStateSpec) {
+        let stored = self
+            .stored
+            .bridges
+            .iter()
+            .flat_map(|all| all.ovs.iter().flatten());
+        for bridge in stored {
+            let mut uplinks = bridge.uplinks.iter().flatten();
+            if uplinks.any(|uplink| {
+                self.kept
+                    .iter()
+                    .any(|it| it.pci_address == uplink.pci_address)
+            }) {
+                let bridges = spec.bridges.get_or_insert_default();
+                bridges.ovs.get_or_insert_default().push(bridge.clone());
+            }
+        }
+    }
+
+    fn has_resource(&self, name: &str) -> bool {
+        let mut groups = self
+            .kept
+            .iter()
+            .flat_map(|it| it.vf_groups.iter().flatten());
+        groups.any(|group| group.resource_name.as_deref() == Some(name))
+    }
+}
+
+/// Returns the number of VFs that another tool has to create.
+fn external_vfs(interface: &Interface) -> i64 {
+    let is_external = interface.externally_managed == Some(true);
+    interface
+        .num_vfs
+        .filter(|_| is_external)
+        .unwrap_or_default()
+}
+
+/// Returns true if a NIC has another name, and one of its policies no longer selects it.
+fn is_lost_by_rename(interface: &Interface, nic: &Nic, policies: &[&ParsedPolicy]) -> bool {
+    let has_group = |policy: &ParsedPolicy| {
+        let mut groups = interface.vf_groups.iter().flatten();
+        groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
+    };
+    non_empty(interface.name.as_ref()).is_some_and(|name| name != &*nic.name)
+        && policies
+            .iter()
+            .any(|policy| has_group(policy) && !policy.nics().is_match(nic))
+}
