@@ -71,6 +71,12 @@ reasons! {
     DrainCompleted: Normal DrainNode,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,
+    /// The operator has canceled a drain whose cause has gone.
+    DrainCanceled: Normal DrainNode,
+    /// The operator has restarted a config daemon that did not end its drain.
+    ConfigDaemonRestarted: Normal DrainNode,
+    /// A new pod of the device plugin cannot start before the node is drained.
+    DevicePluginWaiting: Warning ConfigureNode,
     /// The hardware offload that a pool asks for cannot be configured.
     OffloadBlocked: Warning ConfigureOffload,
     /// The config daemon of a node makes no progress.

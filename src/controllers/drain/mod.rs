@@ -20,6 +20,7 @@ mod events;
 mod evictions;
 mod key;
 mod machine_pools;
+mod needless;
 mod pod_calls;
 mod reboot_loops;
 mod stalled;
@@ -40,6 +41,7 @@ use self::{
     evictions::{EvictionProgress, Evictions},
     key::BATCH_DELAY,
     machine_pools::{MachinePools, PoolPause},
+    needless::DrainHistory,
     pod_calls::PodCalls,
     reboot_loops::RebootLoops,
     stalled::StalledNodeFinder,
@@ -85,6 +87,8 @@ pub struct DrainController {
     delays: NodeDelays,
     reboot_loops: RebootLoops,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
+    histories: Mutex<HashMap<Box<str>, DrainHistory>>,
+    progress_timeout: Duration,
     new_leader: NewLeader,
 }
 
@@ -118,6 +122,8 @@ impl Controller for DrainController {
             delays: context.delays.clone(),
             reboot_loops: RebootLoops::new(&context.caches, inputs),
             evictions: Mutex::default(),
+            histories: Mutex::default(),
+            progress_timeout: context.settings.components.node_progress_timeout,
             new_leader: NewLeader::new(context),
             caches,
             writer,
@@ -126,7 +132,10 @@ impl Controller for DrainController {
 
     async fn reconcile(&self, key: &DrainKey) -> Result<ReconcileOutcome, Error> {
         match key {
-            DrainKey::Node(name) => self.reconcile_node(name).await,
+            DrainKey::Node(name) => {
+                let outcome = self.reconcile_node(name).await?;
+                Ok(outcome.requeue_within(self.end_needless_drain(name).await?))
+            }
             DrainKey::Pool(name) => {
                 self.reconcile_pool(name);
                 Ok(ReconcileOutcome::Done)

@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
-    Api, Client,
+    Api, Client, ResourceExt,
     api::{GetParams, PostParams},
     core::Request,
 };
@@ -68,6 +68,18 @@ impl PodCalls {
         let object = format!("Pod {namespace}/{name}");
         let deleted = self.slots.call("delete", object, api.delete(name, &params));
         ignore_missing_pod(deleted.await)
+    }
+
+    /// Deletes a pod of a DaemonSet, which then creates a new pod.
+    pub(super) async fn restart(&self, pod: &Pod) -> Result<(), Error> {
+        let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+        let api: Api<Pod> = Api::namespaced(self.client.clone(), &namespace);
+        let params = with_uid(&pod.uid().unwrap_or_default());
+        let object = format!("Pod {namespace}/{name}");
+        let deleted = self
+            .slots
+            .call("delete", object, api.delete(&name, &params));
+        found(deleted.await).map(drop)
     }
 
     /// Does not decode the answer, because a user can store a DaemonSet that cannot be decoded.

@@ -205,7 +205,7 @@ impl StalledNodeFinder {
     }
 
     /// Reads the pod of the config daemon on a node, or the one that waits for this node.
-    async fn pod(&self, node: &str) -> Result<Option<Pod>, Error> {
+    pub(super) async fn pod(&self, node: &str) -> Result<Option<Pod>, Error> {
         // A compromised node can make its pods very large. It cannot change the pods without a node.
         let placed = self.pods.clone().with_field("spec.nodeName", node);
         let unplaced = self.pods.clone().with_field("spec.nodeName", "");

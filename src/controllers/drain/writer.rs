@@ -25,11 +25,12 @@ use crate::{
     k8s::{
         apply::{Kind, patch_params},
         call::{CallSlots, patch_as_text},
+        collection::Collection,
     },
     rules::{
         drain::{
-            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP,
-            DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE, pause,
+            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_COMPLETE,
+            DRAIN_GIVEN_UP, DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE, pause,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -139,7 +140,7 @@ impl DrainWriter {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let annotations = json!({ CURRENT_STATE: DRAIN_COMPLETE });
+        let annotations = json!({ CURRENT_STATE: DRAIN_COMPLETE, DRAIN_CANCELED: null });
         self.patch_state(name, state, annotations).await
     }
 
@@ -172,6 +173,30 @@ impl DrainWriter {
     ) -> Result<(), Error> {
         let annotations = json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null });
         self.patch_state(name, state, annotations).await
+    }
+
+    /// Resets the request of the config daemon, which ends the drain. The config daemon repeats the request if it needs the drain.
+    pub(crate) async fn cancel_request(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+        generation: &str,
+    ) -> Result<(), Error> {
+        let annotations = json!({ DESIRED_STATE: IDLE, DRAIN_CANCELED: generation });
+        self.patch_state(name, state, annotations).await?;
+        self.patch_node(name, node, json!({ STATE: IDLE }), None)
+            .await
+    }
+
+    /// Reads a whole node state, because the cache has neither its spec nor its VFs.
+    pub(crate) async fn read_state(
+        &self,
+        name: &str,
+    ) -> Result<Option<SriovNetworkNodeState>, Error> {
+        let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace));
+        let _slot = self.slots.acquire().await;
+        states.get(&self.client, name).await
     }
 
     /// Cordons a node, and records that the operator did it.

@@ -29,6 +29,7 @@
 
 mod applied;
 mod change;
+mod drain_request;
 pub(crate) mod failures;
 mod firmware;
 pub mod known_errors;
@@ -44,9 +45,12 @@ mod view;
 pub(crate) use applied::all_differences;
 pub use applied::{READ_WITHIN, first_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
+pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
 pub(crate) use timing::settle_time;
 pub use view::RolloutView;
+
+use crate::{api::SriovNetworkNodeStateSpec, rules::model::daemon_settings::DaemonSettings};
 
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.
 pub fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
@@ -76,6 +80,15 @@ pub fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     changes
         .map(|change| change.with_settings(view.settings))
         .collect()
+}
+
+/// Returns if the drain of a node still has a cause.
+pub(crate) fn find_drain_cause(
+    reported: &ReportedNode,
+    spec: &SriovNetworkNodeStateSpec,
+    settings: DaemonSettings,
+) -> DrainCause {
+    drain_request::find_cause(reported, spec, settings, predict_changes)
 }
 
 #[cfg(test)]

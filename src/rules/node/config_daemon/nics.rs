@@ -204,7 +204,10 @@ fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
 }
 
 /// Returns the first setting of virtual functions that differs from their group: its name, the old value and the new value.
-fn vf_difference(vfs: &ReportedVfs, group: &VfGroup) -> Option<(&'static str, String, String)> {
+pub(super) fn vf_difference(
+    vfs: &ReportedVfs,
+    group: &VfGroup,
+) -> Option<(&'static str, String, String)> {
     let driver = non_empty(group.device_type.as_ref()).unwrap_or("netdevice");
     let vdpa_type = group.vdpa_type.as_deref().unwrap_or_default();
     let has_driver = if driver == "netdevice" {
