@@ -540,10 +540,12 @@ rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources: [sriovnetworknodepolicies/status, sriovnetworknodestates/status, sriovnetworkpoolconfigs/status]
     verbs: [patch]
-  # A device plugin reads its configuration only at start, so the operator deletes its pod after a change.
+  # A device plugin reads its configuration only at start, so the operator deletes its pod after a change. While a drain is
+  # held, the operator removes the annotation for which a new pod of the device plugin waits (patch). It deletes the pod of a
+  # config daemon that does not end its drain.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list, delete]
+    verbs: [list, patch, delete]
   # The Events of a pod or a DaemonSet say why pods do not start, for the condition Ready.
   - apiGroups: [""]
     resources: [events]

@@ -178,6 +178,7 @@ fn on_node(
     if !change.has_changed(|node| node) {
         return;
     }
+    queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
     let labels = change.after.map(|node| &node.labels);
     add_nodes(queue, &budget.lock().set_node(&change.key.name, labels));
     queue.add(DrainKey::Node(change.key.name.clone()));
@@ -198,7 +199,12 @@ fn on_state(
     if change.has_changed(|state| (state.view(), state.unfinished_since, state.stored_failure())) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
+    // After a revert of the policy, the VFs that exist can be usable again.
+    if change.has_changed(|state| state.generation) {
+        queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
+    }
     if change.has_changed(|state| (state.view(), &state.written.owner)) {
+        queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
         let is_draining_or_drained =
             protocol::is_draining_or_drained(change.after.and_then(|state| state.drain_progress()));
         add_nodes(

@@ -62,7 +62,7 @@ impl DrainEvents {
         reason: Reason,
         note: &str,
     ) {
-        if reason != Reason::NodeStalled {
+        if !matches!(reason, Reason::NodeStalled | Reason::DevicePluginWaiting) {
             self.set_blocked(node, (reason == Reason::DrainBlocked).then_some(note));
         }
         let about = self.reference(node, state);

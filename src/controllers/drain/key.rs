@@ -17,4 +17,6 @@ pub enum DrainKey {
     Conditions,
     /// The nodes whose drain an administrator holds.
     Held,
+    /// The pods of the device plugin that wait for a config daemon.
+    DevicePlugins,
 }

@@ -25,6 +25,7 @@ mod pod_calls;
 mod reboot_loops;
 mod stalled;
 mod time_limits;
+mod waiting_plugins;
 mod writer;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -45,6 +46,7 @@ use self::{
     pod_calls::PodCalls,
     reboot_loops::RebootLoops,
     stalled::StalledNodeFinder,
+    waiting_plugins::PluginPods,
     writer::DrainWriter,
 };
 use super::{
@@ -88,6 +90,8 @@ pub struct DrainController {
     reboot_loops: RebootLoops,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     histories: Mutex<HashMap<Box<str>, DrainHistory>>,
+    /// `None` while no node waits.
+    plugin_pods: Mutex<Option<PluginPods>>,
     progress_timeout: Duration,
     new_leader: NewLeader,
 }
@@ -123,6 +127,7 @@ impl Controller for DrainController {
             reboot_loops: RebootLoops::new(&context.caches, inputs),
             evictions: Mutex::default(),
             histories: Mutex::default(),
+            plugin_pods: Mutex::default(),
             progress_timeout: context.settings.components.node_progress_timeout,
             new_leader: NewLeader::new(context),
             caches,
@@ -146,6 +151,7 @@ impl Controller for DrainController {
                 .await
                 .map(|()| ReconcileOutcome::Done),
             DrainKey::Conditions => self.reconcile_conditions().await,
+            DrainKey::DevicePlugins => self.reconcile_plugins().await,
             DrainKey::Held => {
                 self.caches.add_held();
                 Ok(ReconcileOutcome::Done)

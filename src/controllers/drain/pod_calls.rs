@@ -1,19 +1,20 @@
-//! The requests of a drain about single pods: evictions, deletions, and the check for a DaemonSet.
+//! The requests of a drain about single pods: evictions, deletions, annotations, and the check for a DaemonSet.
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
     Api, Client, ResourceExt,
-    api::{GetParams, PostParams},
+    api::{GetParams, Patch, PostParams},
     core::Request,
 };
 use serde_json::{Value, json};
 
 use crate::{
+    api::WAIT_FOR_CONFIG,
     controllers::Error,
     k8s::{
-        apply::Kind,
+        apply::{Kind, patch_params},
         cache::Cached,
-        call::{CallError, CallSlots, found, with_uid},
+        call::{CallError, CallSlots, found, patch_as_text, with_uid},
     },
     rules::drain::drained_pod::DrainedPod,
 };
@@ -80,6 +81,23 @@ impl PodCalls {
             .slots
             .call("delete", object, api.delete(&name, &params));
         found(deleted.await).map(drop)
+    }
+
+    /// Removes the annotation for which a pod of the device plugin waits.
+    pub(super) async fn stop_waiting(
+        &self,
+        namespace: &str,
+        name: &str,
+        uid: &str,
+    ) -> Result<(), Error> {
+        let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
+        let patch = json!({ "metadata": { "uid": uid, "annotations": { WAIT_FOR_CONFIG: null } } });
+        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let object = format!("Pod {namespace}/{name}");
+        let written = self
+            .slots
+            .call("write", object, patch_as_text(&api, name, &params, &patch));
+        found(written.await).map(drop)
     }
 
     /// Does not decode the answer, because a user can store a DaemonSet that cannot be decoded.

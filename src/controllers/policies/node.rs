@@ -271,6 +271,15 @@ impl PolicyController {
             }
         }
         let is_enabled = state.is_some_and(|state| state.written.configures);
+        // Without its key, a device plugin does not start. The policies describe the held change, so the key comes from the spec.
+        if is_enabled
+            && self.plugin.get(name).is_none()
+            && let Some(spec) = self.writer.read_spec(name).await?
+            && let Some(edit) =
+                PluginEdit::of_resources(name, &selected.resources_of(&spec), None, false)
+        {
+            self.plugin.edit(edit, &selected.owner).await?;
+        }
         let label = if is_enabled {
             PLUGIN_ENABLED
         } else {

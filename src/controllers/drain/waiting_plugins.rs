@@ -1,0 +1,190 @@
+//! Lets a new pod of the device plugin start on a node that waits for its drain.
+//!
+//! Such a pod waits until the config daemon removes an annotation. A config daemon does not do this while it waits for a drain or for its
+//! node state, so the node would offer no VFs until a pause ends. The operator watches these pods only while a node waits.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+use serde::{Deserialize, de::IgnoredAny};
+use tokio_util::task::AbortOnDropHandle;
+use tracing::info;
+
+use super::{
+    DrainController,
+    key::{BATCH_DELAY, DrainKey},
+};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, event_reason::Reason},
+    base::fingerprint::fingerprint,
+    controllers::{Error, ReconcileOutcome},
+    k8s::{
+        cache::{Cache, Cached, Subscription, from_json},
+        collection::Collection,
+        object::ObjectKey,
+    },
+    rules::{
+        drain::{
+            CURRENT_STATE,
+            protocol::{has_drain_request, is_draining_or_drained},
+        },
+        node::config_daemon::{ReportedNode, find_unusable_vfs},
+        render::DEVICE_PLUGIN,
+    },
+};
+
+/// The interval at which the controller checks if a node without a node state is held.
+const HOLD_CHECK: Duration = Duration::from_secs(5);
+
+/// The watch of the pods of the device plugin.
+pub(super) struct PluginPods {
+    pods: Cache<PluginPod>,
+    /// The fingerprint of the versions of a pod and its node state for which the operator has decided, by the uid of the pod.
+    decided: HashMap<Box<str>, u64>,
+    _subscription: Subscription,
+    _watch: AbortOnDropHandle<()>,
+}
+
+/// A pod of the device plugin.
+#[derive(Deserialize)]
+struct PluginPod {
+    metadata: PluginPodMetadata,
+    spec: PluginPodSpec,
+}
+
+#[derive(Deserialize)]
+struct PluginPodMetadata {
+    annotations: Option<PluginPodAnnotations>,
+}
+
+#[derive(Deserialize)]
+struct PluginPodAnnotations {
+    #[serde(rename = "sriovnetwork.openshift.io/device-plugin-wait-config")]
+    wait_for_config: Option<IgnoredAny>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct PluginPodSpec {
+    node_name: Option<Box<str>>,
+}
+
+impl PluginPod {
+    /// Returns the node of the pod, if the pod waits for the config daemon.
+    fn waits_on(&self) -> Option<&str> {
+        self.metadata.annotations.as_ref()?.wait_for_config?;
+        self.spec.node_name.as_deref()
+    }
+}
+
+impl DrainController {
+    /// Lets the pods start whose config daemon waits.
+    pub(super) async fn reconcile_plugins(&self) -> Result<ReconcileOutcome, Error> {
+        let nodes = self.waiting_nodes();
+        let known = self.plugin_pods.lock().take();
+        if nodes.is_empty() {
+            return Ok(ReconcileOutcome::Done);
+        }
+        let mut watch = known.unwrap_or_else(|| self.watch_plugins());
+        let waiting: Vec<(ObjectKey, Arc<Cached<PluginPod>>)> = watch.pods.read(|pods| {
+            let waiting = pods
+                .iter()
+                .filter(|(_, pod)| pod.waits_on().is_some_and(|node| nodes.contains(node)));
+            waiting
+                .map(|(key, pod)| (key.clone(), Arc::clone(pod)))
+                .collect()
+        });
+        let earlier = std::mem::take(&mut watch.decided);
+        let (mut check_in, mut error) = (None, None);
+        for (key, pod) in waiting {
+            let node = pod.waits_on().unwrap_or_default();
+            let state = self.caches.states.get(&self.namespace, node);
+            // Without a hold, the node gets its node state in a moment.
+            if state.is_none() && self.delays.get(node).hold.is_none() {
+                check_in = Some(HOLD_CHECK);
+                continue;
+            }
+            let versions = fingerprint((pod.version, state.map(|state| state.version)));
+            if earlier.get(&pod.uid) != Some(&versions)
+                && let Err(failed) = self.start_plugin(node, &key.name, &pod.uid).await
+            {
+                // One node must not delay the others.
+                error = Some(failed);
+                continue;
+            }
+            watch.decided.insert(pod.uid.clone(), versions);
+        }
+        *self.plugin_pods.lock() = Some(watch);
+        error.map_or(Ok(ReconcileOutcome::Done.requeue_within(check_in)), Err)
+    }
+
+    /// Returns the nodes with a device plugin whose config daemon waits for a drain or for its node state.
+    fn waiting_nodes(&self) -> BTreeSet<Box<str>> {
+        let enabled: Vec<(Box<str>, bool)> = self.caches.nodes.read(|nodes| {
+            let enabled = nodes
+                .iter()
+                .filter(|(_, node)| node.labels.get(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_ENABLED));
+            enabled
+                .map(|(key, node)| (key.name.clone(), has_drain_request(node.drain_request())))
+                .collect()
+        });
+        let waiting = enabled.into_iter().filter(|(name, has_request)| {
+            let state = self.caches.states.get(&self.namespace, name);
+            state
+                .is_none_or(|state| *has_request && !is_draining_or_drained(state.drain_progress()))
+        });
+        waiting.map(|(name, _)| name).collect()
+    }
+
+    fn watch_plugins(&self) -> PluginPods {
+        let pods = Collection::of::<Pod>(Some(&self.namespace)).with_label("app", DEVICE_PLUGIN);
+        let (pods, watch) = Cache::new(&self.client, pods.required(), from_json::<PluginPod>);
+        let queue = self.queue.clone();
+        let subscription = pods.subscribe(move |change| {
+            if change.after.is_some_and(|pod| pod.waits_on().is_some()) {
+                queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
+            }
+        });
+        PluginPods {
+            pods,
+            decided: HashMap::new(),
+            _subscription: subscription,
+            _watch: AbortOnDropHandle::new(tokio::spawn(async move { match watch.await {} })),
+        }
+    }
+
+    /// Lets a pod start, unless it would offer VFs that pods cannot use.
+    async fn start_plugin(&self, node: &str, pod: &str, uid: &str) -> Result<(), Error> {
+        if let Some(read) = self.writer.read_state(node).await? {
+            // The config daemon of a drained node blocks the device plugin on purpose.
+            if is_draining_or_drained(read.annotations().get(CURRENT_STATE).map(String::as_str)) {
+                return Ok(());
+            }
+            let reported = read
+                .status
+                .as_ref()
+                .map(ReportedNode::from)
+                .unwrap_or_default();
+            if let Some(difference) = find_unusable_vfs(&reported, &read.spec) {
+                let note = format!(
+                    "the node offers no VFs until it is drained, because the device plugin {pod} would offer VFs of another type: {difference}"
+                );
+                if let Some(state) = self.caches.states.get(&self.namespace, node) {
+                    self.events
+                        .record_cause(node, &state, Reason::DevicePluginWaiting, &note);
+                }
+                return Ok(());
+            }
+        }
+        info!(
+            node,
+            pod, "letting the device plugin start, because the config daemon waits"
+        );
+        self.pod_calls.stop_waiting(&self.namespace, pod, uid).await
+    }
+}
