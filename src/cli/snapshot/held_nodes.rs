@@ -184,7 +184,10 @@ mod tests {
         api::API_VERSION,
         rules::{
             model::rollout_settings::CANARY_NODES,
-            rollout::{hold::CANARY_SINCE, stored::KEEP_UNTIL},
+            rollout::{
+                hold::CANARY_SINCE,
+                stored::{AWAY_UNTIL, KEEP_UNTIL},
+            },
         },
     };
 
@@ -230,5 +233,12 @@ mod tests {
         let groups = held(&annotations);
         assert_eq!(groups[0].nodes, ["c"]);
         assert!(groups[0].text.ends_with("change: b"), "{groups:?}");
+    }
+
+    #[test]
+    fn nodes_wait_for_a_canary_whose_config_daemon_is_away() {
+        let (since, until) = ("2027-01-15T08:00:00Z", "2027-01-15T08:30:00Z");
+        let groups = held(&json!({CANARY_SINCE: since, KEEP_UNTIL: until, AWAY_UNTIL: until}));
+        assert_eq!(groups[0].nodes, ["b", "c"]);
     }
 }

@@ -203,7 +203,7 @@ fn on_state(
     if change.has_changed(|state| state.generation) {
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
     }
-    if change.has_changed(|state| (state.view(), &state.written.owner)) {
+    if change.has_changed(|state| (state.view(), &state.written.owner, state.is_daemon_away())) {
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
         let is_draining_or_drained =
             protocol::is_draining_or_drained(change.after.and_then(|state| state.drain_progress()));

@@ -180,6 +180,11 @@ impl DrainController {
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
             DrainStep::Idle => {
                 self.stop(name);
+                if state.is_daemon_away() && !state.view().is_stale {
+                    let note = "the node stays drained until its config daemon is back, but spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node now; to end the drain, delete the SriovNetworkNodeState";
+                    self.events
+                        .record_cause(name, state, Reason::DrainWaiting, note);
+                }
                 if state.drain_given_up().is_some()
                     && !protocol::has_drain_request(node.drain_request())
                 {

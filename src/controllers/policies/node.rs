@@ -257,6 +257,8 @@ impl PolicyController {
         if let Some(state) = state {
             let written = WrittenState {
                 owner,
+                keep_until: None,
+                away_until: None,
                 ..state.written.clone()
             };
             self.repair_state(name, state, written).await?;

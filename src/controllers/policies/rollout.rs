@@ -368,10 +368,6 @@ impl PolicyController {
         state: &Cached<NodeStateSummary>,
         written: WrittenState,
     ) -> Result<(), NodeWriteError> {
-        let written = WrittenState {
-            keep_until: None,
-            ..written
-        };
         let written = self.writer.change_state(node, state, None, written);
         if let Some(state) = written.await? {
             self.states

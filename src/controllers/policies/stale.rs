@@ -1,5 +1,8 @@
 //! Cleans up nodes that are deleted or do not run the config daemon. The operator removes the label and the key in the ConfigMap at once,
 //! and the node state after some time, because the node may come back.
+//!
+//! A label of a Node can change for some minutes, for example while a driver container starts after a reboot. So the config daemon of a
+//! node that exists is first *away*: its drain lasts, and other nodes wait for it as a canary. Afterwards it is *gone*.
 
 use std::time::Duration;
 
@@ -10,30 +13,64 @@ use crate::{
     base::time::{after, span},
     caches::Cached,
     k8s::call::Deletion,
-    rules::rollout::{plugin_map::PluginEdit, stored::NodeStateSummary},
+    rules::{
+        model::NodeSummary,
+        rollout::{plugin_map::PluginEdit, stored::NodeStateSummary},
+    },
 };
+
+/// The longest time for which a config daemon is away from a node that is up.
+const MAX_AWAY: Duration = Duration::from_secs(1800);
 
 /// The next step for a stale node state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum StaleStep {
     /// Delete it.
     Delete,
-    /// Record that it is kept until this time.
-    Keep(Timestamp),
+    /// Record that it is kept until the first time, and that its config daemon is away until the second one.
+    Keep(Timestamp, Option<Timestamp>),
     /// Wait for this time.
     Wait(Duration),
 }
 
-fn next_step(keep_until: Option<&str>, now: Timestamp, stale_after: Duration) -> StaleStep {
-    if stale_after.is_zero() {
-        return StaleStep::Delete;
+/// `node` is `None` if the Node is deleted.
+fn next_step(
+    state: &NodeStateSummary,
+    node: Option<&NodeSummary>,
+    now: Timestamp,
+    stale_after: Duration,
+) -> StaleStep {
+    let time = |text: Option<&str>| text?.parse::<Timestamp>().ok();
+    let keep_until = time(state.written.keep_until.as_deref());
+    let away_until = time(state.written.away_until.as_deref());
+    let is_new_or_away = keep_until.is_none() || state.is_daemon_away();
+    // No config daemon can return while its node is down, for example during the reboot for which it was drained.
+    if is_new_or_away && state.is_awaited() && node.is_some_and(|node| node.is_down) {
+        let left = keep_until
+            .min(away_until)
+            .map_or(Duration::ZERO, |until| span(now, until));
+        return match left.saturating_sub(MAX_AWAY / 2) {
+            Duration::ZERO => StaleStep::Keep(
+                after(now, stale_after.max(MAX_AWAY)),
+                Some(after(now, MAX_AWAY)),
+            ),
+            left => StaleStep::Wait(left),
+        };
     }
-    let Some(until) = keep_until.and_then(|text| text.parse::<Timestamp>().ok()) else {
-        return StaleStep::Keep(after(now, stale_after));
+    let Some(keep_until) = keep_until.filter(|_| !stale_after.is_zero() || away_until.is_some())
+    else {
+        if stale_after.is_zero() {
+            return StaleStep::Delete;
+        }
+        let away_until = node.map(|_| after(now, stale_after.min(MAX_AWAY)));
+        return StaleStep::Keep(after(now, stale_after), away_until);
     };
-    match span(now, until) {
+    let away_for = away_until.map_or(Duration::ZERO, |until| span(now, until));
+    match span(now, keep_until) {
         Duration::ZERO => StaleStep::Delete,
-        left => StaleStep::Wait(left),
+        left if !state.is_daemon_away() => StaleStep::Wait(left),
+        _ if away_for.is_zero() => StaleStep::Keep(keep_until, None),
+        left => StaleStep::Wait(left.min(away_for)),
     }
 }
 
@@ -58,11 +95,9 @@ impl PolicyController {
         let Some(state) = state else {
             return Ok(ReconcileOutcome::Done);
         };
-        match next_step(
-            state.written.keep_until.as_deref(),
-            Timestamp::now(),
-            self.stale_after,
-        ) {
+        let node = self.nodes.get("", name);
+        let node = node.as_ref().map(|node| &node.body);
+        match next_step(state, node, Timestamp::now(), self.stale_after) {
             StaleStep::Delete => {
                 if self.writer.delete_state(name, state).await? == Deletion::Finished {
                     self.states
@@ -70,9 +105,11 @@ impl PolicyController {
                 }
             }
             StaleStep::Wait(left) => return Ok(ReconcileOutcome::RequeueAfter(left)),
-            StaleStep::Keep(until) => {
-                self.writer.keep_state_until(name, state, until).await?;
-                return Ok(ReconcileOutcome::RequeueAfter(self.stale_after));
+            // The change of the node state triggers the next reconcile.
+            StaleStep::Keep(until, away_until) => {
+                self.writer
+                    .keep_state_until(name, state, until, away_until)
+                    .await?;
             }
         }
         Ok(ReconcileOutcome::Done)
@@ -81,13 +118,79 @@ impl PolicyController {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::rules::{
+        drain::CURRENT_STATE,
+        rollout::stored::{AWAY_UNTIL, KEEP_UNTIL},
+    };
+
+    #[test]
+    fn a_config_daemon_is_away_for_a_limited_time_while_its_node_is_up() {
+        use StaleStep::{Delete, Keep, Wait};
+        let at = |minute: i64| Timestamp::from_second(minute * 60).unwrap();
+        let minutes = |count: u64| Duration::from_secs(count * 60);
+        for (current, times, is_down, stale_after, expected) in [
+            ("DrainComplete", None, false, 30, Keep(at(30), Some(at(30)))),
+            ("DrainComplete", None, false, 5, Keep(at(5), Some(at(5)))),
+            (
+                "DrainComplete",
+                None,
+                false,
+                600,
+                Keep(at(600), Some(at(30))),
+            ),
+            ("DrainComplete", None, false, 0, Delete),
+            (
+                "DrainComplete",
+                Some((500, 10)),
+                false,
+                600,
+                Wait(minutes(10)),
+            ),
+            (
+                "DrainComplete",
+                Some((500, 0)),
+                false,
+                600,
+                Keep(at(500), None),
+            ),
+            ("DrainComplete", Some((0, 0)), false, 30, Delete),
+            // The node is down, or has just come back.
+            ("DrainComplete", None, true, 0, Keep(at(30), Some(at(30)))),
+            ("DrainComplete", Some((20, 20)), true, 30, Wait(minutes(5))),
+            (
+                "DrainComplete",
+                Some((15, 15)),
+                true,
+                30,
+                Keep(at(30), Some(at(30))),
+            ),
+            ("DrainComplete", Some((20, 20)), false, 0, Wait(minutes(20))),
+            ("Idle", Some((0, 0)), true, 30, Delete),
+        ] {
+            let mut annotations = json!({CURRENT_STATE: current});
+            if let Some((keep, away)) = times {
+                annotations[KEEP_UNTIL] = json!(at(keep));
+                annotations[AWAY_UNTIL] = json!(at(away));
+            }
+            let state = NodeStateSummary::of(&json!({"metadata": {"annotations": annotations}}));
+            let mut node = NodeSummary::default();
+            node.is_down = is_down;
+            let step = next_step(&state.unwrap(), Some(&node), at(0), minutes(stale_after));
+            assert_eq!(
+                step, expected,
+                "{current} {times:?} {is_down} {stale_after}"
+            );
+        }
+    }
 
     #[test]
     fn a_stale_node_state_is_kept_for_some_time() {
         let now: Timestamp = "2026-01-01T12:00:00Z".parse().unwrap();
         let half_an_hour = Duration::from_secs(1800);
-        let kept = StaleStep::Keep("2026-01-01T12:30:00Z".parse().unwrap());
+        let kept = StaleStep::Keep("2026-01-01T12:30:00Z".parse().unwrap(), None);
         for (keep_until, after, expected) in [
             (None, half_an_hour, kept),
             (Some("soon"), half_an_hour, kept),
@@ -119,8 +222,10 @@ mod tests {
                 StaleStep::Delete,
             ),
         ] {
+            let mut state = NodeStateSummary::unknown();
+            state.written.keep_until = keep_until.map(Box::from);
             assert_eq!(
-                next_step(keep_until, now, after),
+                next_step(&state, None, now, after),
                 expected,
                 "{keep_until:?}"
             );

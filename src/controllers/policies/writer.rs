@@ -28,7 +28,7 @@ use crate::{
         render::DEVICE_PLUGIN,
         rollout::{
             state_object::{new_state, state_patch},
-            stored::{KEEP_UNTIL, NodeStateSummary, WrittenState},
+            stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState},
         },
     },
 };
@@ -174,19 +174,18 @@ impl NodeWriter {
         Ok(created.metadata)
     }
 
-    /// Sets the time until which the state of a node is kept.
+    /// Sets the time until which the state of a node is kept, and the time until which its config daemon counts as away.
     pub(crate) async fn keep_state_until(
         &self,
         node: &str,
         state: &Cached<NodeStateSummary>,
         until: Timestamp,
+        away_until: Option<Timestamp>,
     ) -> Result<(), Error> {
         info!(node, %until, "keeping the node state although the node does not run the config daemon");
-        let until = annotation_text(until);
+        let annotations = json!({ KEEP_UNTIL: annotation_text(until), AWAY_UNTIL: away_until.map(annotation_text) });
         let patch = json!({
-            "metadata": {
-                "uid": state.uid, "resourceVersion": state.version.to_string(), "annotations": { KEEP_UNTIL: until },
-            },
+            "metadata": { "uid": state.uid, "resourceVersion": state.version.to_string(), "annotations": annotations },
         });
         self.patch_state(node, &patch).await.map(drop)
     }

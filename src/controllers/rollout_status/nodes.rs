@@ -15,7 +15,7 @@ use crate::{
             selection::NodeStanding,
             status::ProgressTimeout,
             stored::NodeStateSummary,
-            view::{DaemonPresence, NodeHistory, ObservedNode, Observer, view_with_history},
+            view::{NodeHistory, ObservedNode, Observer, view_with_history},
         },
     },
 };
@@ -184,7 +184,7 @@ impl NodeTable {
         self.known.lock().get(name).cloned()
     }
 
-    /// Returns a node that runs the config daemon, or that is drained while its config daemon is away.
+    /// Returns a node that runs the config daemon, or for whose config daemon other nodes wait.
     pub(super) fn get(&self, name: &str) -> Option<CurrentNode> {
         // The history comes first, so that it is never newer than the objects.
         let history = self
@@ -204,9 +204,6 @@ impl NodeTable {
             timeout: self.timeout,
             now,
         };
-        let view = current.view();
-        let is_counted = view.daemon == DaemonPresence::Present
-            || view.daemon == DaemonPresence::Away && view.is_draining_or_drained();
-        is_counted.then_some(current)
+        current.view().is_in_rollout().then_some(current)
     }
 }

@@ -34,7 +34,8 @@ pub struct StateView<'a> {
     pub external: bool,
     /// True if this operator began the current drain.
     pub started_by_operator: bool,
-    /// True if the node no longer runs the config daemon.
+    /// True if the request does not count, because the node no longer runs the config daemon. A config daemon that is only away keeps
+    /// a drain that has begun.
     pub is_stale: bool,
 }
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{
     hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
-    stored::{KEEP_UNTIL, WrittenState},
+    stored::{AWAY_UNTIL, KEEP_UNTIL, WrittenState},
 };
 use crate::{
     api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
@@ -55,8 +55,11 @@ pub(crate) fn state_patch(
 ) -> Option<Value> {
     let mut metadata = json!({ "uid": uid });
     let mut annotations = json!({});
-    if before.keep_until.is_some() {
-        annotations[KEEP_UNTIL] = Value::Null;
+    if before.keep_until != after.keep_until {
+        annotations[KEEP_UNTIL] = json!(after.keep_until);
+    }
+    if before.away_until != after.away_until {
+        annotations[AWAY_UNTIL] = json!(after.away_until);
     }
     if before.resources.former() != after.resources.former() {
         annotations[FORMER_RESOURCES] = json!(after.resources.former());

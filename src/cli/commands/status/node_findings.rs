@@ -9,7 +9,7 @@ use crate::{
         node::config_daemon::{failures::SETTLING, known_errors},
         rollout::{
             status::{DaemonReport, DrainPhase, NodePower},
-            view::{DaemonPresence, ObservedNode},
+            view::ObservedNode,
         },
     },
 };
@@ -68,7 +68,7 @@ impl NodeFindings {
         {
             self.changing += 1;
         }
-        if view.daemon != DaemonPresence::Present && !view.is_draining_or_drained() {
+        if !view.is_in_rollout() {
             return;
         }
         if let Some(failure) = &view.trouble.failure {

@@ -7,6 +7,7 @@ mod reported_status;
 mod status;
 mod write_times;
 
+pub(crate) use node_state::AWAY_UNTIL;
 pub use node_state::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use policy::StoredPolicy;
 pub use pool::StoredPool;

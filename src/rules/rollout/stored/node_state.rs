@@ -17,7 +17,8 @@ use crate::{
     rules::{
         drain::{
             CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
-            StateView, protocol::is_daemon_next,
+            StateView,
+            protocol::{is_daemon_next, is_draining_or_drained},
         },
         model::{
             NodeSummary,
@@ -38,6 +39,9 @@ use crate::{
 
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
 pub const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
+/// The annotation with the time until which the operator waits for a config daemon that has left its node, in RFC 3339. The operator
+/// removes it at this time, so that its readers need no clock.
+pub(crate) const AWAY_UNTIL: &str = "sriovnetwork.openshift.io/config-daemon-away-until";
 
 /// The longest request that is kept. A compromised node can write a megabyte.
 const MAX_REQUEST_BYTES: usize = 64;
@@ -91,6 +95,8 @@ pub struct WrittenState {
     pub owner: Option<Box<str>>,
     /// The annotation [`KEEP_UNTIL`].
     pub keep_until: Option<Box<str>>,
+    /// The annotation `config-daemon-away-until`.
+    pub away_until: Option<Box<str>>,
     /// The marks of a node that changed as one of the first nodes of its pool.
     pub canary: Option<CanaryMark>,
 }
@@ -160,6 +166,7 @@ impl WrittenState {
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             owner,
             keep_until: None,
+            away_until: None,
             canary: None,
         }
     }
@@ -272,6 +279,7 @@ impl NodeStateSummary {
             ignored_nics,
             written: WrittenState {
                 keep_until: metadata.annotations.remove(KEEP_UNTIL),
+                away_until: metadata.annotations.remove(AWAY_UNTIL),
                 resources: ResourceNames::new(
                     &spec,
                     metadata
@@ -381,6 +389,16 @@ impl NodeStateSummary {
         self.drain.given_up_at
     }
 
+    /// Returns true if the config no longer selects the node, but the operator still expects the config daemon back.
+    pub(crate) fn is_daemon_away(&self) -> bool {
+        self.written.keep_until.is_some() && self.written.away_until.is_some()
+    }
+
+    /// Returns true if other nodes wait for this one, because it drains or is a canary.
+    pub(crate) fn is_awaited(&self) -> bool {
+        is_draining_or_drained(self.drain_progress()) || self.written.canary.is_some()
+    }
+
     /// The state as the rules for drains see it.
     pub fn view(&self) -> StateView<'_> {
         StateView {
@@ -388,7 +406,8 @@ impl NodeStateSummary {
             has_desired: self.drain.has_desired,
             external: self.drain.external,
             started_by_operator: self.drain.started,
-            is_stale: self.written.keep_until.is_some(),
+            is_stale: self.written.keep_until.is_some()
+                && !(self.is_daemon_away() && is_draining_or_drained(self.drain_progress())),
         }
     }
 }
@@ -515,6 +534,22 @@ mod tests {
             is_stale: false,
         };
         assert_eq!(state.view(), expected);
+    }
+
+    #[test]
+    fn a_drain_lasts_while_the_config_daemon_is_away_and_no_drain_begins() {
+        for (current, other, is_stale) in [
+            ("Draining", AWAY_UNTIL, false),
+            ("DrainComplete", AWAY_UNTIL, false),
+            ("Idle", AWAY_UNTIL, true),
+            ("DrainComplete", "gone", true),
+        ] {
+            let time = "2026-01-01T00:00:00Z";
+            let state = state(
+                &json!({"annotations": {CURRENT_STATE: current, KEEP_UNTIL: time, other: time}}),
+            );
+            assert_eq!(state.view().is_stale, is_stale, "{current} {other}");
+        }
     }
 
     #[test]

@@ -62,9 +62,9 @@ impl Observer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DaemonPresence {
     Present,
-    /// The config does not select the node. The operator keeps the node state for some time, because the config daemon can return.
+    /// The config does not select the node. The operator waits for some time, because the config daemon can return.
     Away,
-    /// The Node is deleted.
+    /// The Node is deleted, or the config daemon has not returned in time.
     Gone,
 }
 
@@ -165,7 +165,8 @@ pub(crate) fn view_with_history<'a>(
         state,
         daemon: match node {
             None => DaemonPresence::Gone,
-            Some(_) if state.written.keep_until.is_some() => DaemonPresence::Away,
+            Some(_) if state.is_daemon_away() => DaemonPresence::Away,
+            Some(_) if state.written.keep_until.is_some() => DaemonPresence::Gone,
             Some(_) => DaemonPresence::Present,
         },
         nics: &state.nics,
@@ -359,8 +360,17 @@ impl ObservedNode<'_> {
         left_of(SETTLING, quiet).or_else(|| left_of(self.observer.step_limit(), quiet))
     }
 
-    /// Returns the node with its holds, as the decision about a rollout sees it. The caller adds the pending change. A node without
-    /// the config daemon never blocks a rollout, so the result is `None`.
+    /// Returns true if the holds and the conditions count the node: it runs the config daemon, or other nodes wait for its return.
+    pub(crate) fn is_in_rollout(&self) -> bool {
+        match self.daemon {
+            DaemonPresence::Present => true,
+            DaemonPresence::Away => self.state.is_awaited(),
+            DaemonPresence::Gone => false,
+        }
+    }
+
+    /// Returns the node with its holds, as the decision about a rollout sees it. The caller adds the pending change. The result is
+    /// `None` if the node is not in the rollout.
     pub(crate) fn rollout_node<'n>(
         &self,
         name: &'n str,
@@ -368,7 +378,7 @@ impl ObservedNode<'_> {
         cluster: &Cluster,
     ) -> Option<RolloutNode<'n>> {
         let node = cluster.nodes().get(name);
-        let node = node.filter(|_| self.daemon == DaemonPresence::Present)?;
+        let node = node.filter(|_| self.is_in_rollout())?;
         Some(RolloutNode {
             pools: holds.pools_of(|key| node.label(key)),
             policy_hold: self
@@ -407,7 +417,11 @@ impl ObservedNode<'_> {
         if let Some(failure) = &self.trouble.failure {
             return failed(failure.text.clone());
         }
-        if self.report != DaemonReport::Applied || self.is_draining_or_drained() {
+        // The last report of a config daemon that is away can be about an earlier spec.
+        if self.report != DaemonReport::Applied
+            || self.is_draining_or_drained()
+            || self.daemon == DaemonPresence::Away
+        {
             return working(self.stalls_in);
         }
         // A node that is down keeps its last report, although the change may have cut its network.

@@ -5,7 +5,10 @@ use serde_json::{Value, json};
 use super::*;
 use crate::rules::{
     drain::{CURRENT_STATE, DESIRED_STATE},
-    rollout::{hold::rollout_settings, stored::KEEP_UNTIL},
+    rollout::{
+        hold::rollout_settings,
+        stored::{AWAY_UNTIL, KEEP_UNTIL},
+    },
 };
 
 #[test]
@@ -38,24 +41,30 @@ fn a_daemon_is_stuck_if_it_fails_or_is_quiet_although_it_has_to_work() {
 }
 
 #[test]
-fn only_a_node_with_a_config_daemon_takes_part_in_a_rollout() {
+fn a_node_without_its_config_daemon_is_in_a_rollout_only_while_others_wait_for_it() {
     let (node, now) = (NodeSummary::default(), Timestamp::UNIX_EPOCH);
     let (config, mut cluster) = (rollout_settings(None), Cluster::default());
     cluster.insert_node("a", [], "");
     let holds = CurrentHolds::new(&[], &config, now);
     let kept = json!({KEEP_UNTIL: "2027-01-15T08:00:00Z"});
-    for (node, annotations, expected) in [
-        (Some(&node), &json!({}), DaemonPresence::Present),
-        (Some(&node), &kept, DaemonPresence::Away),
-        (None, &kept, DaemonPresence::Gone),
-        (None, &json!({}), DaemonPresence::Gone),
+    let mut away = kept.clone();
+    away[AWAY_UNTIL] = kept[KEEP_UNTIL].clone();
+    let mut drained = away.clone();
+    drained[CURRENT_STATE] = "DrainComplete".into();
+    for (node, annotations, expected, is_in_rollout) in [
+        (Some(&node), &json!({}), DaemonPresence::Present, true),
+        (Some(&node), &away, DaemonPresence::Away, false),
+        (Some(&node), &drained, DaemonPresence::Away, true),
+        (Some(&node), &kept, DaemonPresence::Gone, false),
+        (None, &drained, DaemonPresence::Gone, false),
+        (None, &json!({}), DaemonPresence::Gone, false),
     ] {
         let state = json!({"metadata": {"annotations": annotations}});
         let state = NodeStateSummary::of(&state).unwrap();
         let view = view_node(node, &state, Observer::Command, now);
         assert_eq!(view.daemon, expected);
         let takes_part = view.rollout_node("a", &holds, &cluster).is_some();
-        assert_eq!(takes_part, expected == DaemonPresence::Present);
+        assert_eq!(takes_part, is_in_rollout);
     }
 }
 
