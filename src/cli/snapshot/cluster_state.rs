@@ -225,8 +225,9 @@ impl ClusterState {
         let prefix = &self.settings.components.resource_prefix;
         let of_node = |node: &str| {
             let stored = self
-                .daemon(node)
-                .map(|daemon| &daemon.summary.written.resources);
+                .node_states
+                .get(node)
+                .map(|state| &state.written.resources);
             (
                 node.to_owned(),
                 VfResources::of_node(prefix, &self.cluster, node, stored),

@@ -1,10 +1,15 @@
 //! Drains: the operator drains a node if its config daemon requests a drain, limits the number of concurrent drains, and ends the
 //! drain if the config daemon no longer needs it.
 
+mod away;
+mod configured;
 mod daemons;
+mod device_plugin;
 mod evictions;
+mod needless;
 pub(crate) mod openshift;
 mod protocol;
+mod resources;
 mod restarts;
 mod stalled;
 mod time_limits;

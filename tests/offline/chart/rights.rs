@@ -151,7 +151,9 @@ fn bound_roles() -> Result<BTreeSet<Right>> {
 
 #[test]
 fn rights_without_a_name_only_allow_reads_creation_and_configuration() -> Result<()> {
-    let rules = rules(&render(&json!({}))?)?;
+    let objects = render(&json!({}))?;
+    let rules = rules(&objects)?;
+    let cluster_rules = objects.get("ClusterRole", RELEASE)?["rules"].as_array();
     let posted: BTreeSet<(&str, &str)> = POSTED.into();
     for rule in &rules {
         ensure!(texts(rule, "verbs").all(|verb| verb != "*"), "{rule}");
@@ -183,6 +185,10 @@ fn rights_without_a_name_only_allow_reads_creation_and_configuration() -> Result
                 // drain.
                 "patch" if key == Some(("", "nodes")) => true,
                 "delete" if key == Some(("", "pods")) => true,
+                // It lets the device plugin start while a drain is held, which needs only the pods of its namespace.
+                "patch" if key == Some(("", "pods")) => {
+                    cluster_rules.is_some_and(|all| !all.contains(rule))
+                }
                 "patch" => group == Some("sriovnetwork.openshift.io"),
                 "update" => resource == Some("sriovoperatorconfigs/finalizers"),
                 _ => false,

@@ -1,0 +1,94 @@
+//! A config daemon that leaves its node for some minutes, and a report that lacks a NIC.
+
+use super::{configured::*, *};
+use crate::support::config_daemons::set_ready;
+
+#[tokio::test]
+async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone() -> Result<()> {
+    let scene = configured(&["one", "two"], &[]).await?;
+    let admin = scene.admin();
+    ask(admin, "one", REBOOT).await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    ask(admin, "two", DRAIN).await?;
+    set_ready(admin, "one", false).await?;
+    set_driver(admin, "one", "loading").await?;
+    has_event(
+        admin,
+        "one",
+        "Normal",
+        "DrainWaiting",
+        "until its config daemon is back",
+    )
+    .await?;
+    set_ready(admin, "one", true).await?;
+    throughout(A_WHILE, "the drain to last", async || {
+        is(admin, "one", COMPLETE, true).await?;
+        is(admin, "two", IDLE, false).await
+    })
+    .await?;
+
+    set_driver(admin, "one", "ready").await?;
+    is(admin, "one", COMPLETE, true).await?;
+    ask(admin, "one", IDLE).await?;
+    becomes(admin, "two", COMPLETE, true).await?;
+
+    set_driver(admin, "two", "removed").await?;
+    let expired =
+        json!({ "sriovnetwork.openshift.io/config-daemon-away-until": "2020-01-01T00:00:00Z" });
+    admin
+        .merge(
+            NODE_STATE,
+            "two",
+            &json!({ "metadata": { "annotations": expired } }),
+        )
+        .await?;
+    becomes(admin, "two", IDLE, false).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn no_other_node_replaces_a_canary_whose_config_daemon_is_away() -> Result<()> {
+    let mut scene = configured(&["one", "two"], &[]).await?;
+    let admin = &scene.admin().clone();
+    scene.operator.stop().await?;
+    annotate_config(admin, "rollout-canary-nodes", "1").await?;
+    change_policy(admin, &json!({ "numVfs": 8 })).await?;
+    scene.operator.start()?;
+    has_spec(admin, "one", "/numVfs", &json!(8)).await?;
+    set_driver(admin, "one", "loading").await?;
+    throughout(A_WHILE * 2, "the other node to wait", async || {
+        ensure!(spec(admin, "two", "/numVfs").await? == 4);
+        Ok(())
+    })
+    .await?;
+    admin.delete(NODE_STATE, "one").await?;
+    has_spec(admin, "two", "/numVfs", &json!(8)).await
+}
+
+#[tokio::test]
+async fn the_spec_follows_a_report_without_a_nic_only_if_the_report_lasts() -> Result<()> {
+    let scene = configured(&["one"], &["--node-progress-timeout=1s"]).await?;
+    let admin = scene.admin();
+    let before = admin.must_get(NODE_STATE, "one").await?;
+    // The time does not count while the node is down.
+    set_ready(admin, "one", false).await?;
+    let other = json!({ "name": "ens2", "pciAddress": "0000:19:00.0" });
+    report(admin, "one", "InProgress", &other).await?;
+    throughout(
+        A_WHILE,
+        "the spec and the device plugin to stay",
+        async || {
+            let state = admin.must_get(NODE_STATE, "one").await?;
+            ensure!(state["metadata"]["generation"] == before["metadata"]["generation"]);
+            let node = admin.must_get(NODE, "one").await?;
+            ensure!(
+                node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"] == "Enabled"
+            );
+            Ok(())
+        },
+    )
+    .await?;
+    set_ready(admin, "one", true).await?;
+    has_spec(admin, "one", "/numVfs", &Value::Null).await?;
+    scene.was_allowed_everything()
+}

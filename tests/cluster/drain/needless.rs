@@ -1,0 +1,93 @@
+//! Drains whose cause disappears.
+
+use super::{configured::*, *};
+
+const DAEMON: &str = "sriov-network-config-daemon";
+const SHORT_WAIT: &str = "--node-progress-timeout=1s";
+
+async fn has_daemon(admin: &User, name: &str) -> Result<bool> {
+    Ok(admin
+        .get(POD, &format!("{NAMESPACE}/{name}"))
+        .await?
+        .is_some())
+}
+
+#[tokio::test]
+async fn a_config_daemon_that_does_not_end_its_drain_is_restarted_once() -> Result<()> {
+    let scene = configured(&["one"], &[SHORT_WAIT]).await?;
+    let admin = scene.admin();
+    admin.create(&component_pod("old", "one", DAEMON)).await?;
+    report(
+        admin,
+        "one",
+        "InProgress",
+        &json!({ "linkAdminState": "down" }),
+    )
+    .await?;
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    let stays = async |name: &str| {
+        throughout(A_WHILE, "the config daemon to stay", async || {
+            ensure!(has_daemon(admin, name).await?);
+            is(admin, "one", COMPLETE, true).await
+        })
+        .await
+    };
+    stays("old").await?;
+
+    report(
+        admin,
+        "one",
+        "InProgress",
+        &json!({ "linkAdminState": "up" }),
+    )
+    .await?;
+    has_event(
+        admin,
+        "one",
+        "Normal",
+        "ConfigDaemonRestarted",
+        "its pod old",
+    )
+    .await?;
+    ensure!(!has_daemon(admin, "old").await?);
+    admin.create(&component_pod("new", "one", DAEMON)).await?;
+    stays("new").await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
+    let scene = configured(&["one"], &[SHORT_WAIT]).await?;
+    let admin = scene.admin();
+    admin.create(&component_pod("old", "one", DAEMON)).await?;
+    admin.create(&unkillable_pod("slow", "one")).await?;
+    change_policy(admin, &json!({ "numVfs": 8 })).await?;
+    has_spec(admin, "one", "/numVfs", &json!(8)).await?;
+    let drains = async || {
+        ask(admin, "one", DRAIN).await?;
+        becomes(admin, "one", DRAINING, true).await?;
+        throughout(A_WHILE, "the drain to last", async || {
+            is(admin, "one", DRAINING, true).await
+        })
+        .await
+    };
+    drains().await?;
+
+    change_policy(admin, &json!({ "numVfs": 4 })).await?;
+    becomes(admin, "one", IDLE, false).await?;
+    has_event(
+        admin,
+        "one",
+        "Normal",
+        "DrainCanceled",
+        "settings of the spec",
+    )
+    .await?;
+    ensure!(annotation(&admin.must_get(NODE_STATE, "one").await?, DESIRED) == IDLE);
+
+    // The config daemon knows another cause.
+    admin.create(&component_pod("new", "one", DAEMON)).await?;
+    drains().await?;
+    scene.was_allowed_everything()
+}
