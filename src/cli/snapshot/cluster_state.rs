@@ -224,13 +224,17 @@ impl ClusterState {
     pub(crate) fn vf_resources(&self) -> BTreeMap<String, VfResources> {
         let prefix = &self.settings.components.resource_prefix;
         let of_node = |node: &str| {
-            let stored = self
-                .node_states
+            let former = self
+                .nodes
                 .get(node)
-                .map(|state| &state.written.resources);
+                .map_or("", NodeSummary::former_resources);
+            let state = self.node_states.get(node).into_iter();
+            let stored: Vec<&str> = state
+                .flat_map(|state| state.written.resources.with_former(former))
+                .collect();
             (
                 node.to_owned(),
-                VfResources::of_node(prefix, &self.cluster, node, stored),
+                VfResources::of_node(prefix, &self.cluster, node, &stored),
             )
         };
         self.cluster.nodes().names().map(of_node).collect()

@@ -376,7 +376,7 @@ impl DrainController {
             .as_ref()
             .map(|limit| limit.remaining(Timestamp::now()));
         let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
-        let mut evictions = self.take_evictions(name, state);
+        let mut evictions = self.take_evictions(name, node, state);
         let progress = evictions
             .advance(
                 &self.pod_calls,
@@ -415,11 +415,20 @@ impl DrainController {
     }
 
     /// Returns the evictions of a node. They start again if the node has got other resources.
-    fn take_evictions(&self, name: &str, state: &NodeStateSummary) -> Evictions {
-        let (prefix, stored) = (&self.resource_prefix, Some(&state.written.resources));
+    fn take_evictions(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> Evictions {
+        let stored: Vec<&str> = state
+            .written
+            .resources
+            .with_former(node.former_resources())
+            .collect();
         let resources = self
             .cluster
-            .read(|cluster| VfResources::of_node(prefix, cluster, name, stored));
+            .read(|cluster| VfResources::of_node(&self.resource_prefix, cluster, name, &stored));
         let known = self.evictions.lock().remove(name);
         let known = known.filter(|known| known.resources == resources);
         known.unwrap_or_else(|| Evictions::start(&self.client, name, resources, &self.queue))

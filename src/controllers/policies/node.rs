@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use tracing::warn;
 
 use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
@@ -29,22 +30,6 @@ fn is_new_spec(known: Option<&Cached<NodeStateSummary>>, has_plugin: bool, spec_
     match known {
         Some(known) => known.written.spec_hash != spec_hash,
         None => has_plugin || spec_hash != empty(),
-    }
-}
-
-/// Returns the resources of a node state after it has got this spec.
-fn resources_after(
-    known: Option<&Cached<NodeStateSummary>>,
-    spec: &SriovNetworkNodeStateSpec,
-    cause: Option<WriteCause>,
-) -> ResourceNames {
-    match known.map(|known| &known.written.resources) {
-        // No policy has defined the resources that another program wrote into the spec.
-        Some(stored) if cause == Some(WriteCause::Drifted) => {
-            ResourceNames::new(spec, stored.former())
-        }
-        Some(stored) => stored.with_spec(spec),
-        None => ResourceNames::new(spec, None),
     }
 }
 
@@ -120,6 +105,9 @@ impl PolicyController {
             self.queue.record(RolloutEvent::NoChange(name));
             ChangeRelease::Normal
         };
+        if let Some(known) = known.filter(|_| is_new) {
+            self.retire_resources(name, known, &plan.spec).await?;
+        }
         let wanted_label = plugin_label(&plan);
         let write_config = async || match edit {
             Some(edit) => self.plugin.edit(edit, owner).await,
@@ -140,7 +128,6 @@ impl PolicyController {
                     ChangeRelease::Normal => known.and_then(|known| known.written.canary),
                     ChangeRelease::Canary => Some(CanaryMark::new(Timestamp::now())),
                 },
-                resources: resources_after(known, &plan.spec, cause),
                 ..WrittenState::new(&plan.spec, spec_hash, Some(owner.clone()))
             };
             // The config daemon may have sent a request during the other writes.
@@ -175,6 +162,35 @@ impl PolicyController {
         }
         self.restart_plugin(name, owner).await?;
         Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+    }
+
+    /// Records the resources that a new spec lacks. This comes before the spec, because the spec can cause a drain.
+    async fn retire_resources(
+        &self,
+        name: &str,
+        state: &NodeStateSummary,
+        spec: &SriovNetworkNodeStateSpec,
+    ) -> Result<(), NodeWriteError> {
+        let (node, next) = (self.nodes.get("", name), ResourceNames::new(spec));
+        let former = node.and_then(|node| {
+            state
+                .written
+                .resources
+                .retire(&next, node.former_resources())
+        });
+        let Some(former) = former else {
+            return Ok(());
+        };
+        match self.writer.set_former_resources(name, &former).await {
+            Ok(Some(node)) => self.nodes.record_written_text(&node),
+            Ok(None) => {}
+            // A node can fill its annotations, which must not keep its spec from changing.
+            Err(error) if error.is_invalid() => {
+                warn!(node = name, %error, "failed to record the former resources of a node");
+            }
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
     }
 
     fn record_conflict(&self, node: &str, has_conflict: bool) {

@@ -9,7 +9,7 @@ use kube::{
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tracing::{debug, info, warn};
+use tracing::{debug, info};
 
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
@@ -19,12 +19,14 @@ use crate::{
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
+        call::{
+            CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, patch_as_text, with_uid,
+        },
         collection::Collection,
         object::RawObject,
     },
     rules::{
-        node_state::ResourceNames,
+        node_state::FORMER_RESOURCES,
         render::DEVICE_PLUGIN,
         rollout::{
             state_object::{new_state, state_patch},
@@ -113,20 +115,7 @@ impl NodeWriter {
         written: WrittenState,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
         if let Some(state) = state {
-            let former = state.written.resources.former();
-            let without_record = (written.resources.former() != former).then(|| WrittenState {
-                resources: ResourceNames::new(spec, former),
-                ..written.clone()
-            });
-            let result = self.change_state(node, state, Some(spec), written).await;
-            return match (result, without_record) {
-                // A node can fill the annotations of its node state, which must not keep the spec from changing.
-                (Err(error), Some(written)) if error.is_invalid() => {
-                    warn!(node, %error, "failed to record the former resources of a node");
-                    self.change_state(node, state, Some(spec), written).await
-                }
-                (result, _) => result,
-            };
+            return self.change_state(node, state, Some(spec), written).await;
         }
         let metadata = self.create_state(node, spec, &written).await?;
         Ok(Some(cached(metadata, NodeStateSummary::created(written))))
@@ -157,13 +146,7 @@ impl NodeWriter {
     ) -> Result<ObjectMeta, Error> {
         info!(node, "creating the node state");
         let owner = written.owner.as_deref().unwrap_or_default();
-        let object = new_state(
-            node,
-            spec,
-            owner,
-            written.canary,
-            written.resources.former(),
-        );
+        let object = new_state(node, spec, owner, written.canary);
         let name = state_of(node);
         let object: SriovNetworkNodeState =
             serde_json::from_value(object).map_err(|error| undecodable(&name, error))?;
@@ -228,6 +211,22 @@ impl NodeWriter {
                 .await,
         )
         .map(drop)
+    }
+
+    /// Sets the former resources of a Node. Returns the Node as text, unless it is deleted.
+    pub(crate) async fn set_former_resources(
+        &self,
+        node: &str,
+        former: &str,
+    ) -> Result<Option<String>, Error> {
+        let patch = json!({ "metadata": { "annotations": { FORMER_RESOURCES: former } } });
+        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let written = patch_as_text(&self.nodes, node, &params, &patch);
+        found(
+            self.slots
+                .call("write", format!("Node {node}"), written)
+                .await,
+        )
     }
 
     /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which read the new configuration.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::rules::{model::Cluster, node_state::ResourceNames};
+use crate::rules::model::Cluster;
 
 /// The resources with which the pods of one node get VFs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,18 +20,12 @@ impl VfResources {
         }
     }
 
-    /// Returns the resources that the node state has or had, and those of the policies that select the node.
-    pub(crate) fn of_node(
-        prefix: &str,
-        cluster: &Cluster,
-        node: &str,
-        stored: Option<&ResourceNames>,
-    ) -> Self {
+    /// Returns the `stored` resources that the node has or had, and those of the policies that select the node.
+    pub(crate) fn of_node(prefix: &str, cluster: &Cluster, node: &str, stored: &[&str]) -> Self {
         let node = cluster.nodes().get(node);
         let policies = node.into_iter().flat_map(|node| cluster.policies_of(node));
         let defined = policies.map(|policy| policy.spec().resource_name.as_str());
-        let stored = stored.into_iter().flat_map(ResourceNames::iter);
-        Self::new(prefix, defined.chain(stored))
+        Self::new(prefix, defined.chain(stored.iter().copied()))
     }
 
     /// Returns true if a pod that requests this resource has a VF. `has_pci_nic` is true if Multus reports a PCI device for the pod.

@@ -13,6 +13,8 @@ use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shor
 pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
 /// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review would search for each NIC.
 const MAX_PROVIDER_ID: usize = 512;
+/// The longest list of former resources that is kept, in bytes. The operator writes no longer one.
+const MAX_FORMER_RESOURCES: usize = 4096;
 
 /// The most extended resources that are kept, and their longest name. A kubelet can report thousands.
 const MAX_RESOURCES: usize = 256;
@@ -63,6 +65,8 @@ struct NodeAnnotations {
     wanted: Option<Box<str>>,
     #[serde(rename = "sriovnetwork.openshift.io/cordoned-by")]
     cordoned_by: Option<Box<str>>,
+    #[serde(rename = "sriovnetwork.openshift.io/former-resources")]
+    former_resources: Option<Box<str>>,
     #[serde(rename = "machineconfiguration.openshift.io/desiredConfig")]
     machine_config: Option<Box<str>>,
 }
@@ -105,7 +109,10 @@ impl From<NodeBody> for NodeSummary {
         let ready = conditions.find(|one| one.r#type == "Ready");
         let boot_id = status.node_info.and_then(|info| info.boot_id);
         let has_kubelet = ready.is_some() || status.allocatable.is_some();
-        let annotations = metadata.annotations.unwrap_or_default();
+        let mut annotations = metadata.annotations.unwrap_or_default();
+        annotations
+            .former_resources
+            .take_if(|former| former.len() > MAX_FORMER_RESOURCES);
         Self {
             labels: metadata.labels,
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
@@ -152,6 +159,12 @@ impl NodeSummary {
     /// OpenShift: the name of the MachineConfig that the node should have.
     pub fn machine_config(&self) -> Option<&str> {
         self.annotations.as_ref()?.machine_config.as_deref()
+    }
+
+    /// Returns the resources that the node had earlier, separated by commas.
+    pub(crate) fn former_resources(&self) -> &str {
+        let former = || self.annotations.as_ref()?.former_resources.as_deref();
+        former().unwrap_or_default()
     }
 
     /// Returns true if the node is cordoned.

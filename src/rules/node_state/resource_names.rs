@@ -3,51 +3,33 @@
 
 use crate::{api::SriovNetworkNodeStateSpec, base::names::check_resource_name};
 
-/// Annotation of a node state: the resources that earlier specs contained, separated by commas. The latest one comes first.
+/// Annotation of a Node: the resources that have left the spec of its node state, separated by commas. The latest one comes first.
 pub(crate) const FORMER_RESOURCES: &str = "sriovnetwork.openshift.io/former-resources";
-/// The number of former resources that a node state keeps.
+/// The number of former resources that a Node keeps.
 const MAX_FORMER: usize = 64;
 
-/// The resources of a node state, without their prefix. Each list is one text, which needs less memory.
+/// The resources in the spec of a node state, without their prefix. They are one text, which needs less memory than a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ResourceNames {
-    current: Box<str>,
-    former: Box<str>,
-}
+pub struct ResourceNames(Box<str>);
 
 impl ResourceNames {
-    /// Reads the resources from a spec, and from the annotation [`FORMER_RESOURCES`].
-    pub(crate) fn new(spec: &SriovNetworkNodeStateSpec, former: Option<&str>) -> Self {
+    pub(crate) fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
         let interfaces = spec.interfaces.iter().flatten();
         let groups = interfaces.flat_map(|interface| interface.vf_groups.iter().flatten());
-        let current = groups.filter_map(|group| group.resource_name.as_deref());
-        Self {
-            current: join(current, usize::MAX),
-            former: join(split(former.unwrap_or_default()), MAX_FORMER),
-        }
+        let names = groups.filter_map(|group| group.resource_name.as_deref());
+        Self(join(names, usize::MAX))
     }
 
-    /// Returns the resources after the node state has got this spec.
-    #[must_use]
-    pub(crate) fn with_spec(&self, spec: &SriovNetworkNodeStateSpec) -> Self {
-        let current = Self::new(spec, None).current;
-        let former = self
-            .iter()
-            .filter(|name| !split(&current).any(|kept| kept == *name));
-        Self {
-            former: join(former, MAX_FORMER),
-            current,
-        }
+    /// Returns the value of [`FORMER_RESOURCES`] after `next` has replaced these resources, or `None` if it stays `former`.
+    pub(crate) fn retire(&self, next: &Self, former: &str) -> Option<Box<str>> {
+        let is_known = |name: &str| next.with_former(former).any(|known| known == name);
+        let retired: Vec<&str> = split(&self.0).filter(|name| !is_known(name)).collect();
+        (!retired.is_empty()).then(|| join(retired.into_iter().chain(split(former)), MAX_FORMER))
     }
 
-    /// Returns the value of the annotation [`FORMER_RESOURCES`], or `None` if the node state needs no annotation.
-    pub(crate) fn former(&self) -> Option<&str> {
-        Some(&*self.former).filter(|former| !former.is_empty())
-    }
-
-    /// Returns the current and the former resources.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
-        split(&self.current).chain(split(&self.former))
+    /// Returns these resources, and those in the value of [`FORMER_RESOURCES`].
+    pub(crate) fn with_former<'a>(&'a self, former: &'a str) -> impl Iterator<Item = &'a str> {
+        split(&self.0).chain(split(former))
     }
 }
 
@@ -72,35 +54,38 @@ mod tests {
 
     use super::*;
 
-    fn spec(names: &[&str]) -> SriovNetworkNodeStateSpec {
+    fn names(names: &[&str]) -> ResourceNames {
         let groups: Vec<_> = names
             .iter()
             .map(|name| json!({"resourceName": name}))
             .collect();
         let spec = json!({"interfaces": [{"pciAddress": "a", "vfGroups": groups}]});
-        serde_json::from_value(spec).unwrap()
+        ResourceNames::new(&serde_json::from_value(spec).unwrap())
     }
 
     #[test]
-    fn a_resource_is_remembered_until_a_spec_has_it_again() {
-        let first = ResourceNames::default().with_spec(&spec(&["a", "b", "a", "not,valid"]));
-        assert_eq!(first.former(), None);
-        let renamed = first.with_spec(&spec(&["c", "b"]));
-        assert_eq!(renamed.former(), Some("a"));
-        assert_eq!(renamed.with_spec(&spec(&["c", "b"])), renamed);
-        let deleted = renamed.with_spec(&spec(&[]));
-        assert_eq!(deleted.iter().collect::<Vec<_>>(), ["c", "b", "a"]);
-        assert_eq!(ResourceNames::new(&spec(&[]), deleted.former()), deleted);
-        assert_eq!(deleted.with_spec(&spec(&["a"])).former(), Some("c,b"));
+    fn a_resource_that_leaves_the_spec_is_recorded_once() {
+        let (first, renamed) = (names(&["a", "b", "a", "not,valid"]), names(&["c", "b"]));
+        assert_eq!(names(&[]).retire(&first, ""), None);
+        assert_eq!(first.retire(&first, ""), None);
+        assert_eq!(first.retire(&renamed, "").as_deref(), Some("a"));
+        assert_eq!(first.retire(&renamed, "a"), None);
+        assert_eq!(renamed.retire(&names(&[]), "a").as_deref(), Some("c,b,a"));
+        assert_eq!(
+            renamed.with_former("a").collect::<Vec<_>>(),
+            ["c", "b", "a"]
+        );
     }
 
     #[test]
     fn only_the_latest_former_resources_are_kept() {
-        let mut names = ResourceNames::default();
-        for number in 0..=100 {
-            names = names.with_spec(&spec(&[&format!("r{number}")]));
+        let mut former = Box::<str>::default();
+        for number in 0..100 {
+            former = names(&[&format!("r{number}")])
+                .retire(&names(&[]), &former)
+                .unwrap();
         }
-        assert_eq!(names.iter().count(), 1 + MAX_FORMER);
-        assert!(names.former().unwrap().starts_with("r99,r98,"));
+        assert_eq!(split(&former).count(), MAX_FORMER);
+        assert!(former.starts_with("r99,r98,"));
     }
 }

@@ -8,10 +8,7 @@ use super::{
 };
 use crate::{
     api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
-    rules::{
-        drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
-        node_state::FORMER_RESOURCES,
-    },
+    rules::drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
 };
 
 /// Returns the node state to create.
@@ -20,13 +17,9 @@ pub(crate) fn new_state(
     spec: &SriovNetworkNodeStateSpec,
     owner: &str,
     canary: Option<CanaryMark>,
-    former_resources: Option<&str>,
 ) -> Value {
     // The config daemon waits until both annotations exist.
     let mut annotations = json!({ DESIRED_STATE: IDLE, CURRENT_STATE: IDLE });
-    if let Some(former) = former_resources {
-        annotations[FORMER_RESOURCES] = former.into();
-    }
     if let Some(canary) = canary {
         annotations[CANARY_SINCE] = json!(canary.since);
         if let Some(ready_since) = canary.ready_since {
@@ -60,9 +53,6 @@ pub(crate) fn state_patch(
     }
     if before.away_until != after.away_until {
         annotations[AWAY_UNTIL] = json!(after.away_until);
-    }
-    if before.resources.former() != after.resources.former() {
-        annotations[FORMER_RESOURCES] = json!(after.resources.former());
     }
     if before.canary != after.canary {
         let since = after.canary.map(|canary| canary.since);
@@ -123,7 +113,7 @@ mod tests {
     fn a_new_node_state_has_the_mark_of_a_canary() {
         let spec = SriovNetworkNodeStateSpec::default();
         let annotations = |canary| {
-            let state = new_state("a", &spec, "c", canary, None);
+            let state = new_state("a", &spec, "c", canary);
             state["metadata"]["annotations"].clone()
         };
         let idle = json!({DESIRED_STATE: IDLE, CURRENT_STATE: IDLE});

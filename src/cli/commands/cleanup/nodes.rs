@@ -19,9 +19,12 @@ use crate::{
         apply::Kind,
         call::{CallError, call, found, with_uid},
     },
-    rules::drain::{
-        CORDONED_BY, STATE,
-        pause::{PAUSED, fields_to_write},
+    rules::{
+        drain::{
+            CORDONED_BY, STATE,
+            pause::{PAUSED, fields_to_write},
+        },
+        node_state::FORMER_RESOURCES,
     },
 };
 
@@ -52,6 +55,12 @@ impl NodePatch {
         if has(&node.annotations, STATE) && !has_state {
             patch["metadata"]["annotations"][STATE] = Value::Null;
             steps.push(format!("remove annotation {STATE} of Node {name}"));
+        }
+        if has(&node.annotations, FORMER_RESOURCES) && !has_state {
+            patch["metadata"]["annotations"][FORMER_RESOURCES] = Value::Null;
+            steps.push(format!(
+                "remove annotation {FORMER_RESOURCES} of Node {name}"
+            ));
         }
         (!steps.is_empty()).then_some(Self { name, patch, steps })
     }

@@ -118,7 +118,7 @@ fn with_spec(
     spec: &SriovNetworkNodeStateSpec,
 ) -> Result<Preview, String> {
     let Some(live) = cluster.live(NODE_STATE, &cluster.connected.namespace, name) else {
-        let mut state = new_state(name, spec, &node.owner, None, None);
+        let mut state = new_state(name, spec, &node.owner, None);
         state["metadata"]["namespace"] = cluster.connected.namespace.as_str().into();
         return Ok(Preview {
             before: None,
@@ -129,7 +129,6 @@ fn with_spec(
     let uid = live["metadata"]["uid"].as_str().unwrap_or_default();
     let written = WrittenState {
         canary: state.written.canary,
-        resources: state.written.resources.with_spec(spec),
         ..WrittenState::new(spec, hash_spec(spec), Some(node.owner.clone()))
     };
     let patch = state_patch(uid, &state.written, Some(spec), &written);

@@ -26,7 +26,7 @@ use crate::{
             nics::{retain_usable, sorted},
         },
         node::resources::existing_vfs,
-        node_state::{ConfiguredNics, FORMER_RESOURCES, ResourceNames, hash_spec},
+        node_state::{ConfiguredNics, ResourceNames, hash_spec},
         rollout::{
             hold::{CanaryMark, UsedPolicies},
             status::{
@@ -87,7 +87,7 @@ pub struct WrittenState {
     pub policies: UsedPolicies,
     /// The NICs in its spec.
     pub nics: ConfiguredNics,
-    /// The resources that its spec has or had.
+    /// The resources in its spec.
     pub resources: ResourceNames,
     /// The RDMA mode of its spec.
     pub rdma_mode: Option<Box<str>>,
@@ -162,7 +162,7 @@ impl WrittenState {
             configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
             policies: UsedPolicies::new(spec),
             nics: ConfiguredNics::new(spec),
-            resources: ResourceNames::new(spec, None),
+            resources: ResourceNames::new(spec),
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             owner,
             keep_until: None,
@@ -280,13 +280,6 @@ impl NodeStateSummary {
             written: WrittenState {
                 keep_until: metadata.annotations.remove(KEEP_UNTIL),
                 away_until: metadata.annotations.remove(AWAY_UNTIL),
-                resources: ResourceNames::new(
-                    &spec,
-                    metadata
-                        .annotations
-                        .get(FORMER_RESOURCES)
-                        .map(AsRef::as_ref),
-                ),
                 canary: CanaryMark::read(|key| metadata.annotations.get(key).map(AsRef::as_ref)),
                 ..WrittenState::new(&spec, hash_spec(&spec), owner)
             },
