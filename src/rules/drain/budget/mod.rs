@@ -103,6 +103,8 @@ struct DrainNode {
     labels: Option<LabelList>,
     /// The groups that the node belongs to.
     groups: Vec<usize>,
+    /// The labels with which the drain began, if the Node has changed since then.
+    labels_before_drain: Option<LabelList>,
     /// The node state says that the node is draining or drained.
     is_draining: bool,
     /// The node may drain, and its node state does not say so yet.
@@ -132,7 +134,9 @@ impl DrainBudget {
     pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<SharedName> {
         let groups = groups_of(&self.pools, labels);
         self.change(name, |node| {
-            node.labels = labels.cloned();
+            let before = std::mem::replace(&mut node.labels, labels.cloned());
+            let first = node.labels_before_drain.take().or(before);
+            node.labels_before_drain = first.filter(|_| node.is_draining && labels.is_some());
             node.groups = groups;
         });
         self.next_nodes()
@@ -146,6 +150,7 @@ impl DrainBudget {
         self.change(name, |node| {
             node.is_draining = is_draining;
             node.is_granted &= !is_draining;
+            node.labels_before_drain.take_if(|_| !is_draining);
         });
         self.next_nodes()
     }
@@ -219,7 +224,10 @@ impl DrainBudget {
     fn groups(&self) -> Vec<DrainGroup<'_>> {
         let mut groups = vec![DrainGroup::default(); self.pools.len() + 1];
         for (name, node) in &self.nodes {
-            for index in &node.groups {
+            // A label can change while the node reboots. Its pool then still lacks the node.
+            let mut former = groups_of(&self.pools, node.labels_before_drain.as_ref());
+            former.retain(|index| !node.groups.contains(index));
+            for index in node.groups.iter().chain(&former) {
                 if let Some(group) = groups.get_mut(*index) {
                     group.size += 1;
                     if node.is_draining || node.is_granted {

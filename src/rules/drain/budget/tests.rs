@@ -233,6 +233,17 @@ fn a_draining_node_counts_for_its_current_pool() {
 }
 
 #[test]
+fn a_draining_node_also_counts_for_the_pool_that_it_has_left() {
+    let mut budget = budget(&[("p", of("bm", json!(1)))], 2);
+    budget.set_draining("bm-0", true);
+    for label in ["loading", "still-loading"] {
+        budget.set_node("bm-0", Some(&role(label)));
+        assert!(budget.claim("bm-1", None).is_err());
+    }
+    assert_eq!(budget.set_draining("bm-0", false), ["bm-1".into()]);
+}
+
+#[test]
 fn a_node_that_was_given_up_waits_behind_the_other_nodes_of_its_pool() {
     let mut budget = budget(&[("p", of("bm", json!(1)))], 4);
     let at = |second| Timestamp::from_second(second).ok();
