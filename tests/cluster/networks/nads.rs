@@ -71,10 +71,10 @@ pub(crate) async fn change_each_kind() -> Result<Delays> {
         ensure!(stored["metadata"]["annotations"][LAST] == "team");
 
         // The network gets another spec, and loses its annotations.
-        let changed = json!({ "resourceName": "others", "networkNamespace": "team", "ipam": "{\"type\":\"dhcp\"}" });
+        let changed = json!({ "resourceName": "others", "networkNamespace": "team", "ipam": "{\"type\":\"static\"}" });
         replace(admin, *kind, &name, &changed).await?;
         let nad = has_nad(admin, &there, |nad| {
-            ensure!(config(nad)?["ipam"] == json!({ "type": "dhcp" }));
+            ensure!(config(nad)?["ipam"] == json!({ "type": "static" }));
             ensure!(nad["metadata"]["annotations"][RESOURCE] == "openshift.io/others");
             Ok(())
         })
