@@ -47,6 +47,8 @@ class Prediction:
         effect = observed_effect(changes)
         if effect not in self.allowed_effects:
             found.append(f"plan predicted `{self}`, but the effect was `{effect}`")
+        if effect == "drain" and count_drains(changes) > 1:
+            found.append(f"the node was drained {count_drains(changes)} times for one change")
         for change in self.changes:
             planned = re.match(r"numVfs: \d+ -> (\d+)", change["text"])
             if planned and vfs is not None and int(planned[1]) != vfs:
@@ -62,12 +64,18 @@ class Prediction:
 
 
 def observed_effect(changes: list[Change]) -> str:
-    """Returns the most disruptive effect that has happened. A drain that began earlier does not count."""
+    """Returns the most disruptive effect that has happened. A drain that began before the step counts, as it does in the plan."""
     if any(change.fact == BOOT_ID for change in changes):
         return "restart"
-    if any(change.fact == DRAIN and change.before == "Idle" for change in changes):
+    if count_drains(changes):
         return "drain"
     return "configure" if any(change.fact == SYNC_STATUS for change in changes) else "nothing"
+
+
+def count_drains(changes: list[Change]) -> int:
+    """Returns the number of drains that have begun, plus the one that was running at the start."""
+    states = [change for change in changes if change.fact == DRAIN]
+    return sum(index == 0 or change.before == "Idle" for index, change in enumerate(states))
 
 
 def device_plugin_effects(changes: list[Change]) -> list[str | None]:

@@ -41,8 +41,11 @@ class Comparison(unittest.TestCase):
     def test_a_possible_failure_does_not_excuse_a_reboot(self) -> None:
         self.assertTrue(Prediction([change("drain"), change("fail", certain=False)]).mismatches(REBOOTED, None))
 
-    def test_the_end_of_an_earlier_drain_is_no_drain(self) -> None:
-        self.assertEqual(Prediction([change("configure")]).mismatches([*CONFIGURED, Change(1, DRAIN, "DrainComplete", "Idle")], 4), [])
+    def test_a_running_drain_is_the_planned_one_and_no_second_one_may_follow(self) -> None:
+        prediction, ended = Prediction([change("drain")]), Change(1, DRAIN, "DrainComplete", "Idle")
+        self.assertEqual(prediction.mismatches([*CONFIGURED, ended], 4), [])
+        self.assertEqual(prediction.mismatches([*DRAINED, ended], 4), [])
+        self.assertIn("2 times", prediction.mismatches([ended, *DRAINED], 4)[0])
 
     def test_the_nic_must_have_the_planned_vfs(self) -> None:
         self.assertIn("has 2 VFs", Prediction([change("drain")]).mismatches(DRAINED, 2)[0])
