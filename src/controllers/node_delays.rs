@@ -18,7 +18,7 @@ use crate::{
 pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     changed: Arc<Notify>,
-    metrics: Arc<Metrics>,
+    metrics: Option<Arc<Metrics>>,
 }
 
 #[derive(Default)]
@@ -29,12 +29,11 @@ struct SharedTracker {
 }
 
 impl NodeDelays {
-    /// Creates the delays of a process, which counts the held nodes in these metrics.
-    pub fn new(metrics: &Arc<Metrics>) -> Self {
+    /// Returns the same delays with a handle that counts the held nodes in these metrics.
+    pub(super) fn with_metrics(&self, metrics: &Arc<Metrics>) -> Self {
         Self {
-            shared: Arc::default(),
-            changed: Arc::default(),
-            metrics: Arc::clone(metrics),
+            metrics: Some(Arc::clone(metrics)),
+            ..self.clone()
         }
     }
 
@@ -46,15 +45,15 @@ impl NodeDelays {
             shared.changed.extend(next.outdated_status.iter().cloned());
             self.changed.notify_one();
         }
-        match event {
-            RolloutEvent::Decided(_) => {
+        match (event, &self.metrics) {
+            (RolloutEvent::Decided(_), Some(metrics)) => {
                 for reason in HoldReason::ALL {
                     let count = i64::try_from(shared.tracker.count_held(reason));
-                    let metric = self.metrics.held_nodes.with([reason.as_str()]);
+                    let metric = metrics.held_nodes.with([reason.as_str()]);
                     metric.set(count.unwrap_or(i64::MAX));
                 }
             }
-            RolloutEvent::LeadershipLost => self.metrics.held_nodes.clear(),
+            (RolloutEvent::LeadershipLost, Some(metrics)) => metrics.held_nodes.clear(),
             _ => {}
         }
         next
@@ -103,7 +102,7 @@ mod tests {
     #[test]
     fn a_new_hold_is_reported_once_and_counted() {
         let metrics = Arc::new(Metrics::new());
-        let delays = NodeDelays::new(&metrics);
+        let delays = NodeDelays::default().with_metrics(&metrics);
         let hold = Hold {
             reason: HoldReason::Paused,
             text: "x".into(),

@@ -87,7 +87,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
         caches,
         cluster,
         events,
-        delays: NodeDelays::new(&metrics),
+        delays: NodeDelays::default(),
         metrics,
         renderer,
         serving: serving_certificates,

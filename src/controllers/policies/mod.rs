@@ -115,7 +115,10 @@ impl Controller for PolicyController {
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
         let (client, caches) = (&context.client, &context.caches);
         let namespace = caches.namespace();
-        let queue = PolicyQueue::new(inputs.queue(), &context.delays);
+        let queue = PolicyQueue::new(
+            inputs.queue(),
+            &context.delays.with_metrics(&context.metrics),
+        );
         queue.record(RolloutEvent::LeadershipBegan);
         let config = queue.watch(inputs, caches.config(), |change, queue| {
             if change.has_changed(relevant_parts) {
