@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::{
     api::SriovNetworkNodeState,
     base::{
-        text::{non_empty, shorten},
+        text::{non_empty, one_line, shorten},
         time::span,
     },
     k8s::event_time::occurrences,
@@ -15,7 +15,7 @@ use crate::{
         model::NodeSummary,
         node::config_daemon::failures::{REBOOT_EVENT, SETTLING},
         rollout::{
-            stored::NodeStateSummary,
+            stored::{MAX_ERROR_BYTES, NodeStateSummary},
             view::{DaemonProgress, NodeHistory, ObservedNode, Observer, view_with_history},
         },
     },
@@ -72,7 +72,14 @@ pub(crate) fn whole_error(
     let DaemonProgress::Failed(beginning) = view.progress else {
         return None;
     };
-    let whole = non_empty(state.status.as_ref()?.last_sync_error.as_ref());
+    let status = state.status.as_ref()?;
+    // Newer config daemons report the error in the condition `Degraded`.
+    let mut messages = status
+        .conditions
+        .iter()
+        .map(|condition| condition.message.as_str());
+    let is_cut_from = |message: &&str| shorten(&one_line(message), MAX_ERROR_BYTES) == beginning;
+    let whole = non_empty(status.last_sync_error.as_ref()).or_else(|| messages.find(is_cut_from));
     let error = shorten(whole.unwrap_or(beginning), MAX_ERROR);
     (!error.is_empty()).then(|| error.into_owned())
 }
@@ -92,4 +99,29 @@ pub(crate) fn resource_prefix(plugin: Option<&PodSpec>) -> Option<&str> {
     let containers = plugin.into_iter().flat_map(|spec| &spec.containers);
     let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
     arguments.find_map(|argument| argument.strip_prefix("--resource-prefix="))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_whole_error_is_shown_wherever_the_config_daemon_reports_it() {
+        let error = format!("{}: cannot allocate memory", "x".repeat(400));
+        let degraded = json!({
+            "type": "Degraded", "status": "True", "reason": "Failed", "message": error, "lastTransitionTime": "2026-01-01T00:00:00Z",
+        });
+        for status in [
+            json!({"syncStatus": "Failed", "lastSyncError": error}),
+            json!({"syncStatus": "InProgress", "conditions": [degraded]}),
+        ] {
+            let state = json!({"metadata": {}, "spec": {}, "status": status});
+            let state: SriovNetworkNodeState = serde_json::from_value(state).unwrap();
+            let node = ReadNode::new(None, &state).unwrap();
+            let shown = whole_error(&state, &node.view(Timestamp::UNIX_EPOCH));
+            assert_eq!(shown.as_ref(), Some(&error));
+        }
+    }
 }

@@ -16,12 +16,7 @@ use crate::{
         time::annotation_text,
     },
     cli::snapshot::node::{ReadNode, is_pod_new, resource_prefix, whole_error},
-    rules::{
-        drain::IDLE,
-        model::NodeSummary,
-        render::DEVICE_PLUGIN,
-        rollout::{status::DrainPhase, view::ObservedNode},
-    },
+    rules::{drain::IDLE, model::NodeSummary, render::DEVICE_PLUGIN, rollout::view::ObservedNode},
 };
 
 /// The longest state that is shown. A compromised node can write a megabyte.
@@ -189,9 +184,14 @@ fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
 
 fn drain(view: &ObservedNode<'_>) -> Option<DrainStatus> {
     let state = view.state;
-    (view.drain != DrainPhase::Idle).then(|| DrainStatus {
-        asked: shorten(view.request.unwrap_or(IDLE), MAX_STATE).into_owned(),
-        current: state.drain_progress().unwrap_or(IDLE).to_owned(),
+    let (asked, current) = (
+        view.request.unwrap_or(IDLE),
+        state.drain_progress().unwrap_or(IDLE),
+    );
+    // An unknown value is shown too, because it can stop the config daemon.
+    (asked != IDLE || current != IDLE).then(|| DrainStatus {
+        asked: shorten(asked, MAX_STATE).into_owned(),
+        current: shorten(current, MAX_STATE).into_owned(),
         since: state.drain_started().map(annotation_text),
         external: state.view().external,
     })

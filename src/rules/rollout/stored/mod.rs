@@ -12,4 +12,5 @@ pub use node_state::{KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub use policy::StoredPolicy;
 pub use pool::StoredPool;
 pub(crate) use pool::to_offload_pool;
+pub(crate) use reported_status::MAX_ERROR_BYTES;
 pub use status::StoredStatus;
