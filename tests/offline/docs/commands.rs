@@ -119,11 +119,7 @@ fn documented_commands_are_valid() -> Result<()> {
 #[test]
 fn documented_commands_tell_helm_the_version_of_kubernetes() -> Result<()> {
     let mut found = 0;
-    // The reference of the commands is a copy of their help texts.
-    for page in pages::all()?
-        .iter()
-        .filter(|page| !page.path.ends_with("cli.md"))
-    {
+    for page in pages::all()? {
         for block in page.blocks()? {
             for line in block.text.replace("\\\n", " ").lines() {
                 let words = words(line);
