@@ -60,7 +60,7 @@ const FAILED: u8 = 2;
   sriov-operator diff
   sriov-operator diff -f config.yaml
   sriov-operator diff --delete fast
-  helm template sriov-network-operator deploy/chart --kube-version 1.30 | sriov-operator diff -f -")]
+  helm template sriov-network-operator deploy/chart --kube-version 1.30.0 | sriov-operator diff -f -")]
 pub(crate) struct DiffCommand {
     /// YAML or JSON file with objects that you want to apply: the SriovOperatorConfig, policies, pools, networks, or the Deployment of the
     /// operator with its settings. - means standard input. You can repeat the flag.
