@@ -431,7 +431,9 @@ async fn the_workload_of_the_upstream_webhook_is_replaced_pod_by_pod() -> Result
 
 #[tokio::test]
 async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
-    let mut scene = Scene::registered().await?;
+    let mut scene = Scene::installed().await?;
+    scene.operator.keep_waits();
+    let mut scene = scene.register().await?;
     chart::grant(scene.admin(), "dedicated").await?;
     // The condition `Ready` does not wait for this ConfigMap.
     eventually(PATIENCE, "the ConfigMap of the device plugin", async || {

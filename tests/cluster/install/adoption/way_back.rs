@@ -20,7 +20,9 @@ use crate::support::wait::eventually;
 
 #[tokio::test]
 async fn the_upstream_operator_adopts_the_objects_without_a_failed_call() -> Result<()> {
-    let mut scene = Scene::registered().await?;
+    let mut scene = Scene::installed().await?;
+    scene.operator.keep_waits();
+    let mut scene = scene.register().await?;
     chart::grant(scene.admin(), "dedicated").await?;
     let (stop, until) = tokio::sync::watch::channel(false);
     let denials = tokio::spawn(count_denials(scene.admin().clone(), until));
