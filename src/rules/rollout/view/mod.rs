@@ -315,17 +315,20 @@ impl ObservedNode<'_> {
             || up_since.is_some_and(|since| span(since, self.now) < STEP_WITHIN)
     }
 
-    /// Returns the names of the NICs that have no link. A NIC that the config daemon has just set up needs some seconds.
+    /// Returns the names of the NICs that have no link. The config daemon reports a NIC that it has just set up before the link is
+    /// negotiated, and reports again only after 30 seconds.
     pub(crate) fn without_link(&self) -> Option<&str> {
-        let is_progressing = self
-            .state
-            .conditions
-            .since(ConditionKind::Progressing, true)
-            .is_some();
+        let progressing = |status| {
+            self.state
+                .conditions
+                .since(ConditionKind::Progressing, status)
+        };
+        let is_new = progressing(true).is_some()
+            || progressing(false).is_some_and(|ended| span(ended, self.now) < SETTLING);
         self.trouble
             .without_link
             .as_deref()
-            .filter(|_| !is_progressing && self.trouble.power == NodePower::Up)
+            .filter(|_| !is_new && self.trouble.power == NodePower::Up)
     }
 
     /// Returns each resource of which the node offers fewer devices than it has VFs, with both numbers. Without `prefix`, any prefix matches.

@@ -68,6 +68,28 @@ fn a_node_without_its_config_daemon_is_in_a_rollout_only_while_others_wait_for_i
     }
 }
 
+#[test]
+fn a_link_may_be_missing_for_a_minute_after_a_change() {
+    let ended = json!({
+        "type": "Progressing", "status": "False", "reason": "x", "message": "", "lastTransitionTime": "2027-01-15T08:00:00Z",
+    });
+    let nic =
+        json!({"pciAddress": "a", "name": "ens1", "linkSpeed": "-1 Mb/s", "linkAdminState": "up"});
+    let state = json!({
+        "metadata": {}, "spec": {"interfaces": [{"pciAddress": "a"}]},
+        "status": {"syncStatus": "Succeeded", "interfaces": [nic], "conditions": [ended]},
+    });
+    let (node, state) = (
+        NodeSummary::default(),
+        NodeStateSummary::of(&state).unwrap(),
+    );
+    for (time, expected) in [("08:00:59", None), ("08:01:00", Some("ens1"))] {
+        let now = format!("2027-01-15T{time}Z").parse().unwrap();
+        let view = view_node(Some(&node), &state, Observer::Command, now);
+        assert_eq!(view.without_link(), expected, "{view:?}");
+    }
+}
+
 /// A node whose history the leader follows. It has finished its first spec an hour before the time 0.
 struct Followed {
     node: Value,
