@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 
 use crate::{
+    api::{SriovOperatorConfig, features::Feature},
     caches::{Cache, CacheChange, Cached, Caches},
     k8s::apply::Repairs,
     rules::{
@@ -25,6 +26,7 @@ pub(super) struct NodeTable {
     namespace: String,
     /// The prefix of the resources.
     prefix: String,
+    config: Cache<SriovOperatorConfig>,
     nodes: Cache<NodeSummary>,
     pub(super) states: Cache<NodeStateSummary>,
     timeout: ProgressTimeout,
@@ -70,6 +72,7 @@ impl NodeTable {
         Self {
             namespace: caches.namespace().to_owned(),
             prefix: prefix.to_owned(),
+            config: caches.config(),
             nodes: caches.nodes(),
             states: caches.node_states(),
             timeout,
@@ -146,6 +149,14 @@ impl NodeTable {
         });
     }
 
+    /// Returns true if the config daemon restarts the device plugin only after it has finished.
+    fn hides_attempts(&self) -> bool {
+        self.config.current().is_some_and(|config| {
+            let features = config.spec.features();
+            !features.is_enabled(Feature::BlockDevicePluginUntilConfigured)
+        })
+    }
+
     fn change_history(&self, name: &str, change: impl FnOnce(&mut NodeHistory)) {
         let mut followed = self.followed.lock();
         if let Some(history) = followed
@@ -197,6 +208,9 @@ impl NodeTable {
         let mut history = history.unwrap_or_else(|| NodeHistory::start(&node, &state));
         let now = Timestamp::now();
         history.record(&node, &state, now);
+        if state.is_in_progress && self.hides_attempts() {
+            history.forget_attempts();
+        }
         let current = CurrentNode {
             state,
             node,

@@ -152,6 +152,11 @@ impl NodeHistory {
         }
     }
 
+    /// Records that the config daemon starts no pod of the device plugin with its attempts, so that nobody can count them.
+    pub(crate) fn forget_attempts(&mut self) {
+        self.attempts = self.attempts.filter(|attempts| *attempts > 0);
+    }
+
     /// Records the current version of the objects.
     pub(crate) fn record(&mut self, node: &NodeSummary, state: &NodeStateSummary, now: Timestamp) {
         let seen = SeenNode::new(Some(node), state);

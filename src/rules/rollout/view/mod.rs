@@ -256,7 +256,10 @@ impl ObservedNode<'_> {
             Observer::Command => return Duration::MAX,
         };
         // An attempt that runs, a reboot and the first start of a config daemon take as long as the hardware and the registry need.
+        // Without a device plugin, an attempt leaves no trace. A config daemon that is away can wait for the build of a driver.
         let can_be_slow = history.attempts != Some(0)
+            || self.state.is_in_progress && !self.state.written.configures
+            || self.daemon == DaemonPresence::Away
             || self.trouble.power != NodePower::Up && history.may_reboot()
             || self.report == DaemonReport::Missing;
         if can_be_slow {

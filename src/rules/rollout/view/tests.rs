@@ -253,6 +253,23 @@ fn slow_hardware_is_no_failure() {
 }
 
 #[test]
+fn work_whose_attempts_leave_no_trace_gets_the_whole_timeout() {
+    let mut without_gate = Followed::working();
+    without_gate.history.forget_attempts();
+    let mut without_policy = Followed::working();
+    without_policy.change(0, &json!({"spec": {"interfaces": []}}));
+    let mut away = Followed::working();
+    away.change(
+        0,
+        &json!({"metadata": {"annotations": {KEEP_UNTIL: at(7200), AWAY_UNTIL: at(7200)}}}),
+    );
+    for node in [without_gate, without_policy, away] {
+        assert_eq!(node.degraded(1799), None);
+        assert!(node.degraded(1800).is_some());
+    }
+}
+
+#[test]
 fn repeated_attempts_are_a_failure_until_the_spec_changes() {
     let mut node = Followed::working();
     for attempt in 0..FAILED_ATTEMPTS {
