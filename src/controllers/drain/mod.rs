@@ -18,9 +18,11 @@ mod caches;
 mod conditions;
 mod events;
 mod evictions;
+mod history;
 mod key;
 mod machine_pools;
 mod needless;
+mod plugin_pods;
 mod pod_calls;
 mod reboot_loops;
 mod stalled;
@@ -40,13 +42,13 @@ use self::{
     conditions::{changed_conditions, has_blocked_drain},
     events::DrainEvents,
     evictions::{EvictionProgress, Evictions},
+    history::DrainHistory,
     key::BATCH_DELAY,
     machine_pools::{MachinePools, PoolPause},
-    needless::DrainHistory,
+    plugin_pods::PluginPods,
     pod_calls::PodCalls,
     reboot_loops::RebootLoops,
     stalled::StalledNodeFinder,
-    waiting_plugins::PluginPods,
     writer::DrainWriter,
 };
 use super::{

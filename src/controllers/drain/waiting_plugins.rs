@@ -11,20 +11,20 @@ use std::{
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
-use serde::{Deserialize, de::IgnoredAny};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 
 use super::{
     DrainController,
     key::{BATCH_DELAY, DrainKey},
+    plugin_pods::{PluginPod, PluginPods},
 };
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, event_reason::Reason},
     base::fingerprint::fingerprint,
     controllers::{Error, ReconcileOutcome},
     k8s::{
-        cache::{Cache, Cached, Subscription, from_json},
+        cache::{Cache, Cached, from_json},
         collection::Collection,
         object::ObjectKey,
     },
@@ -40,39 +40,6 @@ use crate::{
 
 /// The interval at which the controller checks if a node without a node state is held.
 const HOLD_CHECK: Duration = Duration::from_secs(5);
-
-/// The watch of the pods of the device plugin.
-pub(super) struct PluginPods {
-    pods: Cache<PluginPod>,
-    /// The fingerprint of the versions of a pod and its node state for which the operator has decided, by the uid of the pod.
-    decided: HashMap<Box<str>, u64>,
-    _subscription: Subscription,
-    _watch: AbortOnDropHandle<()>,
-}
-
-/// A pod of the device plugin.
-#[derive(Deserialize)]
-struct PluginPod {
-    metadata: PluginPodMetadata,
-    spec: PluginPodSpec,
-}
-
-#[derive(Deserialize)]
-struct PluginPodMetadata {
-    annotations: Option<PluginPodAnnotations>,
-}
-
-#[derive(Deserialize)]
-struct PluginPodAnnotations {
-    #[serde(rename = "sriovnetwork.openshift.io/device-plugin-wait-config")]
-    wait_for_config: Option<IgnoredAny>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct PluginPodSpec {
-    node_name: Option<Box<str>>,
-}
 
 impl PluginPod {
     /// Returns the node of the pod, if the pod waits for the config daemon.
@@ -153,8 +120,8 @@ impl DrainController {
         PluginPods {
             pods,
             decided: HashMap::new(),
-            _subscription: subscription,
-            _watch: AbortOnDropHandle::new(tokio::spawn(async move { match watch.await {} })),
+            subscription,
+            watch: AbortOnDropHandle::new(tokio::spawn(async move { match watch.await {} })),
         }
     }
 
