@@ -7,11 +7,13 @@ use serde_json::Value;
 use super::{
     cluster_state::{ANY_NODE, ClusterState},
     input::Document,
+    kubectl_apply, metadata,
     schema::Schema,
 };
 use crate::{
     api,
     base::{field_error::FieldError, names::check_dns_subdomain, text::quote},
+    cli::output::print_to_stderr,
     rules::{
         inject::{self, Injection, KnownNads, PodReview},
         model::{ClusterView, ParsedPolicy},
@@ -76,7 +78,7 @@ impl Checker {
         // An unknown cluster may support any NIC.
         let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
         self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
-        let check = |document| self.check(document);
+        let check = |document| self.apply(document);
         let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
         // The policy of a network can come later in the files.
         for policy in ClusterView::from(&self.state.cluster).policies_except("") {
@@ -99,6 +101,14 @@ impl Checker {
     pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
         let checked = self.check_all(documents);
         let Some(denied) = checked.iter().find(|object| !object.allowed) else {
+            for document in documents {
+                for warning in &document.warnings {
+                    print_to_stderr(format_args!(
+                        "warning: {}: {warning}",
+                        quote(&document.source)
+                    ));
+                }
+            }
             return Ok(());
         };
         let errors = denied.errors.iter();
@@ -114,6 +124,33 @@ impl Checker {
         );
     }
 
+    /// Checks the object that `kubectl apply` sends for a document.
+    fn apply(&mut self, document: &Document) -> CheckedObject {
+        let mut document = document.clone();
+        let kind = document.object["kind"]
+            .as_str()
+            .and_then(ResourceKind::parse);
+        if let (Some(_), Some(Value::Object(metadata))) =
+            (kind, document.object.get_mut("metadata"))
+        {
+            // `kubectl apply` needs a name.
+            metadata.remove("generateName");
+            if metadata
+                .get("namespace")
+                .is_none_or(|it| it.is_null() || it == "")
+            {
+                metadata.insert("namespace".to_owned(), self.rules.namespace.as_str().into());
+            }
+        }
+        if let Some(stored) = self.state.stored(&document.object) {
+            document.object = kubectl_apply::merge(stored, &document.object);
+        }
+        let mut checked = self.check(&document);
+        checked.warnings.extend(document.warnings);
+        checked
+    }
+
+    /// Checks an object that replaces the stored one.
     pub(crate) fn check(&mut self, document: &Document) -> CheckedObject {
         let mut object = document.object.clone();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -137,6 +174,11 @@ impl Checker {
             errors: check_name(&object).err().into_iter().collect(),
             ..CheckedObject::default()
         };
+        if checked.errors.is_empty() {
+            checked
+                .errors
+                .extend(metadata::errors(&object).iter().map(StatusCause::from));
+        }
         match custom {
             Some(kind) => self.check_custom_resource(kind, &mut object, &mut checked),
             None => self.check_pod(&object, &mut checked),
@@ -167,8 +209,9 @@ impl Checker {
         let errors = schema.errors(object);
         checked.errors.extend(errors.iter().map(StatusCause::from));
         for field in schema.unknown_fields(object) {
-            let warning = format!("{field}: unknown, and has no effect");
-            checked.warnings.push(warning);
+            checked
+                .errors
+                .push((&metadata::unknown_field(field)).into());
         }
         let stored = self.state.stored(object).map(|stored| {
             let mut stored = stored.clone();
@@ -292,7 +335,7 @@ fn check_name(object: &Value) -> Result<(), StatusCause> {
         Ok(()) => return Ok(()),
         Err(_) if name.is_empty() && !text("generateName").is_empty() => return Ok(()),
         Err(_) if name.is_empty() => {
-            FieldError::required("metadata.name", "name or generateName is required")
+            FieldError::required("metadata.name", "kubectl apply needs a name")
         }
         Err(error) => FieldError::invalid("metadata.name", name, error),
     };

@@ -31,8 +31,6 @@ use crate::{
 
 /// The name prefix of a placeholder node, which represents all nodes that one node selector selects.
 pub(crate) const ANY_NODE: &str = "selected by ";
-/// The annotation in which `kubectl apply` stores the last file.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The state of a cluster that admission reads, and the stored custom resources.
 pub(crate) struct ClusterState {
@@ -170,11 +168,7 @@ impl ClusterState {
             }
             kind => {
                 if let Some(id) = resource_id(kind, object) {
-                    let mut object = object.clone();
-                    if let Some(stored) = self.stored.get(&id) {
-                        keep_annotations(&mut object, stored);
-                    }
-                    self.stored.insert(id, object);
+                    self.stored.insert(id, object.clone());
                 }
             }
         }
@@ -293,21 +287,6 @@ fn has_unanswered_spec(state: &Value) -> bool {
         let is_outdated = observed.is_some() && observed < generation;
         condition["type"] == "Progressing" && (condition["status"] == "True" || is_outdated)
     })
-}
-
-/// Adds the annotations that only the stored object has. Like `kubectl apply`, leaves out those of the last applied file.
-fn keep_annotations(object: &mut Value, stored: &Value) {
-    let stored = &stored["metadata"]["annotations"];
-    let Some(mut kept) = stored.as_object().cloned() else {
-        return;
-    };
-    let applied = stored[LAST_APPLIED].as_str().unwrap_or_default();
-    let applied: Value = serde_json::from_str(applied).unwrap_or_default();
-    kept.retain(|key, _| applied["metadata"]["annotations"][key].is_null());
-    let given = object["metadata"]["annotations"].as_object().cloned();
-    kept.extend(given.unwrap_or_default());
-    kept.retain(|_, value| !value.is_null());
-    object["metadata"]["annotations"] = kept.into();
 }
 
 fn resource_id(kind: &str, object: &Value) -> Option<ResourceId> {

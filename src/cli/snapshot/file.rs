@@ -3,7 +3,7 @@
 use std::{
     fs::File,
     io::{Read, stdin},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use anyhow::{Context, Result, bail};
@@ -45,16 +45,58 @@ pub(crate) fn read(file: &Path, limit: FileLimit) -> Result<String> {
     read_text(file, &name, limit)
 }
 
+/// Adds a file, or the manifests of a directory in the order of their names. Like kubectl, follows no link to an inner directory.
+pub(super) fn find(path: &Path, recursive: bool, files: &mut Vec<PathBuf>) -> Result<()> {
+    if path.as_os_str() == "-" || !path.is_dir() {
+        files.push(path.to_owned());
+        return Ok(());
+    }
+    let entries = path
+        .read_dir()
+        .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+    let mut entries: Vec<PathBuf> =
+        entries.with_context(|| format!("failed to read {}", path.display()))?;
+    entries.sort();
+    for entry in entries {
+        if entry.is_dir() && !entry.is_symlink() {
+            if recursive {
+                find(&entry, recursive, files)?;
+            }
+        } else if entry
+            .extension()
+            .is_some_and(|it| it == "yaml" || it == "yml" || it == "json")
+        {
+            files.push(entry);
+        }
+    }
+    Ok(())
+}
+
 fn read_text(input: impl Read, name: &str, limit: FileLimit) -> Result<String> {
-    let mut text = String::new();
+    let mut bytes = Vec::new();
     let size = input
         .take(limit.bytes() + 1)
-        .read_to_string(&mut text)
+        .read_to_end(&mut bytes)
         .with_context(|| format!("failed to read {name}"))?;
     if u64::try_from(size).is_ok_and(|size| size <= limit.bytes()) {
-        Ok(text)
+        Ok(decode(bytes))
     } else {
         too_large(name, limit)
+    }
+}
+
+/// Decodes UTF-8, or UTF-16 after a byte order mark. Like kubectl, replaces invalid bytes.
+fn decode(bytes: Vec<u8>) -> String {
+    let utf16 = |text: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Vec<u16> = text.as_chunks().0.iter().copied().map(unit).collect();
+        String::from_utf16_lossy(&units)
+    };
+    match bytes.as_slice() {
+        [0xff, 0xfe, text @ ..] => utf16(text, u16::from_le_bytes),
+        [0xfe, 0xff, text @ ..] => utf16(text, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, text @ ..] => String::from_utf8_lossy(text).into_owned(),
+        _ => String::from_utf8(bytes)
+            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()),
     }
 }
 

@@ -5,13 +5,10 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
-use super::file::{self, FileLimit};
-
-/// The most bytes that aliases may add to a text.
-const MAX_REPEATED: usize = 256 << 20;
-
-/// The most levels of a YAML document, because each level needs a part of the stack.
-const MAX_DEPTH: usize = 64;
+use super::{
+    file::{self, FileLimit},
+    yaml::{self, YamlDocument},
+};
 
 /// The most bytes of the kind and the apiVersion of a List, which each item gets.
 const MAX_TYPE: usize = 400;
@@ -23,6 +20,27 @@ pub(crate) struct Document {
     pub(crate) source: String,
     /// A JSON object with a `kind`.
     pub(crate) object: Value,
+    /// The probable mistakes in the text that kubectl accepts.
+    pub(crate) warnings: Vec<String>,
+}
+
+/// The flag of kubectl for directories.
+#[derive(Debug, clap::Args)]
+pub(crate) struct DirectoryArgs {
+    /// Also read the subdirectories of a directory. In a directory, only .yaml, .yml and .json files count.
+    #[arg(short = 'R', long)]
+    recursive: bool,
+}
+
+impl DirectoryArgs {
+    /// Returns the objects that a user wrote in these files and directories.
+    pub(crate) fn read(&self, paths: &[PathBuf]) -> Result<Vec<Document>> {
+        let mut files = Vec::new();
+        for path in paths {
+            file::find(path, self.recursive, &mut files)?;
+        }
+        read(&files, FileLimit::Objects)
+    }
 }
 
 /// Returns the objects of all files, in their order.
@@ -30,10 +48,14 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
     let mut documents = Vec::new();
     for path in files {
         let source = path.display().to_string();
-        let values = parse(&file::read(path, limit)?)
+        let values = parse_with_warnings(&file::read(path, limit)?)
             .with_context(|| format!("{source} must contain YAML or JSON"))?;
-        for value in values {
+        for (value, warnings) in values {
+            let first = documents.len();
             add_objects(value, &source, &mut documents)?;
+            if let Some(document) = documents.get_mut(first) {
+                document.warnings = warnings;
+            }
         }
     }
     Ok(documents)
@@ -41,30 +63,23 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
 
 /// Parses all documents. An error does not quote the text, because a symbolic link can lead to a file with secrets.
 pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
+    Ok(parse_with_warnings(text)?
+        .into_iter()
+        .map(|(value, _)| value)
+        .collect())
+}
+
+fn parse_with_warnings(text: &str) -> Result<Vec<YamlDocument>> {
     if text.trim_start().starts_with('{') {
-        let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text)
-            .into_iter()
+        let values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+        let json: Result<Vec<YamlDocument>, _> = values
+            .map(|it| it.map(|value| (value, Vec::new())))
             .collect();
         if let Ok(values) = json {
             return Ok(values);
         }
     }
-    // The size of the text is limited already.
-    let options = serde_saphyr::options! {
-        with_snippet: false,
-        budget: serde_saphyr::budget! {
-            max_depth: MAX_DEPTH,
-            flow_nesting_limit: MAX_DEPTH,
-            max_total_scalar_bytes: text.len() + MAX_REPEATED,
-            max_reader_input_bytes: None,
-            max_events: usize::MAX,
-            max_nodes: usize::MAX,
-            max_documents: usize::MAX,
-            max_merge_keys: usize::MAX,
-            enforce_alias_anchor_ratio: false,
-        },
-    };
-    Ok(serde_saphyr::from_multiple_with_options(text, options)?)
+    yaml::parse(text)
 }
 
 /// Adds an object, or the items of a List. Ignores empty documents.
@@ -106,6 +121,7 @@ fn add_objects(mut object: Value, source: &str, documents: &mut Vec<Document>) -
     documents.push(Document {
         source: source.to_owned(),
         object,
+        warnings: Vec::new(),
     });
     Ok(())
 }
@@ -193,7 +209,23 @@ mod tests {
             assert!(error.to_string().contains("f.yaml"), "{text}: {error}");
         }
         assert!(parse("a: [").is_err());
-        assert!(parse("a: 1\na: 2").is_err(), "a key given twice");
+    }
+
+    #[test]
+    fn probable_mistakes_are_warnings_with_a_line() {
+        let (value, warnings) = parse_with_warnings("a: 1\na: 0100\nb: 05")
+            .unwrap()
+            .remove(0);
+        assert_eq!(value, serde_json::json!({"a": 64, "b": 5}));
+        assert_eq!(warnings.len(), 2);
+        assert!(warnings[0].starts_with("line 2: 0100 is an octal number and means 64"));
+        assert!(warnings[1].starts_with("line 2: the key \"a\" is repeated"));
+    }
+
+    #[test]
+    fn too_many_levels_are_an_error_with_the_limit() {
+        let error = parse(&"- ".repeat(100)).unwrap_err().to_string();
+        assert!(error.contains("more than 64 levels"), "{error}");
     }
 
     #[test]

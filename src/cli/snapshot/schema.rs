@@ -120,6 +120,7 @@ fn complete(schema: &Value, value: &mut Value) {
                     }
                 }
             } else if let Some(schema) = values(schema) {
+                fields.retain(|_, value| !value.is_null());
                 for value in fields.values_mut() {
                     complete(schema, value);
                 }

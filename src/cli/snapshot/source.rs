@@ -40,9 +40,13 @@ impl SourceArgs {
         GivenSettings(prefix.chain(dev_mode).collect())
     }
 
-    /// Returns the settings of the operator if the command reads no cluster.
-    pub(crate) fn offline_settings(&self) -> Result<Settings> {
-        let namespace = self.cluster.namespace.as_deref();
+    /// Returns the settings of the operator if the command reads no cluster. A config in the files shows the namespace of the operator.
+    pub(crate) fn offline_settings(&self, documents: &[Document]) -> Result<Settings> {
+        let config = documents
+            .iter()
+            .find(|it| it.object["kind"] == "SriovOperatorConfig");
+        let of_config = config.and_then(|it| it.object["metadata"]["namespace"].as_str());
+        let namespace = self.cluster.namespace.as_deref().or(of_config);
         operator_settings::assume(
             namespace.unwrap_or(DEFAULT_NAMESPACE),
             &self.given_settings(),
@@ -54,7 +58,7 @@ impl SourceArgs {
         if self.cluster_state.is_empty() {
             return Ok(None);
         }
-        let mut state = ClusterState::new(self.offline_settings()?);
+        let mut state = ClusterState::new(self.offline_settings(&[])?);
         for document in input::read(&self.cluster_state, FileLimit::Dump)? {
             state.insert(&document.object);
         }

@@ -3,5 +3,6 @@
 mod cleanup;
 mod diff;
 mod documented;
+mod kubectl;
 mod plan;
 mod status;

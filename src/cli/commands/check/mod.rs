@@ -24,8 +24,8 @@ use crate::{
         snapshot::{
             checker::Checker,
             cluster_state::ClusterState,
-            file::FileLimit,
-            input::{self, Document},
+            input::{DirectoryArgs, Document},
+            kubectl_apply::warn_about_namespace,
             live,
             source::{SourceArgs, kinds},
         },
@@ -67,6 +67,8 @@ pub(crate) struct CheckCommand {
     #[command(flatten)]
     color: ColorArgs,
     #[command(flatten)]
+    directories: DirectoryArgs,
+    #[command(flatten)]
     source: SourceArgs,
 }
 
@@ -85,7 +87,9 @@ impl CheckCommand {
 
     /// Prints the report. Returns whether all objects are valid.
     fn check(&self) -> Result<bool> {
-        let documents = input::read(&[&*self.files, &self.filename].concat(), FileLimit::Objects)?;
+        let documents = self
+            .directories
+            .read(&[&*self.files, &self.filename].concat())?;
         let mut checker = Checker::new(self.cluster_state(&documents)?);
         let report = CheckReport::new(&mut checker, &documents);
         if report.objects.is_empty() {
@@ -102,11 +106,12 @@ impl CheckCommand {
         }
         let cluster = &self.source.cluster;
         if self.offline || !cluster.is_configured() {
-            let settings = self.source.offline_settings()?;
+            let settings = self.source.offline_settings(documents)?;
             return Ok(ClusterState::unknown(settings, documents));
         }
         let read = async {
             let cluster = cluster.connect().await?;
+            warn_about_namespace(&cluster, documents);
             live::read(&cluster, &self.source.given_settings(), &kinds(documents)).await
         };
         process::runtime()?.block_on(read).context(

@@ -107,7 +107,7 @@ impl DiffCluster {
         Ok(self)
     }
 
-    /// Adds the stored metadata to a custom resource of a file, because `kubectl apply` keeps it.
+    /// Adds the namespace to a custom resource of a file, and a uid if the object is new.
     fn complete_metadata(&self, object: &mut Value) {
         let kind = object["kind"].as_str().unwrap_or_default();
         if ResourceKind::parse(kind).is_none() || !object["metadata"].is_object() {
@@ -117,12 +117,8 @@ impl DiffCluster {
             object["metadata"]["namespace"] = self.connected.namespace.as_str().into();
         }
         let stored = self.state.stored(object);
-        let mut metadata =
-            stored.map_or_else(|| json!({"uid": NEW_UID}), |it| it["metadata"].clone());
-        // `ClusterState::insert` decides which of the stored annotations stay.
-        json_patch::merge(&mut metadata, &json!({"annotations": null}));
-        json_patch::merge(&mut metadata, &object["metadata"]);
-        object["metadata"] = metadata;
+        object["metadata"]["uid"] =
+            stored.map_or_else(|| json!(NEW_UID), |it| it["metadata"]["uid"].clone());
     }
 
     /// Returns a live object. Cluster-scoped objects have an empty namespace.

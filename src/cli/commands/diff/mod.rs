@@ -31,8 +31,8 @@ use crate::{
         snapshot::{
             client::ClusterArgs,
             deletions::DeletionArgs,
-            file::FileLimit,
-            input::{self, Document},
+            input::{DirectoryArgs, Document},
+            kubectl_apply::warn_about_namespace,
             operator_settings,
         },
     },
@@ -77,6 +77,8 @@ pub(crate) struct DiffCommand {
     #[command(flatten)]
     color: ColorArgs,
     #[command(flatten)]
+    directories: DirectoryArgs,
+    #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
     settings: GivenSettings,
@@ -97,7 +99,9 @@ impl DiffCommand {
 
     /// Prints the differences. Returns whether there is one.
     fn diff(&self) -> Result<bool> {
-        let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
+        let documents = self
+            .directories
+            .read(&[&*self.filename, &self.files].concat())?;
         let report = process::runtime()?.block_on(self.report(documents))?;
         for warning in &report.warnings {
             output::print_to_stderr(format_args!("warning: {warning}"));
@@ -109,6 +113,7 @@ impl DiffCommand {
 
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
         let connected = self.cluster.connect().await?;
+        warn_about_namespace(&connected, &documents);
         let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
         let cluster = Box::pin(DiffCluster::read(
             &connected,

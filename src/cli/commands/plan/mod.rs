@@ -24,8 +24,8 @@ use crate::{
             checker::Checker,
             cluster_state::ClusterState,
             deletions::DeletionArgs,
-            file::FileLimit,
-            input::{self, Document},
+            input::{DirectoryArgs, Document},
+            kubectl_apply::warn_about_namespace,
             live,
             source::{SourceArgs, kinds},
         },
@@ -36,8 +36,8 @@ use crate::{
 
 /// Show which nodes a change drains or reboots, and why.
 ///
-/// With files, the command shows what happens if their objects replace the stored objects. `kubectl apply` merges objects instead,
-/// so put all fields into the files. Without a file or --delete, the command shows what is pending now. It reads the cluster
+/// With files, the command shows what happens after a client-side `kubectl apply`, which merges their objects into the stored
+/// objects. Without a file or --delete, the command shows what is pending now. It reads the cluster
 /// with your permissions and changes nothing.
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
@@ -61,12 +61,16 @@ pub(crate) struct PlanCommand {
     #[command(flatten)]
     color: ColorArgs,
     #[command(flatten)]
+    directories: DirectoryArgs,
+    #[command(flatten)]
     source: SourceArgs,
 }
 
 impl PlanCommand {
     pub(crate) fn run(&self) -> Result<()> {
-        let documents = input::read(&[&*self.filename, &self.files].concat(), FileLimit::Objects)?;
+        let documents = self
+            .directories
+            .read(&[&*self.filename, &self.files].concat())?;
         let report = match self.source.read_dump()? {
             Some(state) => plan_rollout(state, &self.deletions, &documents)?,
             None => process::runtime()?.block_on(self.live_report(&documents))?,
@@ -77,6 +81,7 @@ impl PlanCommand {
 
     async fn live_report(&self, documents: &[Document]) -> Result<RolloutReport> {
         let cluster = self.source.cluster.connect().await?;
+        warn_about_namespace(&cluster, documents);
         let mut kinds = kinds(documents);
         // Reads everything that node states depend on.
         kinds.insert(ResourceKind::NodePolicy.as_str());

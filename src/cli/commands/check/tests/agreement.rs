@@ -24,7 +24,12 @@ fn check_and_server_agree_on_every_recorded_case() {
             }
             count += 1;
             let checked = check(&mut checker(), object);
-            if json!(checked.allowed) != expect["allowed"] {
+            // The cases were recorded without the strict field validation of kubectl.
+            let allowed = checked
+                .errors
+                .iter()
+                .all(|it| it.message.ends_with("unknown field"));
+            if json!(allowed) != expect["allowed"] {
                 wrong.push(format!("{}: {:?}", case["id"], checked.errors));
             }
             if expect["warns"] == true && checked.warnings.is_empty() {
@@ -122,11 +127,7 @@ fn errors_of_the_schema_and_of_the_rules_are_listed_once() {
         .iter()
         .map(|error| error.field.as_str())
         .collect();
-    assert_eq!(fields, ["spec.numVfs", "spec.priority"]);
-    assert_eq!(
-        checked.warnings,
-        ["spec.nicSelektor: unknown, and has no effect"]
-    );
+    assert_eq!(fields, ["spec.numVfs", "spec.priority", "spec.nicSelektor"]);
 
     object["spec"]["numVfs"] = json!(8);
     let checked = check(&mut checker(), &object);

@@ -8,7 +8,10 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::snapshot::{checker::CheckedObject, operator_settings, planner::NodeStatePlanner},
+    cli::snapshot::{
+        checker::CheckedObject, file::FileLimit, input, operator_settings,
+        planner::NodeStatePlanner,
+    },
     rules::{
         model::Cluster,
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
@@ -58,6 +61,7 @@ fn document(object: &Value) -> Document {
     Document {
         source: "test".to_owned(),
         object: object.clone(),
+        warnings: Vec::new(),
     }
 }
 

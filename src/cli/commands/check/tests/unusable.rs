@@ -24,6 +24,7 @@ fn a_report_does_not_control_the_terminal() {
     let document = Document {
         source: "a\rb.yaml".to_owned(),
         object: policy("p\u{1b}[31m\nq", "ens1f0"),
+        warnings: Vec::new(),
     };
     let mut checker = checker();
     checker.state.ignored.push("node \u{9b}2J".to_owned());

@@ -42,6 +42,7 @@ fn plan_of(state: ClusterState, command: &PlanCommand, objects: &[Value]) -> Res
         .map(|object| Document {
             source: "test".to_owned(),
             object: object.clone(),
+            warnings: Vec::new(),
         })
         .collect();
     let report = plan_rollout(state, &command.deletions, &documents)?;
