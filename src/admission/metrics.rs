@@ -16,6 +16,7 @@ pub(super) struct WebhookMetrics {
     requests: LabeledMetric<Counter, 2>,
     decisions: LabeledMetric<Counter, 3>,
     bugs: LabeledMetric<Counter, 2>,
+    former_bugs: LabeledMetric<Counter, 2>,
 }
 
 impl WebhookMetrics {
@@ -29,6 +30,7 @@ impl WebhookMetrics {
             requests: metrics.webhook_requests.clone(),
             decisions: metrics.decisions.clone(),
             bugs: metrics.bugs.clone(),
+            former_bugs: metrics.former_bugs.clone(),
         }
     }
 
@@ -57,5 +59,6 @@ impl WebhookMetrics {
     /// Records a bug that prevented a decision: an error of the handler (`handler`) or a panic (`panic`).
     pub(super) fn record_bug(&self, kind: &'static str) {
         self.bugs.with([self.webhook, kind]).inc();
+        self.former_bugs.with([self.webhook, kind]).inc();
     }
 }

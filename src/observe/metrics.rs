@@ -68,6 +68,7 @@ metrics! {
     webhook_latency: Histogram[webhook], "controller_runtime_webhook_latency_seconds", "Time from the head of an admission request to its answer";
     decisions: Counter[webhook, operation, outcome], "sriov_operator_admission_decisions", "Decisions about objects, by operation and outcome";
     bugs: Counter[webhook, error], "sriov_operator_admission_errors", "Requests without a decision because of a bug in the operator";
+    former_bugs: Counter[webhook, fault], "sriov_operator_admission_faults", "Former name of `sriov_operator_admission_errors_total`";
 
     certificate_expiry: Timestamp[certificate], "sriov_operator_certificate_expiry_timestamp_seconds", "End of validity of the certificates in use, in seconds since 1970";
     certificate_renewal: Timestamp[certificate], "sriov_operator_certificate_renewal_deadline_timestamp_seconds", "When the last sixth of the lifetime of the certificates in use begins, in seconds since 1970";
@@ -85,6 +86,7 @@ metrics! {
     store_freshness: Timestamp[store], "sriov_operator_store_fresh_timestamp_seconds", "When the API server last sent something to the watch of a store, in seconds since 1970";
     store_unavailable: Gauge[store], "sriov_operator_store_unavailable", "1 while the API server does not show the objects of a store, for example because of a missing right";
     store_ignored: Counter[store], "sriov_operator_store_ignored", "Versions of objects that a store ignored, completely or in part, because they were malformed";
+    former_store_ignored: Counter[store], "sriov_operator_store_set_aside", "Former name of `sriov_operator_store_ignored_total`";
 
     stalled_nodes: Gauge[], "sriov_operator_stalled_nodes", "Nodes whose config daemon keeps failing or makes no progress";
     nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled", "Nodes that cannot drain because they wait for a stalled node";

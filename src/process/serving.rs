@@ -238,6 +238,7 @@ fn observe(readiness: &Readiness, metrics: &Metrics) {
             let objects = i64::try_from(cache.objects).unwrap_or(i64::MAX);
             metrics.store_objects.with(store()).set(objects);
             set(&metrics.store_ignored.with(store()), cache.ignored);
+            set(&metrics.former_store_ignored.with(store()), cache.ignored);
             let is_unavailable = i64::from(cache.error.is_some());
             metrics.store_unavailable.with(store()).set(is_unavailable);
             if let Some(silence) = cache.silence {

@@ -25,8 +25,10 @@ pub(crate) struct CheckReport {
     /// The states of the nodes that the objects affect.
     node_states: Vec<NodeStatePreview>,
     /// The number of objects in the files that admission does not review.
+    #[serde(flatten, serialize_with = "crate::cli::output::former_names::skipped")]
     skipped: usize,
     /// The malformed objects of the cluster, which were ignored.
+    #[serde(flatten, serialize_with = "crate::cli::output::former_names::ignored")]
     ignored: Vec<String>,
 }
 

@@ -39,6 +39,7 @@ pub(crate) struct CertificateDetails {
     /// The time when the operator renews the certificate.
     pub(crate) renewal: Option<Timestamp>,
     /// The reason why the API server does not accept the certificate.
+    #[serde(flatten, serialize_with = "crate::cli::output::former_names::error")]
     pub(crate) error: Option<String>,
     /// The issuer of cert-manager, if it also signs for other namespaces.
     #[serde(skip)]

@@ -61,3 +61,11 @@ fn a_pod_can_use_networks_that_are_not_in_the_files() {
     assert_eq!(report.objects[0].warnings.len(), 1);
     assert!(!report.objects[1].allowed);
 }
+
+#[test]
+fn a_config_in_the_files_shows_the_namespace_of_the_operator() {
+    let config = json!({"kind": "SriovOperatorConfig", "metadata": {"namespace": "vendor"}});
+    let source = command(&["check", "-"]).source;
+    let settings = source.offline_settings(&[document(&config)]).unwrap();
+    assert_eq!(settings.process.namespace, "vendor");
+}

@@ -132,3 +132,14 @@ fn dev_mode_allows_unsupported_nics() {
     assert!(!run(&documents, &[]).unwrap());
     assert!(run(&documents, &["--dev-mode"]).unwrap());
 }
+
+#[test]
+fn renamed_fields_also_have_their_former_names() {
+    let malformed = json!({"kind": "Node", "metadata": {"name": "x", "labels": 5}});
+    let json = json(&report(&[policy("a", "ens9f9"), malformed]));
+    let object = &json["objects"][0];
+    assert!(object["faults"][0].is_object() && json["setAside"][0].is_string());
+    assert_eq!(object["faults"], object["errors"]);
+    assert_eq!(json["setAside"], json["ignored"]);
+    assert_eq!([&json["notJudged"], &json["skipped"]], [1, 1]);
+}
