@@ -14,8 +14,9 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use self::{
     commands::{
-        check::CheckCommand, cleanup, completion, crds, diff, explain, images::ImagesCommand, man,
-        plan, render, run, status, webhook,
+        check::CheckCommand, cleanup, completion, crds, diff, explain, generate,
+        images::ImagesCommand, man, nics, plan, preflight, probe, render, rollout, run, status,
+        support_bundle, verify, version, vfs, webhook,
     },
     output::print_error,
 };
@@ -42,17 +43,26 @@ pub struct KubectlPlugin {
 enum Command {
     Run(Box<run::RunCommand>),
     Webhook(Box<webhook::WebhookCommand>),
+    #[command(hide = true)]
+    Probe(probe::ProbeCommand),
     #[command(flatten)]
     Admin(AdminCommand),
 }
 
 #[derive(Debug, Subcommand)]
 enum AdminCommand {
+    Preflight(preflight::PreflightCommand),
     Status(status::StatusCommand),
-    Explain(explain::ExplainCommand),
+    Nics(nics::NicsCommand),
+    Vfs(vfs::VfsCommand),
+    Generate(Box<generate::GenerateCommand>),
     Check(CheckCommand),
     Plan(plan::PlanCommand),
     Diff(Box<diff::DiffCommand>),
+    Rollout(rollout::RolloutCommand),
+    Verify(verify::VerifyCommand),
+    Explain(explain::ExplainCommand),
+    SupportBundle(support_bundle::SupportBundleCommand),
     Cleanup(cleanup::CleanupCommand),
     Render(Box<render::RenderCommand>),
     Images(ImagesCommand),
@@ -60,6 +70,7 @@ enum AdminCommand {
     #[command(alias = "completions")]
     Completion(completion::CompletionCommand),
     Man(man::ManCommand),
+    Version(version::VersionCommand),
 }
 
 /// Runs the program.
@@ -83,6 +94,7 @@ impl Command {
         match self {
             Self::Run(run) => run.run()?,
             Self::Webhook(webhook) => webhook.run()?,
+            Self::Probe(probe) => return Ok(probe.run()),
             Self::Admin(command) => return command.run(),
         }
         Ok(ExitCode::SUCCESS)
@@ -92,10 +104,18 @@ impl Command {
 impl AdminCommand {
     fn run(self) -> Result<ExitCode> {
         match self {
-            Self::Status(status) => status.run()?,
+            Self::Status(status) => return Ok(status.run()),
+            Self::Preflight(preflight) => return Ok(preflight.run()),
+            Self::Nics(nics) => return Ok(nics.run()),
+            Self::Generate(generate) => return Ok(generate.run()),
+            Self::Vfs(vfs) => return Ok(vfs.run()),
+            Self::Rollout(rollout) => return Ok(rollout.run()),
+            Self::Verify(verify) => return Ok(verify.run()),
+            Self::SupportBundle(support_bundle) => return Ok(support_bundle.run()),
+            Self::Version(version) => return Ok(version.run()),
             Self::Explain(explain) => return Ok(explain.run()),
             Self::Check(check) => return Ok(check.run()),
-            Self::Plan(plan) => plan.run()?,
+            Self::Plan(plan) => return Ok(plan.run()),
             Self::Diff(diff) => return Ok(diff.run()),
             Self::Cleanup(cleanup) => cleanup.run()?,
             Self::Render(render) => render.run()?,

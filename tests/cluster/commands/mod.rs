@@ -1,8 +1,11 @@
 //! The commands that read or change a cluster.
 
 mod cleanup;
+mod connection;
 mod diff;
 mod documented;
+mod inventory;
 mod kubectl;
+mod operations;
 mod plan;
 mod status;

@@ -67,7 +67,17 @@ pub(crate) struct PlanCommand {
 }
 
 impl PlanCommand {
-    pub(crate) fn run(&self) -> Result<()> {
+    pub(crate) fn run(&self) -> std::process::ExitCode {
+        match self.execute() {
+            Ok(()) => std::process::ExitCode::SUCCESS,
+            Err(error) => {
+                output::print_error(&error);
+                std::process::ExitCode::FAILURE
+            }
+        }
+    }
+
+    fn execute(&self) -> Result<()> {
         let documents = self
             .directories
             .read(&[&*self.filename, &self.files].concat())?;

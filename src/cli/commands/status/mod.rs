@@ -70,7 +70,17 @@ pub(crate) struct StatusCommand {
 }
 
 impl StatusCommand {
-    pub(crate) fn run(&self) -> Result<()> {
+    pub(crate) fn run(&self) -> std::process::ExitCode {
+        match self.execute() {
+            Ok(()) => std::process::ExitCode::SUCCESS,
+            Err(error) => {
+                output::print_error(&error);
+                std::process::ExitCode::FAILURE
+            }
+        }
+    }
+
+    fn execute(&self) -> Result<()> {
         process::runtime()?.block_on(self.show())
     }
 

@@ -1,0 +1,1 @@
+//! The kubeconfigs, proxies and flags of kubectl.

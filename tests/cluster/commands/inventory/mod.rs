@@ -1,0 +1,1 @@
+//! `preflight`, `nics`, `generate` and `vfs`.

@@ -1,0 +1,1 @@
+//! `rollout`, `verify`, `support-bundle` and `version`.
