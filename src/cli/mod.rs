@@ -5,6 +5,7 @@
 
 mod commands;
 mod output;
+mod reports;
 mod snapshot;
 
 use std::{env, ffi::OsString, path::Path, process::ExitCode};

@@ -2,6 +2,7 @@
 //! the cluster can neither break a line nor control the terminal.
 
 pub(crate) mod former_names;
+pub(crate) mod progress;
 mod text;
 
 use std::{

@@ -22,6 +22,7 @@ pub(crate) mod lists;
 pub(crate) mod live;
 mod metadata;
 pub(crate) mod node;
+pub(crate) mod operator_image;
 pub(crate) mod operator_settings;
 pub(crate) mod part;
 pub(crate) mod planner;

@@ -1,0 +1,178 @@
+//! A test pod with the objects that explain its state.
+
+use std::net::IpAddr;
+
+use k8s_openapi::api::core::v1::{ContainerState, ContainerStateTerminated, Event, Node, Pod};
+use serde_json::Value;
+
+use super::{
+    manifest::{CONTAINER, INTERFACE},
+    network::TestedNetwork,
+};
+use crate::{
+    api::{SriovNetworkNodeState, node_state::InterfaceStatus},
+    base::quantity::ParsedQuantity,
+    cli::reports::probe::{ProbeReport, ProbedInterface},
+    rules::node::config_daemon::link::nics_without_link,
+};
+
+/// The annotation in which Multus lists the interfaces of a pod.
+pub(super) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct ObservedPod {
+    pub(super) pod: Pod,
+    /// The Events of a pod that has not started.
+    pub(super) events: Vec<Event>,
+    /// The node state of the node of a pod that has started.
+    pub(super) node_state: Option<SriovNetworkNodeState>,
+    /// The nodes that offer the resource, if the scheduler finds no node. `None` if they were not read.
+    pub(super) supply: Option<NodeSupply>,
+}
+
+/// The number of nodes that offer the resources of a network.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct NodeSupply {
+    pub(super) offering: usize,
+    /// The offering nodes whose taints do not keep the pod away.
+    pub(super) open: usize,
+}
+
+impl NodeSupply {
+    pub(super) fn add(&mut self, node: &Node, network: &TestedNetwork, tolerates_taints: bool) {
+        let count = |resource: &String| {
+            let quantity = node.status.as_ref()?.allocatable.as_ref()?.get(resource)?;
+            ParsedQuantity::parse(&quantity.0)?.count()
+        };
+        if network.resources.iter().all(|it| count(it) > Some(0)) {
+            let spec = node.spec.clone().unwrap_or_default();
+            let mut taints = spec.taints.iter().flatten();
+            let is_closed = spec.unschedulable == Some(true)
+                || taints.any(|taint| taint.effect != "PreferNoSchedule");
+            self.offering += 1;
+            self.open += usize::from(tolerates_taints || !is_closed);
+        }
+    }
+}
+
+impl ObservedPod {
+    pub(super) fn name(&self) -> &str {
+        self.pod.metadata.name.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the name of the node, or an empty text.
+    pub(super) fn node(&self) -> &str {
+        let spec = self.pod.spec.as_ref();
+        spec.and_then(|spec| spec.node_name.as_deref())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn container(&self) -> Option<&ContainerState> {
+        let statuses = self.pod.status.as_ref()?.container_statuses.as_ref()?;
+        let status = statuses.iter().find(|status| status.name == CONTAINER)?;
+        status.state.as_ref()
+    }
+
+    pub(super) fn termination(&self) -> Option<&ContainerStateTerminated> {
+        self.container()?.terminated.as_ref()
+    }
+
+    pub(super) fn has_started(&self) -> bool {
+        self.container()
+            .is_some_and(|state| state.running.is_some() || state.terminated.is_some())
+    }
+
+    /// Returns the message of the scheduler, if it finds no node.
+    pub(super) fn scheduler_message(&self) -> Option<&str> {
+        let conditions = self.pod.status.as_ref()?.conditions.as_ref()?;
+        let condition = conditions.iter().find(|it| {
+            it.type_ == "PodScheduled" && it.reason.as_deref() == Some("Unschedulable")
+        })?;
+        let message = condition.message.as_deref().unwrap_or_default();
+        self.node().is_empty().then_some(message)
+    }
+
+    /// Returns the report of a probe that has ended.
+    pub(super) fn report(&self) -> Option<ProbeReport> {
+        let ended = self.termination().filter(|ended| ended.exit_code == 0)?;
+        serde_json::from_str(ended.message.as_ref()?).ok()
+    }
+
+    pub(super) fn interface(&self) -> Option<ProbedInterface> {
+        self.report()?.interface
+    }
+
+    /// Returns the entry that Multus has written for the VF.
+    pub(super) fn attachment(&self) -> Option<Value> {
+        let status = self
+            .pod
+            .metadata
+            .annotations
+            .as_ref()?
+            .get(NETWORK_STATUS)?;
+        let entries: Vec<Value> = serde_json::from_str(status).ok()?;
+        entries.into_iter().find(|it| it["interface"] == INTERFACE)
+    }
+
+    /// Returns the addresses of the VF, without the link-local addresses of IPv6.
+    pub(super) fn addresses(&self) -> Vec<IpAddr> {
+        let attachment = self.attachment().unwrap_or_default();
+        let texts = attachment["ips"].as_array().into_iter().flatten();
+        let addresses = texts.filter_map(|text| text.as_str()?.parse().ok());
+        addresses
+            .filter(|it| !matches!(it, IpAddr::V6(address) if address.is_unicast_link_local()))
+            .collect()
+    }
+
+    /// Returns the PCI address of the VF.
+    pub(super) fn vf(&self) -> Option<String> {
+        let attachment = self.attachment().unwrap_or_default();
+        let address = attachment["device-info"]["pci"]["pci-address"].as_str();
+        let address = address.map(str::to_owned);
+        address.or_else(|| self.interface()?.pci_address)
+    }
+
+    /// Returns the PF of the VF. If the VF is unknown, returns each PF that provides the resource.
+    pub(super) fn nics(&self, network: &TestedNetwork) -> Vec<&InterfaceStatus> {
+        let Some(state) = &self.node_state else {
+            return Vec::new();
+        };
+        let reported = state.status.iter().flat_map(|it| &it.interfaces).flatten();
+        let vf = self.vf();
+        let has_vf = |nic: &&InterfaceStatus| {
+            let mut vfs = nic.vfs.iter().flatten();
+            vfs.any(|it| Some(&it.pci_address) == vf.as_ref())
+        };
+        if let Some(nic) = reported.clone().find(has_vf) {
+            return vec![nic];
+        }
+        let has_resource = |nic: &&InterfaceStatus| {
+            let wanted = state.spec.interfaces.iter().flatten();
+            let wanted = wanted.filter(|wanted| wanted.pci_address == nic.pci_address);
+            let groups = wanted.flat_map(|wanted| wanted.vf_groups.iter().flatten());
+            let mut names = groups.filter_map(|group| group.resource_name.as_deref());
+            names.any(|name| network.has_resource(name))
+        };
+        reported.filter(has_resource).collect()
+    }
+
+    /// Returns the name of the PF, if only one is possible.
+    pub(super) fn nic(&self, network: &TestedNetwork) -> Option<&str> {
+        match self.nics(network)[..] {
+            [nic] => Some(nic_name(nic)),
+            _ => None,
+        }
+    }
+
+    /// Returns the name of a PF of [`Self::nics`] for which the node state reports no link.
+    pub(super) fn nic_without_link(&self, network: &TestedNetwork) -> Option<&str> {
+        let state = self.node_state.as_ref()?;
+        let used = self.nics(network);
+        let mut down = nics_without_link(&state.spec, state.status.as_ref()?);
+        down.find(|nic| used.contains(nic)).map(nic_name)
+    }
+}
+
+fn nic_name(nic: &InterfaceStatus) -> &str {
+    nic.name.as_ref().unwrap_or(&nic.pci_address)
+}

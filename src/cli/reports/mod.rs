@@ -1,0 +1,3 @@
+//! The reports that several commands use. They are based on `snapshot` and `output`, and know no command.
+
+pub(crate) mod probe;
