@@ -8,7 +8,10 @@ use k8s_openapi::{
 use serde::{Deserialize, de::IgnoredAny};
 
 use super::{pods::PodView, vf_resources::VfResources};
-use crate::base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION};
+use crate::{
+    base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
+    rules::model::vf_use::is_finished,
+};
 
 /// The annotation in which Multus lists the networks of a pod, with the devices that the device plugin has assigned.
 const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
@@ -129,7 +132,7 @@ impl DrainedPod {
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
-            is_finished: matches!(phase.as_deref(), Some("Succeeded" | "Failed")),
+            is_finished: is_finished(phase.as_deref()),
             has_virtual_functions,
         }
     }

@@ -7,7 +7,6 @@
 //! Only the reader sends requests, with the rights of the user. A question is a pure function: plain data go in, and answers come
 //! out. To add a question, add a file to `node` or `pod`, and add it to the list in its `mod.rs`.
 
-mod devices;
 mod events;
 mod explanation;
 mod node;

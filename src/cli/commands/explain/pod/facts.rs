@@ -10,11 +10,11 @@ use k8s_openapi::api::{
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     base::field_error::join_errors,
-    cli::{
-        commands::explain::devices::{DeviceCounts, devices},
-        snapshot::readable::Readable,
+    cli::snapshot::readable::Readable,
+    rules::{
+        inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
+        model::vf_use::{DeviceCounts, devices},
     },
-    rules::inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
 };
 
 /// The annotation in which Multus lists the interfaces of a pod.

@@ -7,11 +7,12 @@ use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebho
 use super::facts::PodFacts;
 use crate::{
     certs::published::WebhookConfiguration,
-    cli::commands::explain::{
-        devices::{DeviceCounts, requested_devices},
-        explanation::{Evidence, Explanation},
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    rules::{
+        inject::Nad,
+        model::vf_use::{DeviceCounts, requested_devices},
+        render::Component,
     },
-    rules::{inject::Nad, render::Component},
 };
 
 /// The reason why the injector did not add the devices: the reason, the field and the next command.

@@ -3,11 +3,8 @@
 use super::facts::{NETWORK_STATUS, PodFacts, annotation};
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
-    cli::commands::explain::{
-        devices::requested_devices,
-        explanation::{Evidence, Explanation},
-    },
-    rules::node::config_daemon::link::nics_without_link,
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    rules::{model::vf_use::requested_devices, node::config_daemon::link::nics_without_link},
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

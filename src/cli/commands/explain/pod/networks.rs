@@ -4,13 +4,10 @@ use super::facts::{PodFacts, annotation, selected_networks};
 use crate::{
     base::field_error::annotation_path,
     cli::{
-        commands::explain::{
-            devices::requested_devices,
-            explanation::{Evidence, Explanation},
-        },
+        commands::explain::explanation::{Evidence, Explanation},
         snapshot::readable::Readable,
     },
-    rules::inject::NETWORKS,
+    rules::{inject::NETWORKS, model::vf_use::requested_devices},
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

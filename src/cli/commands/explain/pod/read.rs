@@ -12,14 +12,14 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
     certs::published::WebhookConfiguration,
     cli::{
-        commands::explain::{
-            devices::{DeviceCounts, requested_devices},
-            events::read_events,
-        },
+        commands::explain::events::read_events,
         snapshot::{operator_settings, readable::Readable, reader::FactReader},
     },
     k8s::{apply::Kind, collection::Collection},
-    rules::inject::Nad,
+    rules::{
+        inject::Nad,
+        model::vf_use::{self, DeviceCounts, DevicePod, HOLDING_PODS, requested_devices},
+    },
     settings::{GivenSettings, InjectorSettings},
 };
 
@@ -146,14 +146,14 @@ async fn read_node_state(reader: &FactReader<'_>, pod: &Pod) -> Option<SriovNetw
 
 /// Returns the devices that the pods of a node use.
 async fn used_devices(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
-    let fields = format!("spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed");
+    let fields = format!("spec.nodeName={node},{HOLDING_PODS}");
     let pods = Collection::of::<Pod>(None)
         .with_fields(fields)
         .in_small_pages();
     let mut used = DeviceCounts::new();
-    let add = |pod: Pod| {
-        for (name, count) in requested_devices(&pod) {
-            *used.entry(name).or_default() += count;
+    let add = |pod: DevicePod| {
+        if let Some((_, held)) = pod.held_devices() {
+            vf_use::add(&mut used, held);
         }
     };
     reader.for_each(&pods, add).await.read()?;

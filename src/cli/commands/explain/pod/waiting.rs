@@ -3,9 +3,9 @@
 use k8s_openapi::api::core::v1::PodCondition;
 
 use super::facts::{OfferingNode, PodFacts};
-use crate::cli::commands::explain::{
-    devices::requested_devices,
-    explanation::{Evidence, Explanation},
+use crate::{
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    rules::model::vf_use::requested_devices,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -159,12 +159,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::{
-            devices::DeviceCounts,
-            pod::tests::{change_pod, facts, object, problem},
+    use crate::{
+        cli::{
+            commands::explain::pod::tests::{change_pod, facts, object, problem},
+            snapshot::readable::Readable,
         },
-        snapshot::readable::Readable,
+        rules::model::vf_use::DeviceCounts,
     };
 
     const RESOURCE: &str = "openshift.io/fast";
