@@ -72,6 +72,30 @@
         - {type: Ready, status: "False", reason: NoMatchingNodes, message: no node that runs the config daemon has the selected labels, observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
         - {type: Progressing, status: "False", reason: NotProgressing, message: "", observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
         - {type: Degraded, status: "False", reason: NotDegraded, message: "", observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
+- health: Healthy
+  message: waits for nodes
+  object:
+    kind: SriovNetworkNodePolicy
+    metadata: {name: before-its-nodes, generation: 1}
+    status:
+      matchedNodeCount: 0
+      readyNodeCount: 0
+      conditions:
+        - {type: Ready, status: "False", reason: WaitingForNodes, message: the policy waits for nodes with the labels of spec.nodeSelector, observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
+        - {type: Progressing, status: "False", reason: WaitingForNodes, message: the policy waits for nodes with the labels of spec.nodeSelector, observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
+        - {type: Degraded, status: "False", reason: NotDegraded, message: "", observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
+- health: Degraded
+  message: no NIC of node gpu-0
+  object:
+    kind: SriovNetworkNodePolicy
+    metadata: {name: for-other-nodes, generation: 1}
+    status:
+      matchedNodeCount: 1
+      readyNodeCount: 1
+      conditions:
+        - {type: Ready, status: "False", reason: PolicyDoesNotFit, message: "spec.nicSelector selects no NIC of node gpu-0, which has eth0 (8086 158b)", observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
+        - {type: Progressing, status: "False", reason: NotProgressing, message: "", observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
+        - {type: Degraded, status: "True", reason: PolicyDoesNotFit, message: "spec.nicSelector selects no NIC of node gpu-0, which has eth0 (8086 158b)", observedGeneration: 1, lastTransitionTime: "2026-12-20T01:00:00Z"}
 - health: Progressing
   message: "ens1f0 numVfs: 0 -> 8"
   object:

@@ -19,6 +19,11 @@ if ready.status == "True" then
   return { status = "Healthy", message = ready.message }
 end
 
+-- Any other health would stop the later sync waves, whose workloads can make an autoscaler add the nodes.
+if ready.reason == "WaitingForNodes" then
+  return { status = "Healthy", message = ready.message }
+end
+
 -- The condition of the SriovOperatorConfig only warns.
 local degraded = conditions.Degraded
 if degraded ~= nil and degraded.status == "True" and degraded.reason ~= "Warnings" then

@@ -116,6 +116,9 @@ impl Controller for RolloutStatusController {
                 } else if is_changed {
                     selecting.add_of(name, queue);
                 }
+                if change.before.is_none() || change.after.is_none() {
+                    selecting.add_waiting(queue);
+                }
                 if is_changed
                     || change.has_changed(|node| {
                         (node.drain_request(), node.boot, node.is_down, &node.devices)
@@ -139,8 +142,14 @@ impl Controller for RolloutStatusController {
             }
         });
         inputs.subscriptions.push(plugin_pods);
-        inputs.watch(caches.policies(), |change, queue| {
-            queue.add_after(StatusKey::Policy(change.key.name.clone()), BATCH_DELAY);
+        inputs.watch(caches.policies(), {
+            let selecting = selecting.clone();
+            move |change, queue| {
+                queue.add_after(StatusKey::Policy(change.key.name.clone()), BATCH_DELAY);
+                if change.has_changed(|policy| &policy.parsed) {
+                    selecting.add_waiting(queue);
+                }
+            }
         });
         inputs.watch(caches.pools(), |change, queue| {
             queue.add_after(StatusKey::Pool(change.key.name.clone()), BATCH_DELAY);
@@ -297,6 +306,21 @@ impl SelectingObjects {
         for key in keys {
             queue.add_after(key, BATCH_DELAY);
         }
+    }
+
+    /// Adds the policies that may wait for nodes. Their status also depends on other policies, and on nodes without a node state.
+    fn add_waiting(&self, queue: &Queue<StatusKey>) {
+        self.policies.read(|policies| {
+            for (key, policy) in policies {
+                if policy
+                    .parsed
+                    .as_ref()
+                    .is_ok_and(|it| it.may_wait_for_nodes())
+                {
+                    queue.add_after(StatusKey::Policy(key.name.clone()), BATCH_DELAY);
+                }
+            }
+        });
     }
 
     /// Adds all policies and pools.

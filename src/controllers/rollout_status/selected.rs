@@ -17,7 +17,7 @@ use crate::{
         node_state::{placement::daemon_selector, refusal::find_fault},
         rollout::{
             selection::NodeSelection,
-            status::SelectedNodes,
+            status::{AwaitedNodes, PolicyFindings, SelectedNodes},
             stored::{StoredPolicy, StoredPool, StoredStatus},
         },
     },
@@ -40,6 +40,7 @@ struct StatusSelection {
     invalid: Option<String>,
     /// The reason why the policy lacks its VFs.
     missing_vfs: Option<String>,
+    awaited: Option<AwaitedNodes>,
 }
 
 impl RolloutStatusController {
@@ -130,9 +131,18 @@ impl RolloutStatusController {
         let selection = nodes.selection(policy.node_selector());
         let selected = selection.map_or_else(Vec::new, |selection| nodes.selected(&selection));
         let names: Vec<&str> = selected.iter().map(|node| node.name()).collect();
+        let selection = self.selection(NodeSelection::of_policy(policy), names, cluster);
+        let fault = find_fault(policy, &selected, cluster);
+        let findings = PolicyFindings {
+            selected: &selected,
+            matched: selection.nodes.matched(),
+            fault: fault.as_deref(),
+            missing_vfs: selection.missing_vfs.as_deref(),
+        };
         StatusSelection {
-            invalid: find_fault(policy, &selected, cluster),
-            ..self.selection(NodeSelection::of_policy(policy), names, cluster)
+            awaited: AwaitedNodes::find(policy, findings, cluster),
+            invalid: fault,
+            ..selection
         }
     }
 
@@ -160,6 +170,7 @@ impl RolloutStatusController {
         }
         StatusSelection {
             invalid: None,
+            awaited: None,
             missing_vfs: selection.missing_vfs(&nics),
             nodes: selection.nodes,
             has_pending,
@@ -188,8 +199,12 @@ impl RolloutStatusController {
             ReconcileOutcome::Done
         };
         let nodes = &selection.nodes;
-        let invalid = selection.invalid.clone().or_else(|| self.config_error());
-        let wanted = nodes.conditions(invalid.as_deref().or(selection.missing_vfs.as_deref()));
+        let config_error = self.config_error();
+        let causes = [&selection.invalid, &config_error, &selection.missing_vfs];
+        let mut wanted = nodes.conditions(causes.into_iter().find_map(Option::as_deref));
+        if let (Some(awaited), None) = (&selection.awaited, &config_error) {
+            awaited.adjust(&mut wanted);
+        }
         let now = Timestamp::now();
         let conditions = stored.conditions.next(&wanted, stored.generation, now);
         let status = stored.with(nodes, &conditions);

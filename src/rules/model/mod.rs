@@ -249,8 +249,7 @@ impl Cluster {
     }
 
     /// Returns a valid policy.
-    #[cfg(test)]
-    pub fn policy(&self, name: &str) -> Option<&Arc<ParsedPolicy>> {
+    pub(crate) fn policy(&self, name: &str) -> Option<&Arc<ParsedPolicy>> {
         self.policies.get(name)
     }
 

@@ -8,11 +8,18 @@ use crate::{
         SriovNetworkNodePolicy, SriovNetworkNodePolicySpec,
         node_policy::{E_SWITCH_LEGACY, E_SWITCH_SWITCHDEV},
     },
-    base::{field_error::FieldError, text::non_empty},
+    base::{
+        field_error::{FieldError, annotation_path},
+        text::non_empty,
+    },
 };
 
 /// The text that follows the error of a stored policy in Events, conditions and `status`.
 pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual functions keep their settings until you correct or delete it";
+
+/// Annotation: `true` allows a policy that selects no node. Admission cannot compare such a policy with its nodes, so the operator does it
+/// when a node joins.
+pub(crate) const WAIT_FOR_NODES: &str = "sriovnetwork.openshift.io/wait-for-nodes";
 
 /// A policy whose selectors and ranges are parsed.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,6 +27,7 @@ pub struct ParsedPolicy {
     name: Box<str>,
     nics: NicQuery,
     spec: Box<SriovNetworkNodePolicySpec>,
+    wait_for_nodes: Result<bool, FieldError>,
 }
 
 impl ParsedPolicy {
@@ -31,8 +39,10 @@ impl ParsedPolicy {
             .ok_or_else(|| FieldError::required("spec", "the policy has no spec"))?;
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let (parsed, errors) = Self::parse(name, spec);
+        let annotations = policy.metadata.annotations.as_ref();
+        let wait_for_nodes = annotations.and_then(|all| all.get(WAIT_FOR_NODES));
         match errors.first() {
-            None => Ok(parsed),
+            None => Ok(parsed.with_wait_for_nodes(wait_for_nodes.map(String::as_str))),
             Some(error) => Err(error.clone()),
         }
     }
@@ -44,8 +54,25 @@ impl ParsedPolicy {
             name: name.into(),
             nics,
             spec: Box::new(spec.clone()),
+            wait_for_nodes: Ok(false),
         };
         (parsed, errors)
+    }
+
+    /// Returns the policy with this value of [`WAIT_FOR_NODES`].
+    pub(crate) fn with_wait_for_nodes(mut self, value: Option<&str>) -> Self {
+        self.wait_for_nodes = parse_wait_for_nodes(value);
+        self
+    }
+
+    /// Returns true if the policy may exist before its nodes. An invalid annotation counts as missing, so that it changes no node.
+    pub(crate) fn may_wait_for_nodes(&self) -> bool {
+        self.wait_for_nodes == Ok(true)
+    }
+
+    /// Returns the error in the annotation [`WAIT_FOR_NODES`].
+    pub(crate) fn annotation_error(&self) -> Option<&FieldError> {
+        self.wait_for_nodes.as_ref().err()
     }
 
     pub fn name(&self) -> &str {
@@ -105,6 +132,19 @@ impl ParsedPolicy {
     /// Returns true if the device plugin does not report the NUMA topology.
     pub fn is_topology_excluded(&self) -> bool {
         self.spec.exclude_topology.unwrap_or_default()
+    }
+}
+
+/// Parses the value of [`WAIT_FOR_NODES`].
+pub(crate) fn parse_wait_for_nodes(value: Option<&str>) -> Result<bool, FieldError> {
+    match value {
+        Some("true") => Ok(true),
+        Some("false") | None => Ok(false),
+        Some(value) => Err(FieldError::invalid(
+            annotation_path(WAIT_FOR_NODES),
+            value,
+            "must be \"true\" or \"false\"",
+        )),
     }
 }
 

@@ -26,6 +26,7 @@
 //! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that still select it.
 //! - A policy that exceeds a limit of a NIC is not applied to that node, and a resource that would stop the device plugin is left out.
 //! - The same holds for a single NIC that a report lacks, until the report has been stable for some minutes (`incomplete_report`).
+//! - A policy that may wait for nodes is not applied to a node on which admission would have denied it (`misfit`).
 //! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual functions.
 
 mod bridges;
@@ -33,6 +34,7 @@ mod comparison;
 mod desired_state;
 mod incomplete_report;
 mod merge;
+pub(crate) mod misfit;
 mod nic_reports;
 pub mod placement;
 pub mod plugin;

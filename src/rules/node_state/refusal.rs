@@ -2,9 +2,13 @@
 //!
 //! - A policy that exceeds a limit of a NIC is not applied to this node, because the failing config daemon would block the resources of
 //!   all policies. If the node has VFs of the policy, a hold keeps them.
+//! - The same holds for a policy that may wait for nodes, and does not fit this one.
 //! - A policy that would stop the device plugin gets its VFs, but no resource.
 
-use super::merge::{MergedNic, PolicyProblem, merge};
+use super::{
+    merge::{MergedNic, PolicyProblem, merge},
+    misfit::{filter_of, first_misfit},
+};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{field_error::FieldError, names::check_resource_name, text::quote},
@@ -15,7 +19,7 @@ use crate::{
         },
         node::{
             config_daemon::limits::{PfLimits, PfRequest},
-            device_plugin::{DeviceFilter, selector_error, socket_error},
+            device_plugin::{selector_error, socket_error},
         },
     },
 };
@@ -33,11 +37,22 @@ pub(crate) fn remove_refused(
 ) -> Vec<PolicyProblem> {
     let mut problems = Vec::new();
     // The removal of a policy can uncover a weaker one.
-    while let Some(problem) = first_refused(policies, nics, settings) {
+    while let Some(problem) =
+        first_refused(policies, nics, settings).or_else(|| first_unfit(policies, nics))
+    {
         policies.retain(|policy| policy.name() != &*problem.policy);
         problems.push(problem);
     }
     problems
+}
+
+fn first_unfit(policies: &[&ParsedPolicy], nics: &[Nic]) -> Option<PolicyProblem> {
+    if !policies.iter().any(|policy| policy.may_wait_for_nodes()) {
+        return None;
+    }
+    let PolicyProblem { policy, error } = first_misfit(&applied(policies), nics)?;
+    let error = error.with_effect(NOT_APPLIED);
+    Some(PolicyProblem { policy, error })
 }
 
 fn first_refused(
@@ -149,7 +164,7 @@ pub(crate) fn find_fault(
             let mut exceeded = PfLimits::of_nic(nic, settings).exceeded(policy.into());
             policy.is_externally_managed() || exceeded.next().is_some()
         });
-        if !has_limit && !can_be_filtered {
+        if !has_limit && !can_be_filtered && !policy.may_wait_for_nodes() {
             return None;
         }
         let mut policies = policies_of(cluster, node);
@@ -163,14 +178,6 @@ pub(crate) fn find_fault(
             })?;
         Some(format!("node {}: {fault}", node.name()))
     })
-}
-
-/// Returns the filter with which a stronger policy of the same resource removes the VFs of a weaker one.
-pub(crate) fn filter_of(stronger: &ParsedPolicy, weaker: &ParsedPolicy) -> Option<DeviceFilter> {
-    let is_same_resource = stronger.spec().resource_name == weaker.spec().resource_name;
-    let is_offered = selector_error(stronger.spec()).is_none();
-    (is_same_resource && is_offered && stronger.compare_strength(weaker).is_gt())
-        .then(|| DeviceFilter::removing(stronger.spec(), weaker.spec()))?
 }
 
 fn describe_filter(policy: &ParsedPolicy, merged: &[MergedNic<'_>]) -> Option<String> {

@@ -48,6 +48,7 @@ pub fn validate(
     }
     let is_unchanged = subject.is_unchanged();
     if !is_unchanged || subject.has_new_annotations() {
+        node_policy::validate_annotations(subject, &mut validation);
         pool_config::validate_annotations(subject, &mut validation);
         rollout_annotations::validate(subject, &mut validation);
     }

@@ -12,8 +12,10 @@
 //! - A node whose config daemon fails, reboots it in a loop or makes no progress is degraded.
 //! - A held node waits for an administrator: it is neither ready nor progressing. A change that runs already continues.
 //! - A policy or a pool is ready if it selects nodes and all of them are ready. `selection` adds the rules for resources. It is progressing or degraded if one of them is.
+//! - A policy with the annotation `wait-for-nodes` waits without nodes, and is degraded if it does not fit a node.
 //! - A condition that another field manager applies belongs to that field manager.
 
+mod awaited_nodes;
 mod condition;
 mod node;
 mod progress_timeout;
@@ -21,6 +23,7 @@ mod selected_nodes;
 mod stored;
 mod trouble;
 
+pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
 pub use condition::{ConditionKind, WantedCondition};
 pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
 pub(crate) use progress_timeout::changed_at;

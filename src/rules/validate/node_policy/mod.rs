@@ -4,6 +4,7 @@
 //! - `matching`: the selected nodes and NICs exist, and the NICs support the settings. `no_match` explains why nothing matches.
 //! - `conflicts`: no two policies claim the same virtual function.
 //! - `shared_resource`: the policies of one resource fit together.
+//! - `without_nodes`: replaces `matching` for a policy that waits for its nodes.
 
 mod claims;
 mod conflicts;
@@ -12,6 +13,7 @@ mod matching;
 mod nic_place;
 mod no_match;
 mod shared_resource;
+mod without_nodes;
 
 use serde::Deserialize;
 
@@ -20,12 +22,15 @@ pub(crate) use self::consistency::BRIDGE_WITHOUT_GATE;
 use super::{
     other_policies::OtherPolicies,
     rollout::Rollout,
-    subject::{ValidationSettings, ValidationSubject},
+    subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
-    rules::model::{ClusterView, ParsedPolicy},
+    rules::model::{
+        ClusterView, ParsedPolicy,
+        node_policy::{WAIT_FOR_NODES, parse_wait_for_nodes},
+    },
 };
 
 /// The required fields with their descriptions.
@@ -57,15 +62,30 @@ pub(crate) fn validate(
         return;
     };
     let (policy, errors) = ParsedPolicy::parse(subject.name, &spec);
+    let policy = policy.with_wait_for_nodes(subject.annotations[WAIT_FOR_NODES].as_str());
     consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
     let old = stored_policy(subject);
     let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
-    matching::check(&spec, &policy, view, settings, &mut rollout, validation);
+    if let Some(cause) = without_nodes::find_wait(&policy, view.cluster) {
+        without_nodes::check(&policy, &cause, view, validation);
+        rollout.add_released(&OtherPolicies::new(subject.name, view));
+    } else {
+        matching::check(&spec, &policy, view, settings, &mut rollout, validation);
+    }
     if has_effect && validation.is_allowed() {
         rollout.report(validation);
+        without_nodes::warn_about_waiting(&policy, view, validation);
     }
     if has_effect && !policy.name().is_empty() {
         validation.admit(policy);
+    }
+}
+
+/// Validates the annotations of a policy.
+pub(super) fn validate_annotations(subject: &ValidationSubject<'_>, validation: &mut Validation) {
+    if subject.kind == ResourceKind::NodePolicy {
+        let value = subject.annotations[WAIT_FOR_NODES].as_str();
+        validation.add_errors(parse_wait_for_nodes(value).err());
     }
 }
 

@@ -13,6 +13,7 @@ use crate::{
         model::{
             Node, Nodes, ParsedPolicy,
             nic_selector::{Nic, NicMismatch, NicQuery},
+            node_policy::WAIT_FOR_NODES,
             supported_nics::{CONFIG_MAP, NicIds},
             vf_range::NicEntry,
         },
@@ -26,8 +27,23 @@ const MAX_ITEMS: usize = 8;
 /// A selected node with the NICs that it reports.
 pub(crate) type NodeWithNics<'a> = (&'a Node, &'a [Nic]);
 
+/// The reason why a node selector selects no node that can get VFs.
+pub(super) const NO_NODE_STATE: &str =
+    "no selected node has a SriovNetworkNodeState, because the config daemon does not run there";
+
 /// Returns the error for a node selector that selects no node.
 pub(crate) fn no_node_error(selector: &BTreeMap<String, String>, nodes: &Nodes) -> FieldError {
+    selector_error(selector, &describe_no_node(selector, nodes))
+}
+
+fn selector_error(selector: &BTreeMap<String, String>, cause: &str) -> FieldError {
+    let detail =
+        format!("{cause}; if the nodes join later, set the annotation {WAIT_FOR_NODES}: \"true\"");
+    FieldError::invalid("spec.nodeSelector", selector, detail)
+}
+
+/// Returns why a node selector selects no node.
+pub(super) fn describe_no_node(selector: &BTreeMap<String, String>, nodes: &Nodes) -> String {
     let unknown = selector
         .iter()
         .filter(|(key, value)| !nodes.has_label(key, value));
@@ -43,14 +59,13 @@ pub(crate) fn no_node_error(selector: &BTreeMap<String, String>, nodes: &Nodes) 
             }
         });
     }
-    let detail = if nodes.is_empty() {
+    if nodes.is_empty() {
         "the cluster has no nodes".into()
     } else if details.is_empty() {
         "no node has all of these labels".into()
     } else {
         details.join("; ")
-    };
-    FieldError::invalid("spec.nodeSelector", selector, detail)
+    }
 }
 
 /// Adds the errors for a policy that matches no NIC of a selected node. `nodes` are the selected nodes that have reported.
@@ -62,9 +77,7 @@ pub(crate) fn add_no_nic_errors(
     validation: &mut Validation,
 ) {
     let Some(first) = nodes.first() else {
-        let detail = "no selected node has a SriovNetworkNodeState, because the config daemon does not run there";
-        let selector = &spec.node_selector;
-        validation.add_error(FieldError::invalid("spec.nodeSelector", selector, detail));
+        validation.add_error(selector_error(&spec.node_selector, NO_NODE_STATE));
         return;
     };
     let Some(first) = nodes.iter().find(|(_, nics)| !nics.is_empty()) else {

@@ -10,8 +10,7 @@ use crate::{
     },
     rules::{
         model::{ParsedPolicy, nic_selector::Nic},
-        node::device_plugin::DeviceFilter,
-        node_state::{interfaces, refusal::filter_of},
+        node_state::misfit::{filter_conflict, have_vfs},
         validate::Validation,
     },
 };
@@ -64,15 +63,8 @@ impl<'a> SharedResource<'a> {
         let own = self.policy;
         for (other, nodes) in self.others.values() {
             let (name, nodes) = (quote(other.name()), nodes.join("; "));
-            if let Some(filter) = filter_of(own, other).or_else(|| filter_of(other, own)) {
-                let field = match filter {
-                    DeviceFilter::Vdpa => "spec.vdpaType",
-                    DeviceFilter::Rdma if own.spec().is_rdma == Some(true) => "spec.isRdma",
-                    DeviceFilter::Rdma => "spec.deviceType",
-                };
-                let effect = filter.effect();
-                let detail =
-                    format!("policy {name} has the same resourceName, and {effect}: {nodes}");
+            if let Some((field, cause)) = filter_conflict(own, other) {
+                let detail = format!("{cause}: {nodes}");
                 validation.add_error(FieldError::forbidden(field, detail));
                 continue;
             }
@@ -90,17 +82,6 @@ impl<'a> SharedResource<'a> {
             }
         }
     }
-}
-
-/// Returns true if both policies get VFs. A policy gets none if it selects no NIC, or if the other one takes its NICs.
-fn have_vfs(policies: [&ParsedPolicy; 2], nics: &[Nic]) -> bool {
-    let interfaces = interfaces(nics, &policies);
-    policies.iter().all(|policy| {
-        let mut groups = interfaces
-            .iter()
-            .flat_map(|it| it.vf_groups.iter().flatten());
-        groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
-    })
 }
 
 fn differing_fields(

@@ -16,6 +16,7 @@ mod consistency;
 mod decoding;
 mod matching;
 mod node_programs;
+mod without_nodes;
 
 use serde_json::{Value, json};
 
