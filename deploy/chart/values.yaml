@@ -244,6 +244,9 @@ monitoring:
     # -- Labels by which your Grafana finds the ConfigMap.
     labels:
       grafana_dashboard: "1"
+  resourceUse:
+    # -- Export how many VFs of each resource pods hold. The leader then watches all pods. Sets the feature gate `resourceUseMetrics`.
+    enabled: false
 
 cleanup:
   # -- Delete the `SriovOperatorConfig` and all deployed components before `helm uninstall` deletes the operator.

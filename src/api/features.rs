@@ -56,6 +56,8 @@ features! {
     BlockDevicePluginUntilConfigured: "blockDevicePluginUntilConfigured", true;
     /// The config daemon may reset the firmware of Mellanox NICs.
     MellanoxFirmwareReset: "mellanoxFirmwareReset", true;
+    /// The leader watches all pods, and exports how many VFs of each resource they hold.
+    ResourceUseMetrics: "resourceUseMetrics", false;
 }
 
 /// The feature gates of a config.

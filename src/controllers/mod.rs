@@ -28,6 +28,7 @@ mod node_delays;
 pub mod policies;
 pub mod pools;
 mod queue;
+mod resource_metrics;
 pub mod rollout_status;
 
 use std::sync::Arc;
@@ -72,5 +73,6 @@ pub fn tasks(
         task::<pools::PoolController>(context, leadership, shutdown),
         task::<drain::DrainController>(context, leadership, shutdown),
         task::<rollout_status::RolloutStatusController>(context, leadership, shutdown),
+        task::<resource_metrics::ResourceMetricsController>(context, leadership, shutdown),
     ]
 }

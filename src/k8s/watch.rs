@@ -58,6 +58,10 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     fn begin_list(&self);
     /// Stores an object of a list.
     fn put_listed(&self, object: RawObject);
+    /// Returns false if [`Self::end_list`] does not need the keys of the list. They take megabytes in a list of all pods.
+    fn needs_listed_keys(&self) -> bool {
+        true
+    }
     /// Ends a list, and removes the objects that are not `listed`.
     fn end_list(&self, listed: &HashSet<ObjectKey>, version: u64);
     /// Stores an object that was created or changed.
@@ -157,7 +161,9 @@ impl Reflector {
         let page = |objects: Vec<RawObject>| {
             self.cache.health().record_activity(Instant::now());
             for object in objects {
-                listed.insert(object.key.clone());
+                if self.cache.needs_listed_keys() {
+                    listed.insert(object.key.clone());
+                }
                 self.cache.put_listed(object);
             }
         };
@@ -165,7 +171,7 @@ impl Reflector {
         self.cache.end_list(&listed, version);
         debug!(
             what = self.collection.name(),
-            objects = listed.len(),
+            objects = self.cache.len(),
             version,
             "listed"
         );

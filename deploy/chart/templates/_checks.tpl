@@ -13,6 +13,9 @@
 {{- fail (printf "operator.admissionControllers.certificates.custom.%s.caCrt is empty. Set it to the PEM certificates that verify tlsCrt" $name) -}}
 {{- end -}}
 {{- end -}}
+{{- if and (dig "resourceUse" "enabled" false .Values.monitoring) (not .Values.sriovOperatorConfig.deploy) -}}
+{{- fail "monitoring.resourceUse.enabled needs sriovOperatorConfig.deploy. If you create the SriovOperatorConfig yourself, set its feature gate resourceUseMetrics instead" -}}
+{{- end -}}
 {{- include "sriov-operator.checkInstallations" . -}}
 {{- end -}}
 

@@ -22,7 +22,11 @@ spec:
   disablePlugins:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with $config.featureGates }}
+  {{- $gates := deepCopy ($config.featureGates | default dict) }}
+  {{- if dig "resourceUse" "enabled" false .Values.monitoring }}
+  {{- $_ := set $gates "resourceUseMetrics" true }}
+  {{- end }}
+  {{- with $gates }}
   featureGates:
     {{- toYaml . | nindent 4 }}
   {{- end }}

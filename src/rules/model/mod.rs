@@ -25,6 +25,7 @@ pub mod pool;
 pub mod rollout_settings;
 pub mod supported_nics;
 pub mod vf_range;
+pub(crate) mod vf_totals;
 pub(crate) mod vf_use;
 
 use std::{

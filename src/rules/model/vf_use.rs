@@ -32,7 +32,7 @@ pub(crate) struct DevicePod {
 }
 
 /// The namespace and the name of a pod.
-#[derive(Debug, Default, Deserialize, Hash)]
+#[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct DevicePodName {
     pub(crate) namespace: String,

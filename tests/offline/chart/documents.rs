@@ -248,7 +248,7 @@ fn every_alert_has_a_description() -> Result<()> {
     let alerts = rules["spec"]["groups"][0]["rules"]
         .as_array()
         .context("the PrometheusRule has no rules")?;
-    ensure!(alerts.len() == 11, "found {} alerts", alerts.len());
+    ensure!(alerts.len() == 12, "found {} alerts", alerts.len());
     for alert in alerts {
         for field in [
             "/alert",

@@ -386,6 +386,23 @@ fn the_config_contains_the_values() -> Result<()> {
 }
 
 #[test]
+fn the_use_of_resources_sets_a_feature_gate() -> Result<()> {
+    let mut values = json!({ "monitoring": { "resourceUse": { "enabled": true } } });
+    let error = Helm::Three.error_message(&values)?;
+    ensure!(
+        error.contains("needs sriovOperatorConfig.deploy"),
+        "{error}"
+    );
+    values["sriovOperatorConfig"] =
+        json!({ "deploy": true, "featureGates": { "metricsExporter": true } });
+    let objects = render(&values)?;
+    let gates = &objects.get("SriovOperatorConfig", "default")?["spec"]["featureGates"];
+    let has_both = gates["resourceUseMetrics"] == true && gates["metricsExporter"] == true;
+    ensure!(has_both, "{gates}");
+    Ok(())
+}
+
+#[test]
 fn the_cleanup_runs_before_the_deletion_with_its_own_service_account() -> Result<()> {
     let objects = render(&json!({}))?;
     let job = objects.of("Job").next().context("the chart has no Job")?;

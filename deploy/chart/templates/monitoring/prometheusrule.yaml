@@ -121,4 +121,16 @@ spec:
           annotations:
             summary: The SR-IOV operator has had no contact with the API server about {{ "{{ $labels.store }}" }} for five minutes.
             description: The webhooks decide with old data. Check the log of the operator, and its rights.
+        - alert: SriovOperatorResourceAlmostUsedUp
+          # Without the feature gate resourceUseMetrics, the use has no series, so the alert never fires. Neither does a resource without nodes.
+          expr: |-
+            max by (resource) (sriov_operator_resource_used_vfs{ {{- $here }}})
+              /
+            (max by (resource) (sriov_operator_resource_capacity_vfs{ {{- $here }}}) > 0) >= 0.9
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: Pods hold {{ "{{ $value | humanizePercentage }}" }} of the VFs of {{ "{{ $labels.resource }}" }}.
+            description: New pods that need this resource can stay Pending. kubectl sriov vfs lists the free VFs and the pods of each node.
 {{- end }}

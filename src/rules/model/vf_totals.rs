@@ -1,0 +1,168 @@
+//! The number of VFs of each resource in the whole cluster: those that nodes offer, and those that pods hold.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::{NodeSummary, ParsedPolicy, vf_use::DevicePod};
+use crate::{
+    api::node_policy::DEFAULT_POLICY_NAME,
+    base::{fingerprint::fingerprint, names::check_resource_name},
+};
+
+/// The most resources of one pod that are counted, because a user can bind a pod with thousands of them to a node.
+const MAX_POD_RESOURCES: usize = 64;
+
+/// A number of VFs for each resource, by its name with the prefix.
+pub(crate) type VfTotals = BTreeMap<String, i64>;
+
+/// Returns the allocatable VFs of each resource that a policy defines. `prefix` has no slash.
+pub(crate) fn capacities<'a, 'b>(
+    prefix: &str,
+    policies: impl IntoIterator<Item = &'a ParsedPolicy>,
+    nodes: impl IntoIterator<Item = &'b NodeSummary>,
+) -> VfTotals {
+    let policies = policies.into_iter();
+    let names = policies
+        .filter(|policy| policy.name() != DEFAULT_POLICY_NAME)
+        .map(|policy| &policy.spec().resource_name);
+    // An invalid name is no resource, and could break the text format of the metrics.
+    let valid = names.filter(|name| check_resource_name(name).is_ok());
+    let mut totals: VfTotals = valid.map(|name| (format!("{prefix}/{name}"), 0)).collect();
+    for node in nodes {
+        for (resource, count) in node.devices.iter().flatten() {
+            if let Some(total) = totals.get_mut(&**resource) {
+                *total += i64::from(*count);
+            }
+        }
+    }
+    totals
+}
+
+/// The VFs that pods hold, by the fingerprints of the pod and the resource. An entry has 20 bytes, and other pods have none.
+#[derive(Debug, Default)]
+pub(crate) struct HeldVfs(BTreeMap<(u64, u64), u32>);
+
+impl HeldVfs {
+    /// Adds a pod that this map does not contain. Counts all resources with the prefix, because a policy can define one later. Returns
+    /// true if the pod holds one.
+    pub(crate) fn add(&mut self, pod: &DevicePod, prefix: &str) -> bool {
+        let Some((_, held)) = pod.held_devices() else {
+            return false;
+        };
+        let key = pod_key(&pod.metadata.namespace, &pod.metadata.name);
+        let own = held.iter().filter(|(resource, _)| {
+            let parts = resource.split_once('/');
+            parts.is_some_and(|(own, _)| own == prefix)
+        });
+        let before = self.len();
+        for (resource, count) in own.take(MAX_POD_RESOURCES) {
+            let count = u32::try_from(*count).unwrap_or(u32::MAX);
+            self.0.insert((key, fingerprint(resource)), count);
+        }
+        self.len() > before
+    }
+
+    /// Removes a pod. Returns true if it held VFs.
+    pub(crate) fn remove(&mut self, namespace: &str, name: &str) -> bool {
+        let (key, before) = (pod_key(namespace, name), self.len());
+        while let Some((&entry, _)) = self.0.range((key, 0)..=(key, u64::MAX)).next() {
+            self.0.remove(&entry);
+        }
+        self.len() < before
+    }
+
+    /// Returns the number of entries.
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns the held VFs of these resources.
+    pub(crate) fn totals<'a>(&self, resources: impl IntoIterator<Item = &'a String>) -> VfTotals {
+        let mut sums: HashMap<u64, i64> = HashMap::new();
+        for ((_, resource), count) in &self.0 {
+            *sums.entry(*resource).or_default() += i64::from(*count);
+        }
+        let sum = |resource: &String| sums.get(&fingerprint(resource)).copied();
+        let totals = resources.into_iter();
+        totals
+            .map(|resource| (resource.clone(), sum(resource).unwrap_or_default()))
+            .collect()
+    }
+}
+
+fn pod_key(namespace: &str, name: &str) -> u64 {
+    fingerprint((namespace, name))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    fn totals(counts: &[(&str, i64)]) -> VfTotals {
+        let counts = counts.iter();
+        counts
+            .map(|(name, count)| ((*name).to_owned(), *count))
+            .collect()
+    }
+
+    fn pod(namespace: &str, requests: &Value) -> DevicePod {
+        let spec = json!({"nodeName": "a", "containers": [{"resources": {"requests": requests}}]});
+        from_value(json!({"metadata": {"namespace": namespace, "name": "p"}, "spec": spec}))
+            .unwrap()
+    }
+
+    #[test]
+    fn each_resource_of_a_policy_has_the_sum_of_the_nodes() {
+        let policies = [
+            ("a", "fast"),
+            ("b", "fast"),
+            ("c", "idle"),
+            ("d", "x\"y"),
+            ("e", ""),
+            ("default", "unused"),
+        ];
+        let policies = policies.map(|(name, resource)| {
+            let spec = json!({"resourceName": resource, "numVfs": 4, "nodeSelector": {}, "nicSelector": {}});
+            ParsedPolicy::parse(name, &from_value(spec).unwrap()).0
+        });
+        let nodes = [
+            json!({"a.io/fast": "8", "a.io/gpu": "2", "cpu": "4"}),
+            json!({"a.io/fast": "1k", "b.io/fast": "5", "a.io/idle": "0"}),
+            Value::Null,
+        ];
+        let nodes: [NodeSummary; 3] = nodes.map(|allocatable| {
+            from_value(json!({"metadata": {}, "status": {"allocatable": allocatable}})).unwrap()
+        });
+        assert_eq!(
+            capacities("a.io", &policies, &nodes),
+            totals(&[("a.io/fast", 1008), ("a.io/idle", 0)])
+        );
+    }
+
+    #[test]
+    fn only_the_vfs_of_pods_are_kept_and_summed() {
+        let mut held = HeldVfs::default();
+        assert!(held.add(
+            &pod("x", &json!({"a.io/fast": "2", "a.io/dpdk": "1"})),
+            "a.io"
+        ));
+        assert!(held.add(&pod("y", &json!({"a.io/fast": "3", "cpu": "1"})), "a.io"));
+        assert!(!held.add(&pod("z", &json!({"a.io.example/fast": "1"})), "a.io"));
+        assert_eq!(held.len(), 3);
+        let expected = totals(&[("a.io/dpdk", 1), ("a.io/fast", 5), ("a.io/idle", 0)]);
+        assert_eq!(held.totals(expected.keys()), expected);
+
+        assert!(held.remove("x", "p") && !held.remove("x", "p") && !held.remove("z", "p"));
+        let expected = totals(&[("a.io/dpdk", 0), ("a.io/fast", 3)]);
+        assert_eq!(held.totals(expected.keys()), expected);
+    }
+
+    #[test]
+    fn one_pod_has_a_limited_number_of_entries() {
+        let requests: Value = (0..1000).map(|it| (format!("a.io/r{it}"), "1")).collect();
+        let mut held = HeldVfs::default();
+        held.add(&pod("x", &requests), "a.io");
+        assert_eq!(held.len(), MAX_POD_RESOURCES);
+    }
+}
