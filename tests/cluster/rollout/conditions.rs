@@ -400,3 +400,51 @@ async fn a_policy_that_the_webhook_would_deny_says_why_and_harms_nothing() -> Re
     })
     .await
 }
+
+#[tokio::test]
+async fn a_policy_waits_for_its_nodes_and_gives_way_on_a_node_that_does_not_fit() -> Result<()> {
+    const ANNOTATION: &str = "sriovnetwork.openshift.io/wait-for-nodes";
+    let scene = Scene::registered().await?;
+    let (admin, early) = (scene.admin(), (POLICY, "early"));
+    let mut waiting = policy(8);
+    waiting["metadata"]["name"] = "early".into();
+    waiting["spec"]["resourceName"] = "early".into();
+    waiting["spec"]["nodeSelector"] = json!({ "pool": "gpu" });
+    waiting["spec"]["priority"] = 1.into();
+    let denied = admin.ask_create(&waiting).await?;
+    ensure!(
+        !denied.allowed() && denied.message().contains(ANNOTATION),
+        "{denied:?}"
+    );
+    waiting["metadata"]["annotations"] = json!({ ANNOTATION: "true" });
+    let warned = admin.ask_create(&waiting).await?;
+    ensure!(
+        warned.warnings.concat().contains("waits for nodes"),
+        "{warned:?}"
+    );
+    admin.create(&policy(4)).await?;
+    admin.create(&waiting).await?;
+    has(admin, early, ("Ready", "False"), "waits for nodes").await?;
+    has(admin, (POLICY, "fast"), ("Ready", "False"), "0 of 2").await?;
+    let status = cli::run(&scene.cluster.admin_kubeconfig(), &["status"]).await?;
+    let is_no_problem = status.out.contains("early") && !status.out.contains("early is not ready");
+    ensure!(is_no_problem, "{status:?}");
+
+    let in_pool = |pool: Value| json!({ "metadata": { "labels": { "pool": pool } } });
+    admin
+        .merge(NODE, "worker-0", &in_pool("gpu".into()))
+        .await?;
+    let conflict =
+        "node worker-0: spec.nicSelector.pfNames[0]: Forbidden: overlaps policy \"fast\"";
+    has(admin, early, ("Degraded", "True"), conflict).await?;
+    let state = admin.must_get(NODE_STATE, "worker-0").await?;
+    let owner = text(&state, "/spec/interfaces/0/vfGroups/0/policyName");
+    ensure!(owner == "fast", "{state}");
+
+    admin.merge(NODE, "worker-0", &in_pool(Value::Null)).await?;
+    has(admin, early, ("Ready", "False"), "waits for nodes").await?;
+    let removal = json!({ "metadata": { "annotations": { ANNOTATION: null } } });
+    admin.merge(POLICY, "early", &removal).await?;
+    has(admin, early, ("Ready", "False"), "no node that runs").await?;
+    scene.was_allowed_everything()
+}
