@@ -1,0 +1,100 @@
+//! Begins the drain of a node, unless a hold, a reboot loop or the budget of its pool makes it wait.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::{
+    DrainController,
+    key::{BATCH_DELAY, DrainKey},
+};
+use crate::{
+    api::event_reason::Reason,
+    base::time::span,
+    caches::Cached,
+    controllers::{Error, ReconcileOutcome},
+    rules::{drain::DrainRequest, rollout::stored::NodeStateSummary},
+};
+
+/// The interval at which the controller checks if a request is still for an earlier spec.
+const OUTDATED_CHECK: Duration = Duration::from_secs(2);
+
+impl DrainController {
+    /// Begins to drain the node if the budget allows it.
+    pub(super) async fn begin(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        request: DrainRequest,
+    ) -> Result<ReconcileOutcome, Error> {
+        self.evictions.lock().remove(name);
+        if let Some(requeue) = self.new_leader.catch_up().await? {
+            return Ok(requeue);
+        }
+        if let Some(left) = self.retry_in(name, state) {
+            self.caches.release_slot(name);
+            return Ok(ReconcileOutcome::RequeueAfter(left));
+        }
+        let now = Timestamp::now();
+        if let Some((hold, until)) = self.caches.hold(name, now) {
+            self.caches.record_held(name);
+            self.events
+                .record_cause(name, state, Reason::DrainWaiting, &hold.text);
+            return Ok(until.map_or(ReconcileOutcome::Done, |until| {
+                let pause = span(now, until);
+                ReconcileOutcome::RequeueAfter(pause.max(BATCH_DELAY))
+            }));
+        }
+        if self.delays.has_outdated_request(name) {
+            self.caches.record_held(name);
+            let note = "the policies have changed, so the drain waits until the node state has the new settings; see: sriov-operator status";
+            self.events
+                .record_cause(name, state, Reason::DrainWaiting, note);
+            return Ok(ReconcileOutcome::RequeueAfter(OUTDATED_CHECK));
+        }
+        if request == DrainRequest::Reboot
+            && let Some(note) = self.reboot_loops.find_cause(name, state)
+        {
+            self.caches.record_held(name);
+            self.events
+                .record_cause(name, state, Reason::DrainBlocked, &note);
+            return Ok(ReconcileOutcome::Done);
+        }
+        self.caches.held.lock().remove(name);
+        let given_up = state.drain_given_up();
+        if let Err(denial) = self.caches.budget(|budget| budget.claim(name, given_up)) {
+            let reason = if denial.is_lasting() {
+                self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
+                Reason::DrainBlocked
+            } else {
+                Reason::DrainWaiting
+            };
+            self.events
+                .record_cause(name, state, reason, &denial.to_string());
+            // The conditions say how many nodes wait for a stalled node.
+            self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+            return Ok(ReconcileOutcome::Done);
+        }
+        match self.writer.start_drain(name, state).await {
+            Ok(()) => {
+                let note = match request {
+                    DrainRequest::Drain => {
+                        "the operator evicts the pods that use virtual functions"
+                    }
+                    DrainRequest::Reboot => {
+                        "the operator evicts all pods, because the node will be rebooted"
+                    }
+                };
+                self.events
+                    .record_step(name, state, Reason::DrainStarted, note);
+                Ok(ReconcileOutcome::Done)
+            }
+            // An earlier attempt may have written the node state. The node counts as draining until the cache shows the result.
+            Err(error) if error.is_conflict() || error.is_result_unknown() => Err(error),
+            Err(error) => {
+                self.caches.release_slot(name);
+                Err(error)
+            }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! Reports drains and stalled nodes in the status of the config.
+
+use jiff::Timestamp;
+
+use super::{
+    DrainController,
+    conditions::{changed_conditions, has_blocked_drain},
+    key::BATCH_DELAY,
+};
+use crate::{
+    api::event_reason::Reason,
+    controllers::{Error, ReconcileOutcome},
+    rules::{drain::protocol, rollout::tracker::RolloutTracker},
+};
+
+impl DrainController {
+    /// Finds stalled nodes, and writes the conditions of the config if they have changed.
+    pub(super) async fn reconcile_conditions(&self) -> Result<ReconcileOutcome, Error> {
+        // A new leader needs this time to find the nodes that cannot drain.
+        if let Some(left) = self.new_leader.settles_in(BATCH_DELAY) {
+            return Ok(ReconcileOutcome::RequeueAfter(left));
+        }
+        // It finds them only after its lists, which take seconds in a large cluster.
+        let stored = self.caches.config.current();
+        if stored.is_some_and(|config| has_blocked_drain(&config))
+            && !self.new_leader.has_caught_up_for(BATCH_DELAY)
+        {
+            self.new_leader.catch_up().await?;
+            return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
+        }
+        let now = Timestamp::now();
+        let stalled = self.stalled_nodes.find(now).await;
+        for node in &stalled.listed {
+            let (state, note) = (&node.state, &node.description);
+            self.events
+                .record_cause(&node.name, state, Reason::NodeStalled, note);
+        }
+        let outcome = stalled
+            .check_in
+            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter);
+        let config = self.caches.config.current();
+        let Some(config) = config else {
+            return Ok(outcome);
+        };
+        let is_draining = self.caches.states.read(|states| {
+            let mut states = states.values();
+            states.any(|state| protocol::is_draining_or_drained(state.drain_progress()))
+        });
+        let blocked = self.delays.read(RolloutTracker::blocked_drains);
+        let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);
+        if let Some(conditions) = changed {
+            self.writer.write_conditions(&config, &conditions).await?;
+        }
+        Ok(outcome)
+    }
+}

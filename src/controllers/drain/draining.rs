@@ -1,0 +1,140 @@
+//! Continues a drain that has begun: pauses the MachineConfigPool, cordons the node, and evicts its pods until none is left.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::{
+    DrainController,
+    evictions::{self, EvictionProgress, Evictions},
+    machine_pools::PoolPause,
+};
+use crate::{
+    api::event_reason::Reason,
+    caches::Cached,
+    controllers::{Error, ReconcileOutcome},
+    rules::{
+        drain::{DrainRequest, VfResources},
+        model::{NodeSummary, drain_timeout::TimeoutAction},
+        rollout::stored::NodeStateSummary,
+    },
+};
+
+impl DrainController {
+    /// Continues the drain of a node.
+    pub(super) async fn drain(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+        request: DrainRequest,
+    ) -> Result<ReconcileOutcome, Error> {
+        let pause = self.machine_pools.pause(name, node).await?;
+        // The time limit does not count the time for which the node waits for its MachineConfigPool.
+        let can_evict = pause == PoolPause::Paused;
+        if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
+            self.writer.set_start_time(name, state, can_evict).await?;
+            return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
+        }
+        match pause {
+            PoolPause::Paused => {}
+            PoolPause::Updating(note) => {
+                self.events
+                    .record_cause(name, state, Reason::DrainWaiting, &note);
+                return Ok(ReconcileOutcome::Done);
+            }
+            PoolPause::Blocked(note) => {
+                self.events
+                    .record_cause(name, state, Reason::DrainBlocked, &note);
+                return Ok(ReconcileOutcome::Done);
+            }
+            PoolPause::Unknown(reason) => {
+                let note = format!("failed to find the MachineConfigPool of the node: {reason}");
+                self.events
+                    .record_cause(name, state, Reason::DrainBlocked, &note);
+                return Ok(ReconcileOutcome::Retry);
+            }
+        }
+        let is_only_node = self.caches.nodes.read(|nodes| nodes.len() == 1);
+        if request == DrainRequest::Reboot && is_only_node {
+            let note = "the operator evicts no pods, because the cluster has no other node";
+            return self.complete(name, state, note).await;
+        }
+        let limit = self.time_limit(name, state.drain_started());
+        if !node.view().unschedulable {
+            self.writer.cordon(name, node).await?;
+        }
+        let left = limit
+            .as_ref()
+            .map(|limit| limit.remaining(Timestamp::now()));
+        let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
+        let mut evictions = self.take_evictions(name, node, state);
+        let progress = evictions
+            .advance(
+                &self.pod_calls,
+                request,
+                exceeded.as_ref().map(|limit| limit.timeout.action),
+            )
+            .await;
+        self.evictions.lock().insert(name.into(), evictions);
+        match progress {
+            EvictionProgress::Listing => Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_PAUSE)),
+            EvictionProgress::Done => self.complete(name, state, "the node is drained").await,
+            EvictionProgress::Waiting { reason, again } => {
+                let reason = match exceeded {
+                    Some(limit) => {
+                        let note = limit.exceeded_message(reason.as_deref());
+                        if limit.timeout.action == TimeoutAction::GiveUp {
+                            return self.give_up(name, node, state, &note).await;
+                        }
+                        Some(note)
+                    }
+                    None => reason,
+                };
+                match reason {
+                    Some(note) => {
+                        let reason = Reason::DrainBlocked;
+                        self.events.record_cause(name, state, reason, &note);
+                    }
+                    None => self.events.unblock(name),
+                }
+                let left = left.filter(|left| !left.is_zero());
+                Ok(ReconcileOutcome::RequeueAfter(
+                    left.map_or(again, |left| again.min(left)),
+                ))
+            }
+        }
+    }
+
+    /// Returns the evictions of a node. They start again if the node has got other resources.
+    fn take_evictions(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> Evictions {
+        let stored: Vec<&str> = state
+            .written
+            .resources
+            .with_former(node.former_resources())
+            .collect();
+        let resources = self
+            .cluster
+            .read(|cluster| VfResources::of_node(&self.resource_prefix, cluster, name, &stored));
+        let known = self.evictions.lock().remove(name);
+        let known = known.filter(|known| known.resources == resources);
+        known.unwrap_or_else(|| Evictions::start(&self.client, name, resources, &self.queue))
+    }
+
+    async fn complete(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        note: &str,
+    ) -> Result<ReconcileOutcome, Error> {
+        self.writer.complete_drain(name, state).await?;
+        self.events
+            .record_step(name, state, Reason::DrainCompleted, note);
+        Ok(ReconcileOutcome::Done)
+    }
+}

@@ -1,0 +1,119 @@
+//! Takes the next step of the drain protocol for one node, and ends its drain.
+
+use super::DrainController;
+use crate::{
+    api::event_reason::Reason,
+    base::text::quote,
+    caches::Cached,
+    controllers::{Error, ReconcileOutcome},
+    rules::{
+        drain::{CordonAction, DrainStep, STATE, find_next_step, protocol},
+        model::NodeSummary,
+        rollout::stored::NodeStateSummary,
+    },
+};
+
+impl DrainController {
+    pub(super) async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, Error> {
+        let Some(node) = self.caches.nodes.get("", name) else {
+            self.stop(name);
+            return Ok(ReconcileOutcome::Done);
+        };
+        let state = self.caches.states.get(&self.namespace, name);
+        let step = find_next_step(node.view(), state.as_ref().map(|state| state.view()));
+        let Some(state) = &state else {
+            self.stop(name);
+            if let DrainStep::End { cordon, .. } = step {
+                self.end_cordon(name, &node, cordon).await?;
+            }
+            return Ok(ReconcileOutcome::Done);
+        };
+        match step {
+            DrainStep::Begin(request) => return self.begin(name, state, request).await,
+            DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
+            DrainStep::Idle => {
+                self.stop(name);
+                if state.is_daemon_away() && !state.view().is_stale {
+                    let note = "the node stays drained until its config daemon is back, but spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node now; to end the drain, delete the SriovNetworkNodeState";
+                    self.events
+                        .record_cause(name, state, Reason::DrainWaiting, note);
+                }
+                if state.drain_given_up().is_some()
+                    && !protocol::has_drain_request(node.drain_request())
+                {
+                    self.writer.forget_given_up(name, state).await?;
+                }
+            }
+            // After an uninstallation, nobody would remove the annotation of the Node.
+            DrainStep::Initialize { .. } if self.has_deleted_owner(state) => self.stop(name),
+            DrainStep::Initialize {
+                wanted,
+                current,
+                desired,
+            } => {
+                self.stop(name);
+                if wanted {
+                    self.writer.initialize_node(name, &node).await?;
+                }
+                if current || desired {
+                    let written = self.writer.initialize_state(name, state, current, desired);
+                    written.await?;
+                }
+            }
+            DrainStep::End { cordon, report } => {
+                self.stop(name);
+                self.end_cordon(name, &node, cordon).await?;
+                self.machine_pools.resume().await?;
+                // This is the last write, so that another replica repeats the others if they are missing.
+                if report {
+                    self.writer.end_drain(name, state).await?;
+                    let note = "the drain of the node has ended";
+                    self.events
+                        .record_step(name, state, Reason::DrainEnded, note);
+                }
+            }
+            DrainStep::Forget => {
+                self.stop(name);
+                self.end_cordon(name, &node, CordonAction::Forget).await?;
+            }
+            DrainStep::Unknown(request) => {
+                self.stop(name);
+                let note = format!(
+                    "the annotation {STATE} of the Node is {}, but must be Idle, Drain_Required or Reboot_Required",
+                    quote(request)
+                );
+                self.events
+                    .record_cause(name, state, Reason::DrainBlocked, &note);
+            }
+        }
+        Ok(ReconcileOutcome::Done)
+    }
+
+    /// Returns true if Kubernetes will delete a node state, because its config is deleted.
+    fn has_deleted_owner(&self, state: &NodeStateSummary) -> bool {
+        let config = self.caches.config.installed();
+        let owner = state.written.owner.as_deref();
+        owner.is_some() && owner != config.as_ref().map(|config| &*config.uid)
+    }
+
+    /// Stops the evictions of a node that does not drain, and lets another node drain instead.
+    pub(super) fn stop(&self, name: &str) {
+        self.evictions.lock().remove(name);
+        self.events.unblock(name);
+        self.caches.held.lock().remove(name);
+        self.caches.release_slot(name);
+    }
+
+    pub(super) async fn end_cordon(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        cordon: CordonAction,
+    ) -> Result<(), Error> {
+        match cordon {
+            CordonAction::Keep => Ok(()),
+            CordonAction::Lift => self.writer.release_cordon(name, node, true).await,
+            CordonAction::Forget => self.writer.release_cordon(name, node, false).await,
+        }
+    }
+}
