@@ -3,51 +3,27 @@
 //! Such a pod waits until the config daemon removes an annotation. A config daemon does not do this while it waits for a drain or for its
 //! node state, so the node would offer no VFs until a pause ends. The operator watches these pods only while a node waits.
 
-use std::{
-    collections::{BTreeSet, HashMap},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, time::Duration};
 
-use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
-use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 
-use super::{
-    DrainController,
-    key::{BATCH_DELAY, DrainKey},
-    plugin_pods::{PluginPod, PluginPods},
-};
+use super::{DrainController, plugin_pods::PluginPods};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, event_reason::Reason},
     base::fingerprint::fingerprint,
     controllers::{Error, ReconcileOutcome},
-    k8s::{
-        cache::{Cache, Cached, from_json},
-        collection::Collection,
-        object::ObjectKey,
-    },
     rules::{
         drain::{
             CURRENT_STATE,
             protocol::{has_drain_request, is_draining_or_drained},
         },
         node::config_daemon::{ReportedNode, find_unusable_vfs},
-        render::DEVICE_PLUGIN,
     },
 };
 
 /// The interval at which the controller checks if a node without a node state is held.
 const HOLD_CHECK: Duration = Duration::from_secs(5);
-
-impl PluginPod {
-    /// Returns the node of the pod, if the pod waits for the config daemon.
-    fn waits_on(&self) -> Option<&str> {
-        self.metadata.annotations.as_ref()?.wait_for_config?;
-        self.spec.node_name.as_deref()
-    }
-}
 
 impl DrainController {
     /// Lets the pods start whose config daemon waits.
@@ -57,15 +33,9 @@ impl DrainController {
         if nodes.is_empty() {
             return Ok(ReconcileOutcome::Done);
         }
-        let mut watch = known.unwrap_or_else(|| self.watch_plugins());
-        let waiting: Vec<(ObjectKey, Arc<Cached<PluginPod>>)> = watch.pods.read(|pods| {
-            let waiting = pods
-                .iter()
-                .filter(|(_, pod)| pod.waits_on().is_some_and(|node| nodes.contains(node)));
-            waiting
-                .map(|(key, pod)| (key.clone(), Arc::clone(pod)))
-                .collect()
-        });
+        let mut watch =
+            known.unwrap_or_else(|| PluginPods::watch(&self.client, &self.namespace, &self.queue));
+        let waiting = watch.waiting_on(&nodes);
         let earlier = std::mem::take(&mut watch.decided);
         let (mut check_in, mut error) = (None, None);
         for (key, pod) in waiting {
@@ -106,23 +76,6 @@ impl DrainController {
                 .is_none_or(|state| *has_request && !is_draining_or_drained(state.drain_progress()))
         });
         waiting.map(|(name, _)| name).collect()
-    }
-
-    fn watch_plugins(&self) -> PluginPods {
-        let pods = Collection::of::<Pod>(Some(&self.namespace)).with_label("app", DEVICE_PLUGIN);
-        let (pods, watch) = Cache::new(&self.client, pods.required(), from_json::<PluginPod>);
-        let queue = self.queue.clone();
-        let subscription = pods.subscribe(move |change| {
-            if change.after.is_some_and(|pod| pod.waits_on().is_some()) {
-                queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
-            }
-        });
-        PluginPods {
-            pods,
-            decided: HashMap::new(),
-            subscription,
-            watch: AbortOnDropHandle::new(tokio::spawn(async move { match watch.await {} })),
-        }
     }
 
     /// Lets a pod start, unless it would offer VFs that pods cannot use.
