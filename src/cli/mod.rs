@@ -4,6 +4,7 @@
 //! kubectl with the commands for administrators, and as `kubectl_complete-sriov`, it completes them.
 
 mod commands;
+mod leading_flags;
 mod output;
 mod reports;
 mod snapshot;
@@ -131,11 +132,11 @@ impl AdminCommand {
 
 /// Reads the flags and the environment variables. Ends the process after help, or after an error with examples if the usage is wrong.
 fn parse<P: Parser>(arguments: Vec<OsString>) -> Result<P> {
-    let arguments = settings::without_empty_flags(arguments);
     let command = command::<P>();
-    let parsed = command
-        .clone()
-        .mut_subcommands(|command| command.mut_args(settings::ignore_empty_variable))
+    let arguments = leading_flags::move_behind_command(&command, arguments);
+    let arguments = settings::without_empty_flags(arguments);
+    let ignore_empty = |command: clap::Command| command.mut_args(settings::ignore_empty_variable);
+    let parsed = change_commands(command.clone(), &ignore_empty)
         .try_get_matches_from(&arguments)
         .and_then(|matches| P::from_arg_matches(&matches));
     let error = match parsed {
@@ -173,7 +174,7 @@ fn command<P: Parser>() -> clap::Command {
         .get_bin_name()
         .unwrap_or("sriov-operator")
         .to_owned();
-    command.mut_subcommands(|command| {
+    change_commands(command, &|command| {
         let examples = command.get_after_help().map(ToString::to_string);
         match examples {
             Some(examples) => {
@@ -182,6 +183,14 @@ fn command<P: Parser>() -> clap::Command {
             None => command,
         }
     })
+}
+
+/// Changes the commands of a program, and their own commands.
+fn change_commands(
+    program: clap::Command,
+    change: &dyn Fn(clap::Command) -> clap::Command,
+) -> clap::Command {
+    program.mut_subcommands(|command| change(change_commands(command, change)))
 }
 
 fn complete(arguments: &[OsString]) -> Result<ExitCode> {

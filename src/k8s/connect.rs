@@ -9,7 +9,12 @@ use kube::{
 };
 use tracing::warn;
 
-use super::{call::call_within, client::create_client};
+use super::{
+    call::call_within,
+    client::create_client_with_login,
+    overrides::Overrides,
+    transport::{oidc::OidcLogin, proxy::find_proxy},
+};
 use crate::base::text::quote;
 
 /// The time limit to open a connection, or to answer the first request.
@@ -43,64 +48,117 @@ impl Clients {
 
 /// Returns a client for these kubeconfig files, merged as kubectl does. Without files, the client uses the ServiceAccount of the pod.
 pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Client> {
-    connect_to_context(kubeconfig, None).await
+    connect_with(kubeconfig, &Overrides::default()).await
 }
 
-/// Returns a client like [`connect`], for a context of the kubeconfig. `None` means the current context.
-pub(crate) async fn connect_to_context(
-    kubeconfig: &[PathBuf],
-    context: Option<&str>,
-) -> Result<Client> {
-    build(config(kubeconfig, context).await?)
+/// Returns a client like [`connect`], with the flags of kubectl.
+pub(crate) async fn connect_with(kubeconfig: &[PathBuf], flags: &Overrides) -> Result<Client> {
+    Target::find(kubeconfig, flags).await?.into_client()
 }
 
 /// Returns a client that does not retry requests. The API server denies an eviction with 429, as it does under overload, and the other
 /// clients would retry it within milliseconds.
 pub(crate) async fn connect_without_retry(kubeconfig: &[PathBuf]) -> Result<Client> {
-    let mut config = config(kubeconfig, None).await?;
-    config.default_retry = false;
-    build(config)
+    let mut target = Target::find(kubeconfig, &Overrides::default()).await?;
+    target.config.default_retry = false;
+    target.into_client()
 }
 
-fn build(config: Config) -> Result<Client> {
-    create_client(config).context("failed to create the client for the API server")
+/// An API server, and the credentials for it.
+struct Target {
+    config: Config,
+    login: Option<OidcLogin>,
 }
 
-async fn config(kubeconfig: &[PathBuf], context: Option<&str>) -> Result<Config> {
-    if kubeconfig.is_empty() {
-        if context.is_some() || !is_pod() {
-            bail!("there is no kubeconfig. Name one with --kubeconfig or KUBECONFIG");
-        }
-        let config = Config::incluster().context("failed to use the ServiceAccount of the pod");
-        return config.map(limit_silence);
+impl Target {
+    async fn find(paths: &[PathBuf], flags: &Overrides) -> Result<Self> {
+        let merged = merge(paths)?;
+        let name = flags.context.as_ref().or(merged.current_context.as_ref());
+        let name = name.filter(|name| !name.is_empty());
+        let config = match (name, &flags.server) {
+            (None, Some(server)) => Config::new(server.clone()),
+            (None, None) if paths.is_empty() && is_pod() => {
+                let config = Config::incluster();
+                let config = config.context("failed to use the ServiceAccount of the pod")?;
+                let mut config = limit_silence(config);
+                flags.apply(&mut config)?;
+                return Ok(Self {
+                    config,
+                    login: None,
+                });
+            }
+            _ if paths.is_empty() => {
+                bail!("there is no kubeconfig. Name one with --kubeconfig or KUBECONFIG")
+            }
+            _ => load(&merged, flags).await?,
+        };
+        let mut config = limit_silence(config);
+        flags.apply(&mut config)?;
+
+        let context = merged.contexts.iter().find(|it| Some(&it.name) == name);
+        let context = context.and_then(|it| it.context.as_ref());
+        let cluster = flags.cluster.as_ref().or(context.map(|it| &it.cluster));
+        let cluster = merged.clusters.iter().find(|it| Some(&it.name) == cluster);
+        let proxy = cluster.and_then(|it| it.cluster.as_ref()?.proxy_url.as_deref());
+        config.proxy_url = find_proxy(&config.cluster_url, proxy)?;
+
+        let oidc = config
+            .auth_info
+            .auth_provider
+            .take_if(|it| it.name == "oidc");
+        let user = flags
+            .user
+            .as_ref()
+            .or(context.and_then(|it| it.user.as_ref()));
+        let login = oidc.and(user).map(|user| OidcLogin::find(paths, user));
+        let login = login.transpose()?;
+        Ok(Self { config, login })
     }
+
+    fn into_client(self) -> Result<Client> {
+        let client = create_client_with_login(&self.config, self.login);
+        client.context("failed to create the client for the API server")
+    }
+}
+
+fn merge(paths: &[PathBuf]) -> Result<Kubeconfig> {
     let mut merged = Kubeconfig::default();
     // Like kubectl, skips the missing files of a list.
-    let has_file = kubeconfig.iter().any(|path| path.exists());
-    for path in kubeconfig.iter().filter(|path| path.exists() || !has_file) {
+    let has_file = paths.iter().any(|path| path.exists());
+    for path in paths.iter().filter(|path| path.exists() || !has_file) {
         let next = Kubeconfig::read_from(path);
         merged = next
             .and_then(|next| merged.merge(next))
             .with_context(|| format!("failed to read --kubeconfig {}", path.display()))?;
     }
-    if let Some(context) = context
-        && !merged.contexts.iter().any(|known| known.name == context)
-    {
-        let known: Vec<&str> = merged.contexts.iter().map(|known| &*known.name).collect();
-        bail!(
-            "--context {} is not in the kubeconfig, which has the contexts {}",
-            quote(context),
-            known.join(", ")
-        );
+    Ok(merged)
+}
+
+/// Returns the config for the context, the cluster and the user that the flags choose.
+async fn load(merged: &Kubeconfig, flags: &Overrides) -> Result<Config> {
+    let contexts: Vec<&str> = merged.contexts.iter().map(|it| &*it.name).collect();
+    let clusters = merged.clusters.iter().map(|it| &*it.name).collect();
+    let users = merged.auth_infos.iter().map(|it| &*it.name).collect();
+    for (flag, name, known) in [
+        ("context", &flags.context, contexts),
+        ("cluster", &flags.cluster, clusters),
+        ("user", &flags.user, users),
+    ] {
+        if let Some(name) = name.as_deref().filter(|name| !known.contains(name)) {
+            bail!(
+                "--{flag} {} is not in the kubeconfig, which has the {flag}s {}",
+                quote(name),
+                known.join(", ")
+            );
+        }
     }
     let options = KubeConfigOptions {
-        context: context.map(str::to_owned),
-        ..KubeConfigOptions::default()
+        context: flags.context.clone(),
+        cluster: flags.cluster.clone(),
+        user: flags.user.clone(),
     };
-    Config::from_custom_kubeconfig(merged, &options)
-        .await
-        .context("failed to use the kubeconfig")
-        .map(limit_silence)
+    let config = Config::from_custom_kubeconfig(merged.clone(), &options).await;
+    config.context("failed to use the kubeconfig")
 }
 
 /// Returns true if the process runs in a pod.
@@ -157,15 +215,14 @@ mod tests {
                     clusters: [{name: a, cluster: {server: 'http://127.0.0.1:1'}}]}";
         std::fs::write(&file, text).unwrap();
         let paths = ["/missing".into(), file.path().to_owned()];
-        config(&paths, None).await.unwrap();
-        let error = config(&paths[..1], None).await.unwrap_err();
+        let none = Overrides::default();
+        Target::find(&paths, &none).await.unwrap();
+        let error = Target::find(&paths[..1], &none).await.err().unwrap();
         assert_eq!(error.to_string(), "failed to read --kubeconfig /missing");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_request_without_an_answer_ends_with_an_error() {
-        // Fails only when another test was first.
-        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let silent = tokio::spawn(async move {
@@ -175,7 +232,7 @@ mod tests {
             }
         });
         let config = Config::new(format!("http://{address}").parse().unwrap());
-        let client = Client::try_from(limit_silence(config)).unwrap();
+        let client = create_client_with_login(&limit_silence(config), None).unwrap();
         let asked = Instant::now();
         assert!(client.apiserver_version().await.is_err());
         assert!(asked.elapsed() >= READ_TIMEOUT);

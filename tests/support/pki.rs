@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
-    ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
+    ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, SigningKey,
 };
 use time::{Duration, OffsetDateTime};
 
@@ -57,6 +57,11 @@ impl Pki {
             admin_key: admin.1,
         };
         pki.write("ca.crt", &pki.ca)?;
+        pki.write(
+            "admin-v1.crt",
+            &as_version_1(&pki.admin_certificate, ca.key())?,
+        )?;
+        pki.write("admin.key", &pki.admin_key)?;
         pki.write("apiserver.crt", &serving.0)?;
         pki.write("apiserver.key", &serving.1)?;
         pki.write("service-accounts.key", &accounts.serialize_pem())?;
@@ -94,6 +99,33 @@ fn params(
             .push(DnType::OrganizationName, organization);
     }
     Ok(params)
+}
+
+/// Returns a certificate without its version and its extensions, as `openssl x509 -req` of OpenSSL 3.0 writes it.
+fn as_version_1(certificate: &str, ca: &KeyPair) -> Result<String> {
+    const VERSION_3: [u8; 5] = [0xa0, 3, 2, 1, 2];
+    const ECDSA_SHA256: [u8; 12] = [0x30, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2];
+    let encode = |tag: u8, content: &[u8]| {
+        let length = content.len().to_be_bytes();
+        let length: Vec<u8> = length.into_iter().skip_while(|byte| *byte == 0).collect();
+        let prefix: &[u8] = match content.len() {
+            0..0x80 => &[],
+            0x80..0x100 => &[0x81],
+            _ => &[0x82],
+        };
+        [&[tag], prefix, &length, content].concat()
+    };
+    let der = pem::parse(certificate)?.into_contents();
+    let (_, parsed) = x509_parser::parse_x509_certificate(&der)?;
+    let key = parsed.public_key().raw;
+    let find = |part: &[u8]| {
+        let start = memchr::memmem::find(&der, part).context("unknown certificate");
+        start.map(|start| start + part.len())
+    };
+    let signed = encode(0x30, &der[find(&VERSION_3)?..find(key)?]);
+    let signature = encode(0x03, &[&[0], &ca.sign(&signed)?[..]].concat());
+    let der = encode(0x30, &[&signed[..], &ECDSA_SHA256, &signature].concat());
+    Ok(pem::encode(&pem::Pem::new("CERTIFICATE", der)))
 }
 
 fn sign(

@@ -41,10 +41,9 @@ pub(crate) fn complete(program: &Command, words: &[String]) -> String {
         Some((last, before)) => (last.as_str(), before),
         None => ("", words),
     };
-    let mut subcommands = before
-        .iter()
-        .filter_map(|word| program.find_subcommand(word));
-    let command = subcommands.next().unwrap_or(program);
+    let command = before.iter().fold(program, |command, word| {
+        command.find_subcommand(word).unwrap_or(command)
+    });
     // A flag and its value are one word or two.
     let (flag, prefix) = match last.split_once('=') {
         Some((flag, value)) => (Some(flag), value),

@@ -36,7 +36,8 @@ impl ManCommand {
 fn pages(mut program: Command) -> Result<Vec<(String, String)>> {
     program.build();
     let commands = program.get_subcommands();
-    let commands = commands.filter(|command| command.get_name() != "help");
+    let commands =
+        commands.filter(|command| command.get_name() != "help" && !command.is_hide_set());
     let commands = [&program].into_iter().chain(commands);
     let pages = commands.map(|command| {
         // The display name contains the name of the program.

@@ -17,7 +17,8 @@ use crate::{
     k8s::{
         call::{CallError, call_within},
         collection::Collection,
-        connect::{CONNECT_TIMEOUT, connect_to_context, is_pod},
+        connect::{CONNECT_TIMEOUT, connect_with, is_pod},
+        overrides::Overrides,
     },
 };
 
@@ -26,7 +27,7 @@ pub(crate) const DEFAULT_NAMESPACE: &str = "sriov-network-operator";
 
 /// The flags of kubectl that choose the cluster, and the namespace of the operator.
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Cluster")]
+#[command(next_help_heading = "Cluster", args_override_self = true)]
 pub(crate) struct ClusterArgs {
     /// Namespace of the operator. By default, the command looks for the SriovOperatorConfig named default.
     #[arg(short, long, env, hide_env_values = true)]
@@ -34,9 +35,8 @@ pub(crate) struct ClusterArgs {
     /// Kubeconfig files, separated by colons. The default is ~/.kube/config or, in a pod, its ServiceAccount.
     #[arg(long, env, hide_env_values = true, value_name = "PATHS")]
     kubeconfig: Option<OsString>,
-    /// Context of the kubeconfig. The default is the current context.
-    #[arg(long, value_name = "NAME")]
-    context: Option<String>,
+    #[command(flatten)]
+    overrides: Overrides,
 }
 
 /// A cluster that answers, and the namespace of the operator in it.
@@ -81,7 +81,8 @@ impl ConnectedCluster {
 impl ClusterArgs {
     /// Returns true if there is a kubeconfig, or if the command runs in a pod.
     pub(crate) fn is_configured(&self) -> bool {
-        self.context.is_some() || !self.paths().is_empty() || is_pod()
+        let is_named = self.overrides.context.is_some() || self.overrides.server.is_some();
+        is_named || !self.paths().is_empty() || is_pod()
     }
 
     /// Connects to the cluster with the rights of the user, and looks for the operator.
@@ -95,7 +96,7 @@ impl ClusterArgs {
     }
 
     async fn connect_to(&self, namespace: Option<&str>) -> Result<ConnectedCluster> {
-        let client = connect_to_context(&self.paths(), self.context.as_deref()).await?;
+        let client = connect_with(&self.paths(), &self.overrides).await?;
         let request = client.apiserver_version();
         call_within(CONNECT_TIMEOUT, "reach", "the API server", request).await?;
         let namespace = match namespace {
