@@ -17,7 +17,7 @@ use crate::support::{NAMESPACE, assets};
 
 /// Only the proxies of the tests know this name.
 const BEHIND_PROXY: &str = "https://api.cluster.test";
-const NO_NODE: &str = "does not exist";
+const NO_NODE: &str = "there is no node";
 
 /// A user with an own kubeconfig.
 struct Desk {
