@@ -81,6 +81,14 @@ impl PolicyController {
 
     /// Decides about all nodes.
     pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
+        // This comes before the nodes are read, because more of them can get a change meanwhile.
+        let (awaits_nodes, is_complete) = self
+            .delays
+            .read(|tracker| (tracker.awaits_nodes(), tracker.is_complete()));
+        if awaits_nodes {
+            // Otherwise, the canaries would be the nodes whose reconcile happens to be first.
+            return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
+        }
         let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let can_hold = config.can_hold() || pools.iter().any(Pool::can_hold);
@@ -93,7 +101,6 @@ impl PolicyController {
             return Ok(requeue);
         }
         let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
-        let is_complete = self.delays.read(RolloutTracker::is_complete);
         let decisions = decide(&RolloutState {
             pools: &pools,
             config: &config,

@@ -151,6 +151,15 @@ impl RolloutTracker {
         self.unchecked.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
+    /// Returns true while the first reconcile of a node is still to come. A node whose reconcile fails does not count, because it must
+    /// not stop the others.
+    pub(crate) fn awaits_nodes(&self) -> bool {
+        let (Some(reconciles), Some(unchecked)) = (&self.reconciles, &self.unchecked) else {
+            return true;
+        };
+        unchecked.iter().any(|node| !reconciles.has_failed(node))
+    }
+
     /// Returns true if a node is held or has a change that waits.
     pub(crate) fn has_decisions(&self) -> bool {
         self.nodes.values().any(TrackedNode::has_decision)

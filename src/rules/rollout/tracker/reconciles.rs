@@ -53,6 +53,10 @@ impl Reconciles {
         sets.any(|nodes| nodes.contains(node) || nodes.contains(ALL_NODES))
     }
 
+    pub(super) fn has_failed(&self, node: &str) -> bool {
+        self.failed.contains(node)
+    }
+
     /// Returns true while many nodes wait. Returns false if as many have failed, because such a backlog may never end.
     pub(super) fn has_backlog(&self) -> bool {
         self.queued.len() > BACKLOG && self.failed.len() < BACKLOG

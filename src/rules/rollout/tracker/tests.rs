@@ -253,3 +253,23 @@ fn a_backlog_of_failing_nodes_does_not_count() {
         assert_eq!(tracker.has_backlog(), expected);
     }
 }
+
+#[test]
+fn a_new_leader_awaits_each_node_whose_reconcile_has_not_failed() {
+    let mut tracker = RolloutTracker::default();
+    let nodes = ["a".into(), "b".into()];
+    let failure = RolloutEvent::Reconcile {
+        node: Some("a"),
+        step: ReconcileStep::Failed,
+    };
+    for event in [
+        RolloutEvent::LeadershipBegan,
+        RolloutEvent::NodesListed(&nodes),
+        RolloutEvent::NoChange("b"),
+    ] {
+        tracker.apply(event, Instant::now());
+        assert!(tracker.awaits_nodes(), "{event:?}");
+    }
+    tracker.apply(failure, Instant::now());
+    assert!(!tracker.awaits_nodes() && !tracker.is_complete());
+}
