@@ -137,7 +137,7 @@ impl ClusterStores {
         let cluster = self.cluster.snapshot();
         let validation = compare(&cluster, &[]);
         let is_certain = is_listed
-            || admitted.is_empty()
+            || admitted.iter().all(|other| other.name() == subject.name)
             || compare(&cluster, &admitted).is_allowed() == validation.is_allowed();
         if !is_certain {
             return Ok(None);

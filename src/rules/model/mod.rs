@@ -21,6 +21,7 @@ pub mod node_policy;
 mod node_summary;
 mod nodes;
 pub mod platform;
+mod policies;
 pub mod pool;
 pub mod rollout_settings;
 pub mod supported_nics;
@@ -35,11 +36,12 @@ use std::{
 
 use serde::Deserialize;
 
+pub(crate) use self::nodes::SelectionIndex;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
 use self::{
-    daemon_settings::DaemonSettings, installation::Installation, nic_selector::Nic, pool::Pool,
-    supported_nics::NicIds,
+    daemon_settings::DaemonSettings, installation::Installation, nic_selector::Nic,
+    policies::Policies, pool::Pool, supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -84,7 +86,7 @@ pub struct Cluster {
     in_progress: BTreeSet<Box<str>>,
     /// The nodes whose config daemon has finished, and has found no NIC.
     without_nics: BTreeSet<Box<str>>,
-    policies: BTreeMap<Box<str>, Arc<ParsedPolicy>>,
+    policies: Policies,
     invalid_policies: BTreeMap<Box<str>, FieldError>,
     pools: BTreeMap<Box<str>, Pool>,
     nic_ids: NicIds,
@@ -170,7 +172,7 @@ impl Cluster {
     pub(crate) fn set_policy(&mut self, name: &str, policy: Result<Arc<ParsedPolicy>, FieldError>) {
         self.remove_policy(name);
         match policy {
-            Ok(policy) => drop(self.policies.insert(name.into(), policy)),
+            Ok(policy) => self.policies.insert(name, policy),
             Err(error) => drop(self.invalid_policies.insert(name.into(), error)),
         }
     }
@@ -188,7 +190,7 @@ impl Cluster {
 
     #[cfg(test)]
     pub fn remove_policies(&mut self) {
-        self.policies.clear();
+        self.policies = Policies::default();
     }
 
     /// Adds or replaces a pool, or removes it. A pool with OVS hardware offload is `None`, because it selects no nodes.
@@ -256,7 +258,7 @@ impl Cluster {
 
     /// Returns the valid policies that select a node, sorted by name.
     pub fn policies_of(&self, node: &Node) -> Vec<&Arc<ParsedPolicy>> {
-        let policies = self.policies.values();
+        let policies = self.policies.candidates(&[node]).into_iter();
         policies
             .filter(|policy| node.has_labels(policy.node_selector()))
             .collect()
@@ -286,9 +288,28 @@ pub struct ClusterView<'a> {
 impl<'a> ClusterView<'a> {
     /// Returns all policies except `name`, in no particular order.
     pub fn policies_except(self, name: &'a str) -> impl Iterator<Item = &'a ParsedPolicy> {
-        let Self { cluster, admitted } = self;
+        self.with_admitted(self.cluster.policies.iter(), name)
+    }
+
+    /// Returns the policies except `name` that select one of the nodes, and possibly others.
+    pub(crate) fn candidates_except(self, name: &'a str, nodes: &[&Node]) -> Vec<&'a ParsedPolicy> {
+        let stored = self.cluster.policies.candidates(nodes);
+        self.with_admitted(stored.into_iter(), name).collect()
+    }
+
+    /// Returns the policies except `name` that may wait for their nodes.
+    pub(crate) fn waiting_except(self, name: &'a str) -> impl Iterator<Item = &'a ParsedPolicy> {
+        let policies = self.with_admitted(self.cluster.policies.waiting(), name);
+        policies.filter(|policy| policy.may_wait_for_nodes())
+    }
+
+    fn with_admitted(
+        self,
+        stored: impl Iterator<Item = &'a Arc<ParsedPolicy>>,
+        name: &'a str,
+    ) -> impl Iterator<Item = &'a ParsedPolicy> {
+        let admitted = self.admitted;
         let is_replaced = move |name: &str| admitted.iter().any(|policy| policy.name() == name);
-        let stored = cluster.policies.values();
         stored
             .filter(move |policy| !is_replaced(policy.name()))
             .chain(admitted)

@@ -44,6 +44,11 @@ impl Node {
         labels.all(|(key, value)| self.label(key) == Some(value))
     }
 
+    /// Returns the labels as `key=value`.
+    pub(super) fn indexed_labels(&self) -> &[Label] {
+        &self.indexed
+    }
+
     fn has_label(&self, label: &Label) -> bool {
         let found = self
             .indexed
@@ -70,6 +75,42 @@ impl NodeSelection {
         #[cfg(test)]
         work::count();
         self.0.iter().all(|label| node.has_label(label))
+    }
+}
+
+/// Many node selectors. A node is compared only with those whose rarest label it has.
+#[derive(Default)]
+pub(crate) struct SelectionIndex {
+    selections: Vec<NodeSelection>,
+    /// The positions in `selections`, by the address of the rarest label. Selections without a label have the address 0.
+    by_label: BTreeMap<usize, Vec<usize>>,
+}
+
+impl SelectionIndex {
+    /// Adds a selection, and returns its number. Equal selections have the same number.
+    pub(crate) fn add(&mut self, selection: NodeSelection, nodes: &Nodes) -> usize {
+        let size = |label: &&Label| nodes.by_label.get(*label).map_or(0, BTreeSet::len);
+        let rarest = selection.0.iter().min_by_key(size);
+        let address = rarest.map_or(0, |label| label.as_ptr().addr());
+        let numbers = self.by_label.entry(address).or_default();
+        let mut known = numbers.iter().copied();
+        known
+            .find(|number| self.selections[*number].0 == selection.0)
+            .unwrap_or_else(|| {
+                numbers.push(self.selections.len());
+                self.selections.push(selection);
+                self.selections.len() - 1
+            })
+    }
+
+    /// Replaces the content of `found` with the sorted numbers of the selections that select a node.
+    pub(crate) fn find(&self, node: &Node, found: &mut Vec<usize>) {
+        let addresses = node.indexed.iter().map(|label| label.as_ptr().addr());
+        let numbers = addresses.chain([0]).filter_map(|it| self.by_label.get(&it));
+        found.clear();
+        found.extend(numbers.flatten());
+        found.retain(|number| self.selections[*number].is_match(node));
+        found.sort_unstable();
     }
 }
 
@@ -193,7 +234,7 @@ impl Nodes {
     }
 }
 
-fn label_text(key: &str, value: &str) -> String {
+pub(super) fn label_text(key: &str, value: &str) -> String {
     [key, "=", value].concat()
 }
 

@@ -202,3 +202,30 @@ proptest! {
         prop_assert_eq!(selected(&cluster, &wanted), expected);
     }
 }
+
+proptest::proptest! {
+    #[test]
+    fn the_index_finds_the_policies_that_select_a_node(
+        changes in proptest::collection::vec((0..30_u8, proptest::option::of(proptest::collection::btree_map("[abc]", "[xy]", 0..3))), 0..80),
+    ) {
+        let mut cluster = Cluster::default();
+        cluster.insert_node("node", [("a", "x"), ("b", "y")], "");
+        let mut selectors = BTreeMap::new();
+        for (number, selector) in changes {
+            let name = format!("p{number}");
+            let Some(selector) = selector else {
+                cluster.remove_policy(&name);
+                selectors.remove(&name);
+                continue;
+            };
+            let spec = serde_json::json!({"resourceName": "r", "numVfs": 1, "nodeSelector": selector, "nicSelector": {"vendor": "8086"}});
+            let policy = serde_json::json!({"metadata": {"name": name}, "spec": spec});
+            cluster.insert_policy(&serde_json::from_value(policy).unwrap()).unwrap();
+            selectors.insert(name, selector);
+        }
+        let node = cluster.nodes().get("node").unwrap();
+        selectors.retain(|_, selector| node.has_labels(selector));
+        let found: Vec<&str> = cluster.policies_of(node).iter().map(|it| it.name()).collect();
+        proptest::prop_assert_eq!(found, selectors.keys().collect::<Vec<_>>());
+    }
+}

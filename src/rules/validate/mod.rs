@@ -10,9 +10,9 @@
 mod decode;
 mod defaults;
 mod network;
+mod node_groups;
 pub mod node_policy;
 mod operator_config;
-mod other_policies;
 mod pool_config;
 mod rollout;
 mod rollout_annotations;

@@ -1,16 +1,19 @@
 //! Warns about the nodes that drain or restart because of a new, changed or deleted policy, or because of the config.
 //!
-//! Nodes with the same NICs and the same policies have the same result, so that only one of them is compared. Most clusters have a
-//! few such groups, however many nodes they have.
+//! Only one node of each group is compared.
 
-use super::{other_policies::OtherPolicies, validation::Validation};
+use std::cmp::Reverse;
+
+use super::{
+    node_groups::{NodeGroup, NodeGroups},
+    validation::Validation,
+};
 use crate::{
     api::SriovNetworkNodePolicySpec,
     rules::{
         model::{
             Cluster, ClusterView, Node, ParsedPolicy,
             daemon_settings::DaemonSettings,
-            nic_selector::Nic,
             pool::{Pool, common_drain_limit},
         },
         node::config_daemon::{
@@ -22,7 +25,7 @@ use crate::{
 };
 
 /// The most groups of nodes that are compared.
-const MAX_GROUPS: usize = 16;
+const MAX_GROUPS: usize = 256;
 /// The most steps of all comparisons. Only nodes that report hundreds of NICs, and policies with hundreds of entries, need more.
 const MAX_STEPS: usize = 20_000;
 
@@ -35,32 +38,14 @@ pub(crate) struct Rollout<'a> {
     settings: DaemonSettings,
     settings_before: DaemonSettings,
     cluster: &'a Cluster,
-    groups: Vec<NodeGroup<'a>>,
-    /// True if there are more than [`MAX_GROUPS`] groups.
-    has_more: bool,
+    changes: Vec<GroupChange<'a>>,
 }
 
-/// The NICs of a node and the other policies that select it. A policy has the same effect on nodes with the same setup.
-pub(super) struct NodeSetup<'a> {
-    pub(super) nics: &'a [Nic],
-    pub(super) others: Vec<&'a ParsedPolicy>,
-}
-
-impl NodeSetup<'_> {
-    pub(super) fn is_same(&self, nics: &[Nic], others: &[&ParsedPolicy]) -> bool {
-        let mut pairs = self.others.iter().zip(others);
-        self.others.len() == others.len()
-            && pairs.all(|(a, b)| std::ptr::eq(*a, *b))
-            && (std::ptr::eq(self.nics, nics) || self.nics == nics)
-    }
-}
-
-/// Nodes with the same NICs and policies.
-struct NodeGroup<'a> {
-    setup: NodeSetup<'a>,
+/// A group of nodes, with the versions of the policy that select it.
+struct GroupChange<'a> {
+    group: NodeGroup<'a>,
     old: Option<&'a ParsedPolicy>,
     new: Option<&'a ParsedPolicy>,
-    nodes: Vec<&'a Node>,
 }
 
 impl<'a> Rollout<'a> {
@@ -75,8 +60,7 @@ impl<'a> Rollout<'a> {
             settings: cluster.daemon_settings(),
             settings_before: cluster.daemon_settings(),
             cluster,
-            groups: Vec::new(),
-            has_more: false,
+            changes: Vec::new(),
         }
     }
 
@@ -91,93 +75,88 @@ impl<'a> Rollout<'a> {
             settings_before: before,
             ..Self::new(None, None, view.cluster)
         };
-        let policies = OtherPolicies::new("", view);
-        for node in view.cluster.daemon_nodes() {
-            let nics = view.cluster.nics(node.name()).unwrap_or_default();
-            rollout.add(node, nics, &policies.selecting(node), None, None);
+        let nodes: Vec<&Node> = view.cluster.daemon_nodes().collect();
+        for group in NodeGroups::new("", view, &nodes).groups {
+            rollout.add(group, None, None);
         }
         rollout
     }
 
-    /// Adds the nodes that only the stored version of the policy selects.
-    pub(crate) fn add_released(&mut self, others: &OtherPolicies<'a>) {
+    /// Adds the nodes that only the stored version of the policy with this name selects.
+    pub(crate) fn add_released(&mut self, name: &'a str, view: ClusterView<'a>) {
+        if self.has_same_selector() {
+            return;
+        }
         let nodes = self.cluster.nodes();
-        let selection = self
-            .old
-            .and_then(|old| nodes.selection(old.node_selector()));
-        let selected = selection.map(|selection| nodes.selected(&selection));
-        for node in selected.into_iter().flatten() {
-            let is_selected = self
-                .new
-                .is_some_and(|new| node.has_labels(new.node_selector()));
-            if let Some(nics) = self.cluster.nics(node.name()).filter(|_| !is_selected) {
-                self.add(node, nics, &others.selecting(node), self.old, None);
-            }
+        let selection = |policy: Option<&ParsedPolicy>| nodes.selection(policy?.node_selector());
+        let Some(old) = selection(self.old) else {
+            return;
+        };
+        let (mut released, new) = (nodes.selected(&old), selection(self.new));
+        released.retain(|node| !new.as_ref().is_some_and(|new| new.is_match(node)));
+        for group in NodeGroups::new(name, view, &released).groups {
+            self.add(group, self.old, None);
         }
     }
 
-    /// Adds a node that the new policy selects, with the other policies that select it.
-    pub(crate) fn add_selected(
-        &mut self,
-        node: &'a Node,
-        nics: &'a [Nic],
-        others: &[&'a ParsedPolicy],
-    ) {
-        let old = self.old;
-        let old = old.filter(|old| node.has_labels(old.node_selector()));
-        self.add(node, nics, others, old, self.new);
+    /// Adds a group of nodes that the new policy selects.
+    pub(super) fn add_selected(&mut self, mut group: NodeGroup<'a>) {
+        if let Some(old) = self.old.filter(|_| !self.has_same_selector()) {
+            let is_added = |node: &mut &Node| !node.has_labels(old.node_selector());
+            let added = NodeGroup {
+                nics: group.nics,
+                others: group.others.clone(),
+                nodes: group.nodes.extract_if(.., is_added).collect(),
+            };
+            self.add(added, None, self.new);
+        }
+        self.add(group, self.old, self.new);
+    }
+
+    fn has_same_selector(&self) -> bool {
+        self.old.map(ParsedPolicy::node_selector) == self.new.map(ParsedPolicy::node_selector)
     }
 
     fn add(
         &mut self,
-        node: &'a Node,
-        nics: &'a [Nic],
-        others: &[&'a ParsedPolicy],
+        group: NodeGroup<'a>,
         old: Option<&'a ParsedPolicy>,
         new: Option<&'a ParsedPolicy>,
     ) {
-        let is_same = |group: &&mut NodeGroup<'_>| {
-            group.old.is_some() == old.is_some()
-                && group.new.is_some() == new.is_some()
-                && group.setup.is_same(nics, others)
-        };
-        if let Some(group) = self.groups.iter_mut().find(is_same) {
-            group.nodes.push(node);
-        } else if self.groups.len() < MAX_GROUPS {
-            self.groups.push(NodeGroup {
-                setup: NodeSetup {
-                    nics,
-                    others: others.to_vec(),
-                },
-                old,
-                new,
-                nodes: vec![node],
-            });
-        } else {
-            self.has_more = true;
+        if group.nics.is_some() && !group.nodes.is_empty() {
+            self.changes.push(GroupChange { group, old, new });
         }
+    }
+
+    /// Returns the changes that are compared, in the order of their first nodes. Beyond the limits, the smallest groups are left out.
+    fn compared(&self) -> Vec<&GroupChange<'a>> {
+        let mut changes: Vec<_> = self.changes.iter().collect();
+        changes.sort_by_key(|change| Reverse(change.group.nodes.len()));
+        changes.truncate(MAX_GROUPS);
+        let mut steps = 0;
+        changes.retain(|change| {
+            steps += change.steps();
+            steps <= MAX_STEPS
+        });
+        changes.sort_by_key(|change| change.group.nodes.first().map(|node| node.name()));
+        changes
     }
 
     /// Adds a warning if a node drains or restarts.
     pub(crate) fn report(&self, validation: &mut Validation) {
         let mut affected = AffectedNodes::default();
         let mut drained: Vec<&Node> = Vec::new();
-        let mut steps = 0;
-        for group in &self.groups {
-            steps += group.steps();
-            if steps > MAX_STEPS {
-                affected.set_partial();
-                break;
-            }
-            let changes = group.changes(self.settings_before, self.settings);
-            affected.add(group.nodes.len(), &changes);
+        let compared = self.compared();
+        if compared.len() < self.changes.len() {
+            affected.set_partial();
+        }
+        for change in compared {
+            let changes = change.changes(self.settings_before, self.settings);
+            affected.add(change.group.nodes.len(), &changes);
             let effect = certain_effect(&changes);
             if matches!(effect, NodeEffect::Drain | NodeEffect::Restart) {
-                drained.extend(&group.nodes);
+                drained.extend(&change.group.nodes);
             }
-        }
-        if self.has_more {
-            affected.set_partial();
         }
         if !self.settings.disables_drain {
             let pools: Vec<&Pool> = self.cluster.pools().collect();
@@ -187,10 +166,10 @@ impl<'a> Rollout<'a> {
     }
 }
 
-impl NodeGroup<'_> {
+impl GroupChange<'_> {
     /// Estimates the time of [`Self::changes`]: each NIC is compared with the others and with the entries of each policy.
     fn steps(&self) -> usize {
-        let NodeSetup { nics, others } = &self.setup;
+        let (nics, others) = (self.group.nics.unwrap_or_default(), &self.group.others);
         let entries = |spec: &SriovNetworkNodePolicySpec| {
             let selector = &spec.nic_selector;
             let lists = [&selector.pf_names, &selector.root_devices];
@@ -207,7 +186,7 @@ impl NodeGroup<'_> {
         settings_before: DaemonSettings,
         settings: DaemonSettings,
     ) -> Vec<NodeChange> {
-        let NodeSetup { nics, others } = &self.setup;
+        let (nics, others) = (self.group.nics.unwrap_or_default(), &self.group.others);
         let mut others = others.clone();
         remove_refused(&mut others, nics, settings_before);
         let spec = |own: Option<&ParsedPolicy>, settings: DaemonSettings| {

@@ -67,11 +67,12 @@ impl<'a> Conflicts<'a> {
         }
     }
 
-    /// Returns true if a comparison has found a conflict on a NIC.
-    pub(crate) fn has_nic_conflict(&self) -> bool {
+    /// Returns true if a comparison has found a conflict.
+    pub(crate) fn has_finding(&self) -> bool {
         !(self.own_overlaps.is_empty()
             && self.overlaps.is_empty()
             && self.externally_managed.is_empty()
+            && self.exclude_topology.is_empty()
             && self.settings.is_empty()
             && self.overruled.is_empty())
     }

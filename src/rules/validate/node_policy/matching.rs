@@ -1,6 +1,7 @@
 //! Checks that the selected nodes and NICs exist, and that the NICs support the settings of a policy.
 //!
-//! One loop over the selected nodes also finds the `conflicts` with other policies.
+//! One loop over the selected nodes also finds the `conflicts` with other policies. A check that has found nothing so far skips all nodes
+//! of a group except the first. After a finding it sees each node, because its message names and counts them.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +22,8 @@ use crate::{
         node::config_daemon::limits::{PfLimit, PfLimits, PfRequest},
         validate::{
             Validation, ValidationSettings,
-            other_policies::OtherPolicies,
-            rollout::{NodeSetup, Rollout},
+            node_groups::{NodeGroup, NodeGroups},
+            rollout::Rollout,
         },
     },
 };
@@ -50,53 +51,64 @@ pub(crate) fn check<'a>(
         return;
     }
 
-    let others = OtherPolicies::new(policy.name(), view);
+    let groups = NodeGroups::new(policy.name(), view, &nodes);
     let mut conflicts = Conflicts::new(policy);
     let mut resource = SharedResource::new(policy);
     let mut limits = NicLimits::default();
     let mut names = NamePresence::new(selector, nodes.len());
     let mut unreported = ShortList::default();
-    let mut reported = Vec::new();
+    let mut reported = Vec::with_capacity(nodes.len());
     let mut has_match = false;
-    let mut previous: Option<NodeSetup<'_>> = None;
-    for node in nodes {
-        let others = others.selecting(node);
-        conflicts.compare_resources(node.name(), &others);
-        match cluster.nics(node.name()) {
-            None => {}
-            Some([]) if !cluster.has_found_no_nic(node.name()) => {
-                unreported.add(|| node.name().to_owned());
-                conflicts.compare_names(node.name(), &others);
+    // In virtual machines, the support of a NIC depends on the node.
+    let mut has_unlisted_nic = false;
+    for (node, NodeGroup { nics, others, .. }, is_first) in groups.members() {
+        let compares = is_first || conflicts.has_finding();
+        if compares {
+            conflicts.compare_resources(node.name(), others);
+        }
+        let Some(nics) = *nics else {
+            continue;
+        };
+        if nics.is_empty() && !cluster.has_found_no_nic(node.name()) {
+            unreported.add(|| node.name().to_owned());
+            conflicts.compare_names(node.name(), others);
+            continue;
+        }
+        reported.push((node, nics));
+        names.search(node.name(), nics, is_first);
+        if is_first || resource.has_finding() {
+            resource.compare(node.name(), nics, others);
+        }
+        if !(compares || has_unlisted_nic || limits.has_finding()) {
+            continue;
+        }
+        for nic in nics.iter().filter(|nic| selector.is_match(nic)) {
+            let place = NicPlace {
+                node: node.name(),
+                nic,
+            };
+            if compares {
+                conflicts.compare_nic(&place, others);
             }
-            Some(nics) => {
-                reported.push((node, nics));
-                names.search(node.name(), nics);
-                rollout.add_selected(node, nics, &others);
-                resource.compare(node.name(), nics, &others);
-                // Most nodes have the same NICs and policies as the previous one. If that node has no conflict, they have none either.
-                let is_compared = previous.is_some_and(|previous| previous.is_same(nics, &others))
-                    && !conflicts.has_nic_conflict();
-                for nic in nics.iter().filter(|nic| selector.is_match(nic)) {
-                    let place = NicPlace {
-                        node: node.name(),
-                        nic,
-                    };
-                    if !is_compared {
-                        conflicts.compare_nic(&place, &others);
-                    }
-                    if settings.dev_mode
-                        || selector.is_nic_supported(nic, node.provider_id(), cluster.nic_ids())
-                    {
-                        has_match = true;
-                        limits.check(policy, &place, cluster.daemon_settings());
-                    }
-                }
-                previous = Some(NodeSetup { nics, others });
+            let ids = cluster.nic_ids();
+            let is_listed = settings.dev_mode || ids.has_pf(&nic.vendor, &nic.device_id);
+            has_unlisted_nic |= !is_listed && nic.net_filter.is_some();
+            if is_listed || selector.is_nic_supported(nic, node.provider_id(), ids) {
+                has_match = true;
+                limits.check(policy, &place, cluster.daemon_settings());
             }
         }
     }
 
-    rollout.add_released(&others);
+    for mut group in groups.groups {
+        if group.nics.is_some_and(<[Nic]>::is_empty) {
+            group
+                .nodes
+                .retain(|node| cluster.has_found_no_nic(node.name()));
+        }
+        rollout.add_selected(group);
+    }
+    rollout.add_released(policy.name(), view);
 
     limits.report(policy, validation);
     resource.report(validation);
@@ -134,6 +146,11 @@ struct NicLimits {
 }
 
 impl NicLimits {
+    fn has_finding(&self) -> bool {
+        let lists = [&self.vdpa_type, &self.external_num_vfs, &self.ignored_mtu];
+        !self.exceeded.is_empty() || lists.iter().any(|list| !list.is_empty())
+    }
+
     fn check(&mut self, policy: &ParsedPolicy, place: &NicPlace<'_>, settings: DaemonSettings) {
         let (spec, nic) = (policy.spec(), place.nic);
         let (limits, request) = (PfLimits::of_nic(nic, settings), PfRequest::from(policy));
@@ -186,7 +203,7 @@ struct NamePresence<'a>(Vec<NameCount<'a>>);
 struct NameCount<'a> {
     name: &'a str,
     entry: NicEntry,
-    found: usize,
+    missing_count: usize,
     missing: ShortList,
 }
 
@@ -196,7 +213,7 @@ impl<'a> NamePresence<'a> {
         let names = selector.names().map(|(name, entry)| NameCount {
             name,
             entry,
-            found: 0,
+            missing_count: 0,
             missing: ShortList::default(),
         });
         let names: Vec<_> = names.collect();
@@ -204,12 +221,12 @@ impl<'a> NamePresence<'a> {
         Self(if is_short { names } else { Vec::new() })
     }
 
-    fn search(&mut self, node: &str, nics: &[Nic]) {
-        for count in &mut self.0 {
+    fn search(&mut self, node: &str, nics: &[Nic], is_first: bool) {
+        let counts = self.0.iter_mut();
+        for count in counts.filter(|count| is_first || count.missing_count > 0) {
             let mut nics = nics.iter();
-            if nics.any(|nic| NicQuery::is_name_of(count.name, count.entry, nic)) {
-                count.found += 1;
-            } else {
+            if !nics.any(|nic| NicQuery::is_name_of(count.name, count.entry, nic)) {
+                count.missing_count += 1;
                 count.missing.add(|| node.to_owned());
             }
         }
@@ -218,12 +235,12 @@ impl<'a> NamePresence<'a> {
     /// Adds a warning for each name that is missing on one of the `nodes`, in the order of the entries.
     fn report(mut self, nodes: usize, validation: &mut Validation) {
         self.0.sort_unstable_by_key(|count| count.entry);
-        for count in self.0.iter().filter(|count| count.found < nodes) {
+        for count in self.0.iter().filter(|count| count.missing_count > 0) {
             validation.add_warning(format!(
                 "{}: {} exists on {} of {nodes} selected nodes; it is missing on {}",
                 count.entry.path(),
                 quote(count.name),
-                count.found,
+                nodes - count.missing_count,
                 count.missing.join(", ")
             ));
         }

@@ -20,7 +20,6 @@ use serde::Deserialize;
 pub use self::claims::{NicClaim, claims};
 pub(crate) use self::consistency::BRIDGE_WITHOUT_GATE;
 use super::{
-    other_policies::OtherPolicies,
     rollout::Rollout,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::Validation,
@@ -68,7 +67,7 @@ pub(crate) fn validate(
     let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
     if let Some(cause) = without_nodes::find_wait(&policy, view.cluster) {
         without_nodes::check(&policy, &cause, view, validation);
-        rollout.add_released(&OtherPolicies::new(subject.name, view));
+        rollout.add_released(subject.name, view);
     } else {
         matching::check(&spec, &policy, view, settings, &mut rollout, validation);
     }
@@ -97,7 +96,7 @@ pub(crate) fn warn_about_deletion(
 ) {
     let old = stored_policy(subject);
     let mut rollout = Rollout::new(None, old.as_ref(), view.cluster);
-    rollout.add_released(&OtherPolicies::new(subject.name, view));
+    rollout.add_released(subject.name, view);
     rollout.report(validation);
 }
 

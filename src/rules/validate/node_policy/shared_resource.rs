@@ -35,6 +35,10 @@ impl<'a> SharedResource<'a> {
         }
     }
 
+    pub(super) fn has_finding(&self) -> bool {
+        !self.others.is_empty()
+    }
+
     /// Compares the policy with the others that select a node. One resource can have other settings on other hardware.
     pub(super) fn compare(&mut self, node: &str, nics: &'a [Nic], others: &[&'a ParsedPolicy]) {
         let own = self.policy;

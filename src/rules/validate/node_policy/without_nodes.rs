@@ -62,9 +62,8 @@ pub(super) fn warn_about_waiting<'a>(
     view: ClusterView<'a>,
     validation: &mut Validation,
 ) {
-    let others = view.policies_except(policy.name());
-    let waiting = others.filter(|other| other.may_wait_for_nodes() && shares_nodes(policy, other));
-    for other in waiting {
+    let waiting = view.waiting_except(policy.name());
+    for other in waiting.filter(|other| shares_nodes(policy, other)) {
         let mut conflicts = Validation::default();
         compare(policy, &[other], &mut conflicts);
         if let Some(conflict) = conflicts.errors().first() {

@@ -130,11 +130,13 @@ fn pools_and_the_config_count_the_nodes_that_restart() {
 
 #[test]
 fn the_number_of_compared_nodes_is_limited() {
-    let cluster = cluster(100, |number| json!({"mtu": 1500 + number}));
-    assert_eq!(
-        warnings(&cluster, &json!({"numVfs": 16})),
-        ["at least 16 nodes will be drained"]
-    );
+    let drained = |nodes| {
+        // The nodes from 300 on are equal, and the others all differ.
+        let cluster = cluster(nodes, |number| json!({"mtu": 1500 + number.min(300)}));
+        warnings(&cluster, &json!({"numVfs": 16}))
+    };
+    assert_eq!(drained(100), ["100 nodes will be drained one at a time"]);
+    assert_eq!(drained(900), ["at least 855 nodes will be drained"]);
 }
 
 #[test]

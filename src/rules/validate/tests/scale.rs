@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::support::{TestObject, assert_allowed, assert_denied, rules, world};
 use crate::rules::{
-    model::{Cluster, work},
+    model::{Cluster, ClusterView, work},
     validate::ResourceKind,
 };
 
@@ -67,9 +67,34 @@ fn the_cost_does_not_depend_on_the_size_of_the_cluster() {
     assert_eq!(small, large);
     assert_eq!(
         large,
-        SELECTED * (1 + 20),
-        "one comparison per selected node and policy"
+        SELECTED * 2,
+        "one comparison per selected node and different node selector"
     );
+}
+
+#[test]
+fn the_policies_of_other_hosts_cost_nothing() {
+    let mut cluster = cluster(1_000);
+    let host = |number: usize| json!({"kubernetes.io/os": "linux", "kubernetes.io/hostname": format!("node-{number:05}")});
+    for number in 0..1_000 {
+        let mut policy = object(host(number), "ens1f1#30-39").object;
+        policy["metadata"]["name"] = format!("host-{number}").into();
+        assert_eq!(
+            cluster.insert_object(&policy, super::support::NAMESPACE),
+            []
+        );
+    }
+    let node = cluster.nodes().get("node-00501").unwrap();
+    let candidates = ClusterView::from(&cluster).candidates_except("", &[node]);
+    assert!(candidates.len() <= 2, "{} policies", candidates.len());
+    let validation = object(host(501), "ens1f1#39-39").validation(&cluster, &rules());
+    assert_denied(&validation, &["overlaps policy \"host-501\""]);
+
+    let everywhere = object(json!({}), "ens1f0#30-39");
+    let comparisons = work::comparisons(|| {
+        assert_allowed(&everywhere.validation(&cluster, &rules()), &[]);
+    });
+    assert_eq!(comparisons, 2 * 1_000 + SELECTED);
 }
 
 #[test]
