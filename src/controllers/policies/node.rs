@@ -109,12 +109,15 @@ impl PolicyController {
             self.retire_resources(name, known, &plan.spec).await?;
         }
         let wanted_label = plugin_label(&plan);
+        let is_new_node = known.is_none() && label.is_none() && !plan.enabled;
+        let has_label = label.as_deref() == Some(wanted_label)
+            || is_new_node && self.initialize_node(name, wanted_label).await;
         let write_config = async || match edit {
             Some(edit) => self.plugin.edit(edit, owner).await,
             None => Ok(()),
         };
         let write_label = async || {
-            if label.as_deref() == Some(wanted_label) {
+            if has_label {
                 return Ok(());
             }
             self.writer.set_label(name, Some(wanted_label)).await
@@ -162,6 +165,19 @@ impl PolicyController {
         }
         self.restart_plugin(name, owner).await?;
         Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+    }
+
+    /// Saves the controller of drains its own write of a new Node. Returns false if the Node did not get the label, which the usual
+    /// write then sets or reports.
+    async fn initialize_node(&self, name: &str, label: &str) -> bool {
+        let node = self.nodes.get("", name);
+        let Some(node) = node.filter(|node| node.drain_request().is_none()) else {
+            return false;
+        };
+        let written = self.writer.initialize_node(name, node.version, label).await;
+        written
+            .map(|node| self.nodes.record_written_text(&node))
+            .is_ok()
     }
 
     /// Records the resources that a new spec lacks. This comes before the spec, because the spec can cause a drain.

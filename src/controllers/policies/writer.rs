@@ -26,6 +26,7 @@ use crate::{
         object::RawObject,
     },
     rules::{
+        drain::{IDLE, STATE},
         node_state::FORMER_RESOURCES,
         render::DEVICE_PLUGIN,
         rollout::{
@@ -197,6 +198,25 @@ impl NodeWriter {
         });
         let request = delete(&self.states, node, &params);
         self.slots.call("delete", state_of(node), request).await
+    }
+
+    /// Gives a new Node its label, and the annotation that its config daemon waits for. Returns the Node as text.
+    pub(crate) async fn initialize_node(
+        &self,
+        node: &str,
+        version: u64,
+        label: &str,
+    ) -> Result<String, Error> {
+        let patch = json!({ "metadata": {
+            "resourceVersion": version.to_string(),
+            "labels": { DEVICE_PLUGIN_LABEL: label },
+            "annotations": { STATE: IDLE },
+        } });
+        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let written = patch_as_text(&self.nodes, node, &params, &patch);
+        self.slots
+            .call("label", format!("Node {node}"), written)
+            .await
     }
 
     /// Sets or removes the label of a Node.

@@ -226,6 +226,12 @@ impl RolloutStatusController {
             if self.delays.read(RolloutTracker::has_backlog) {
                 return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
             }
+            // In a large rollout, one write follows the answer of the config daemon. Until then, the conditions have the old generation.
+            let now = Instant::now().into_std();
+            let is_large = self.delays.read(|tracker| tracker.had_backlog(now));
+            if let Some(left) = view.answer_in.filter(|_| is_large) {
+                return Ok(ReconcileOutcome::RequeueAfter(left));
+            }
             let status = json!({ "conditions": conditions });
             let version = self.writer.apply(&NODE_STATE, name, &node.state, &status);
             if let Some(version) = version.await? {

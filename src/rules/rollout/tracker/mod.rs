@@ -38,6 +38,7 @@ pub(crate) use self::{
     node::{ChangeRelease, TrackedNode},
 };
 use super::hold::{HoldDecision, HoldReason};
+use crate::rules::node::config_daemon::READ_WITHIN;
 
 /// The state of the rollout of all nodes.
 #[derive(Debug, Default)]
@@ -48,6 +49,8 @@ pub(crate) struct RolloutTracker {
     reconciles: Option<Reconciles>,
     /// The nodes that were not reconciled since the start of this leadership. `None` before [`RolloutEvent::NodesListed`].
     unchecked: Option<BTreeSet<Box<str>>>,
+    /// The last time at which there was a backlog.
+    backlog_at: Option<Instant>,
 }
 
 impl RolloutTracker {
@@ -70,6 +73,7 @@ impl RolloutTracker {
             RolloutEvent::Reconcile { node, step } => {
                 if let Some(reconciles) = &mut self.reconciles {
                     reconciles.record(node, step);
+                    self.backlog_at = reconciles.has_backlog().then_some(now).or(self.backlog_at);
                 }
             }
             RolloutEvent::ChangeFound {
@@ -144,6 +148,12 @@ impl RolloutTracker {
         self.reconciles
             .as_ref()
             .is_some_and(Reconciles::has_backlog)
+    }
+
+    /// Returns true if config daemons may still be reading the specs of a backlog.
+    pub(crate) fn had_backlog(&self, now: Instant) -> bool {
+        self.backlog_at
+            .is_some_and(|at| now.duration_since(at) < READ_WITHIN)
     }
 
     /// Returns true if all nodes were reconciled since the start of this leadership.

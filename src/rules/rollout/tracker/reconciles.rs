@@ -57,8 +57,8 @@ impl Reconciles {
         self.failed.contains(node)
     }
 
-    /// Returns true while many nodes wait. Returns false if as many have failed, because such a backlog may never end.
+    /// Returns true while many nodes wait for a worker or for their write. Returns false if as many have failed, because such a backlog may never end.
     pub(super) fn has_backlog(&self) -> bool {
-        self.queued.len() > BACKLOG && self.failed.len() < BACKLOG
+        self.queued.len() + self.running.len() > BACKLOG && self.failed.len() < BACKLOG
     }
 }

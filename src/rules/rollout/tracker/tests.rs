@@ -245,6 +245,7 @@ fn a_backlog_of_failing_nodes_does_not_count() {
     let nodes: Vec<String> = (0..101).map(|node| node.to_string()).collect();
     for (next, expected) in [
         (ReconcileStep::Queued, true),
+        (ReconcileStep::Began, true),
         (ReconcileStep::Failed, false),
     ] {
         for node in &nodes {
@@ -252,6 +253,9 @@ fn a_backlog_of_failing_nodes_does_not_count() {
         }
         assert_eq!(tracker.has_backlog(), expected);
     }
+    let end = tracker.backlog_at.unwrap();
+    assert!(tracker.had_backlog(end + READ_WITHIN / 2));
+    assert!(!tracker.had_backlog(end + READ_WITHIN));
 }
 
 #[test]

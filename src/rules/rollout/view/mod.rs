@@ -96,6 +96,8 @@ pub(crate) struct ObservedNode<'a> {
     pub(crate) trouble: NodeTrouble,
     /// The delay until the view changes, even if no object changes.
     pub(crate) check_in: Option<Duration>,
+    /// The time that the config daemon still has to answer a new spec.
+    pub(crate) answer_in: Option<Duration>,
     node: Option<&'a NodeSummary>,
     /// The time since the last step.
     quiet_for: Option<Duration>,
@@ -185,6 +187,7 @@ pub(crate) fn view_with_history<'a>(
         report,
         progress,
         check_in: None,
+        answer_in: read_in.filter(|_| is_unanswered),
         node,
         quiet_for: history.progress_at.map(|at| span(at, now)),
         stalls_in: None,
