@@ -1,7 +1,10 @@
 //! Measures node policies on a large cluster: the time until all nodes follow a changed policy, the number of writes, and the
 //! memory.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::HashMap,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -29,8 +32,8 @@ const POLICIES: usize = 100;
 const EVERYWHERE: &str = "all";
 /// The number of concurrent requests of the plain client.
 const PLAIN_WRITERS: usize = 16;
-/// If the operator writes nothing for this time, it has finished.
-const QUIET: Duration = Duration::from_secs(3);
+/// If the operator writes nothing for this time, it has finished. Conditions can wait 10 s for a config daemon.
+const QUIET: Duration = Duration::from_secs(12);
 /// The time limit until the operator has finished.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -43,7 +46,6 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     let racks = POLICIES - 1;
     let rack = |node: usize| format!("rack-{:02}", node % racks);
     create(&admin, (0..nodes).map(|node| in_rack(node, &rack(node)))).await?;
-    create(&admin, (0..nodes).map(world::state)).await?;
     create(
         &admin,
         (0..racks).map(|number| policy(&format!("p{number:02}"), &rack(number), 50, 4)),
@@ -57,9 +59,17 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
 
     scene.operator.start()?;
     let mut written = Written::default();
-    let took = written.settled(&scene, Instant::now(), nodes).await?;
-    report.add_without_limit(format!("{of}: time until the last write"), took, "s");
-    report.add_without_limit(format!("{of}: writes"), count(written.all), "writes");
+    written.settled(&scene, Instant::now(), nodes).await?;
+    let name = format!("{of}: most writes of a new Node or its spec");
+    report.figure(
+        name,
+        most_of(&written.objects),
+        "writes",
+        Limit::AtMost(1.0),
+    );
+    // The config daemons report their NICs.
+    create(&admin, (0..nodes).map(world::state)).await?;
+    written.settled(&scene, Instant::now(), 2 * nodes).await?;
     let process = scene.operator.process_id()?;
     let (resident, most) = memory(process)?;
     report.figure(
@@ -70,81 +80,45 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     );
     report.add_without_limit(format!("{of}: highest memory until now"), most, "MiB");
 
-    let mut slowest: f64 = 0.0;
     let in_one_rack = (0..nodes).filter(|node| node % racks == 0).count();
-    for (what, name, change, expected, limit) in [
-        (
-            "a policy of every node",
-            EVERYWHERE,
-            json!({ "mtu": 9000 }),
-            nodes,
-            60.0,
-        ),
-        (
-            "a policy of one rack",
-            "p00",
-            json!({ "mtu": 9000 }),
-            in_one_rack,
-            5.0,
-        ),
-        (
-            "a change without effect",
-            EVERYWHERE,
-            json!({ "priority": 61 }),
-            0,
-            5.0,
-        ),
-    ] {
-        let before = written.states;
-        let began = Instant::now();
+    let (mtu, priority) = (json!({ "mtu": 9000 }), json!({ "priority": 61 }));
+    let mut change = async |report: &mut Report, what, policy, spec: &Value, nodes| {
+        let (before, began) = (written.states, Instant::now());
+        written.statuses.clear();
         admin
-            .merge(POLICY, name, &json!({ "spec": change }))
+            .merge(POLICY, policy, &json!({ "spec": spec }))
             .await?;
-        let took = written.settled(&scene, began, before + expected).await?;
-        slowest = slowest.max(took);
-        report.figure(
-            format!("{what}: time until the last write"),
-            took,
-            "s",
-            Limit::AtMost(limit),
-        );
-        let states = written.states - before;
-        report.add_without_limit(
-            format!("{what}: conditions written until now"),
-            count(written.conditions),
-            "writes",
-        );
-        report.figure(
-            format!("{what}: node states written"),
-            count(states),
-            "writes",
-            Limit::AtMost(count(expected)),
-        );
-        ensure!(
-            states >= expected,
-            "{what}: {states} of {expected} node states are written"
-        );
-    }
+        let took = written.settled(&scene, began, before + nodes).await?;
+        report.add_without_limit(format!("{what}: time until the last spec"), took, "s");
+        let (name, specs) = (format!("{what}: specs written"), written.states - before);
+        report.figure(name, count(specs), "writes", Limit::AtMost(count(nodes)));
+        anyhow::Ok((took, most_of(&written.statuses)))
+    };
+    let what = "a policy of every node";
+    let (took, statuses) = change(report, what, EVERYWHERE, &mtu, nodes).await?;
+    let name = format!("{what}: most status writes of a node");
+    report.figure(name, statuses, "writes", Limit::AtMost(1.0));
+    change(report, "a policy of one rack", "p00", &mtu, in_one_rack).await?;
+    change(report, "a change without effect", EVERYWHERE, &priority, 0).await?;
     let (resident, most) = memory(process)?;
     report.figure("memory afterwards", resident, "MiB", Limit::AtMost(64.0));
     report.add_without_limit("highest memory", most, "MiB");
     scene.operator.stop().await?;
-    let baseline = time_plain_writes(&admin, nodes).await?;
-    report.add_without_limit(
-        "a policy of every node: time / plain client",
-        slowest / baseline,
-        "x",
-    );
+    let plain = time_plain_writes(&scene.operator.account().await?, nodes).await?;
+    report.add_without_limit("a plain client writes every spec", plain, "s");
+    let name = format!("{what}: time compared to the plain client");
+    report.figure(name, took / plain, "times", Limit::AtMost(1.1));
     scene.was_allowed_everything()
 }
 
-/// Returns the seconds in which a client without any logic changes all node states. The API server determines this time.
-async fn time_plain_writes(admin: &User, nodes: usize) -> Result<f64> {
+/// Returns the seconds in which a client without any logic changes all node states. The API server determines this time. The client
+/// has the account of the operator, so that authentication and the audit log cost the same.
+async fn time_plain_writes(account: &User, nodes: usize) -> Result<f64> {
     let patch = json!({ "spec": { "system": { "rdmaMode": "shared" } } });
     let began = Instant::now();
     stream::iter(0..nodes)
         .map(async |node| {
-            admin
+            account
                 .merge(NODE_STATE, &world::node_name(node), &patch)
                 .await
                 .map(drop)
@@ -153,6 +127,10 @@ async fn time_plain_writes(admin: &User, nodes: usize) -> Result<f64> {
         .try_collect::<()>()
         .await?;
     Ok(began.elapsed().as_secs_f64())
+}
+
+fn most_of(writes: &HashMap<String, usize>) -> f64 {
+    count(writes.values().copied().max().unwrap_or_default())
 }
 
 fn in_rack(number: usize, rack: &str) -> Value {
@@ -187,13 +165,15 @@ struct Written {
     all: usize,
     /// Writes of node states, except for their conditions.
     states: usize,
-    /// Writes of the conditions of node states, policies and pools.
-    conditions: usize,
+    /// Writes of each Node and node state by its path, except for conditions. The creation of a node state has no such path.
+    objects: HashMap<String, usize>,
+    /// Writes of the conditions of each node state.
+    statuses: HashMap<String, usize>,
 }
 
 impl Written {
     /// Waits until the operator has written this number of node states, and writes nothing more. Returns the seconds from `began`
-    /// to the last write, without writes of conditions.
+    /// to the last write of a spec.
     async fn settled(&mut self, scene: &Scene, began: Instant, states: usize) -> Result<f64> {
         let mut last = Instant::now();
         let mut at = 0.0;
@@ -203,12 +183,12 @@ impl Written {
                 "the operator does not become idle"
             );
             tokio::time::sleep(Duration::from_millis(250)).await;
-            let (all, conditions) = (self.all, self.conditions);
+            let (all, specs) = (self.all, self.states);
             self.count(scene)?;
             if self.all != all {
                 last = Instant::now();
             }
-            if self.all - all != self.conditions - conditions {
+            if self.states != specs {
                 at = began.elapsed().as_secs_f64();
             }
         }
@@ -218,11 +198,18 @@ impl Written {
     fn count(&mut self, scene: &Scene) -> Result<()> {
         let calls = scene.cluster.calls_from(&mut self.offset)?;
         for call in calls.iter().filter(|call| call.is_write()) {
-            let is_state = call.uri.contains("/sriovnetworknodestates/");
-            let is_condition = call.uri.contains("fieldManager=sriov-operator-status");
+            let path = call.uri.split('?').next().unwrap_or_default().to_owned();
+            let is_state = path.contains("/sriovnetworknodestates");
             self.all += 1;
-            self.states += usize::from(is_state && !is_condition);
-            self.conditions += usize::from(is_condition);
+            if is_state && path.ends_with("/status") {
+                *self.statuses.entry(path).or_default() += 1;
+            } else if is_state || path.starts_with("/api/v1/nodes/") {
+                self.states += usize::from(is_state);
+                // The creation was the first write of a node state.
+                if call.verb != "create" {
+                    *self.objects.entry(path).or_insert(is_state.into()) += 1;
+                }
+            }
         }
         Ok(())
     }

@@ -14,13 +14,14 @@ use crate::{
 };
 
 /// The counted functions. Under callgrind, a cluster of ten thousand nodes would take minutes.
-const COUNTED: [&str; 7] = [
+const COUNTED: [&str; 8] = [
     "inject-without-networks",
     "inject-two-networks",
     "answer-without-networks",
     "answer-two-networks",
     "default-policy",
     "validate-among-1000",
+    "validate-900-of-1000",
     "render-everything",
 ];
 /// The number of calls. Under callgrind, a call takes about fifty times as long.

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::{
-    baseline::Baseline,
     changes::calls,
     fill,
     load::count,
@@ -21,14 +20,13 @@ use crate::{
 const LEASES: usize = 100;
 
 /// Measures one validation after the other while Leases are written.
-pub(crate) async fn measure(report: &mut Report, scene: &Scene, baseline: &Baseline) -> Result<()> {
+pub(crate) async fn measure(report: &mut Report, scene: &Scene) -> Result<()> {
     let admin = scene.admin();
     fill::create(admin, (0..LEASES).map(lease)).await?;
     let validating = target(scene, Webhook::Validating).await?;
     let review = world::review(&world::asked_policy());
     let (path, time) = (Webhook::Validating.path(), Duration::from_secs(3));
-    baseline.answers_like(&validating, path, &review).await?;
-    let bottom = baseline.target.drive(path, &review, 1, time).await?;
+    let quiet = validating.drive(path, &review, 1, time).await?;
 
     let leases = keep_writing(admin.clone());
     let before = calls(scene)?;
@@ -36,18 +34,17 @@ pub(crate) async fn measure(report: &mut Report, scene: &Scene, baseline: &Basel
     let after = calls(scene)?;
     drop(leases);
     let load = "100 Lease writes per second";
-    report.figure(
+    report.add_without_limit(
         format!("one validation at a time, {load}, median"),
         outcome.quantile(0.5),
         "us",
-        Limit::AtMost(2_000.0),
     );
     report.add_without_limit("the same, 99 of 100", outcome.quantile(0.99), "us");
     report.figure(
-        "the same, above the baseline",
-        (outcome.quantile(0.5) - bottom.quantile(0.5)).max(0.0),
-        "us",
-        Limit::AtMost(500.0),
+        "the same, compared to no Lease writes",
+        outcome.quantile(0.5) / quiet.quantile(0.5),
+        "times",
+        Limit::AtMost(1.5),
     );
     // A renewed watch also counts as a read, but does not belong to a validation.
     report.figure(

@@ -5,6 +5,7 @@
 //! pure         measures the time of pure functions
 //! answered     answers a complete review without a socket, as one of these functions
 //! instructions counts the instructions of these functions
+//! commands     measures how the time of commands grows with their input
 //! sizes        measures the operator on a real API server while the cluster grows
 //! changes      measures the start, changes of the config, and the requests of an idle operator
 //! endpoints    measures reviews whose cost does not depend on the size of the cluster
@@ -19,7 +20,7 @@
 //! ```
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only the part `fleet`, with 1000 nodes.
-//! `-- endpoints` runs only that part.
+//! `-- endpoints` runs only that part, and `-- offline` the parts without an API server.
 
 #[allow(
     dead_code,
@@ -31,6 +32,7 @@ mod support;
 mod answered;
 mod baseline;
 mod changes;
+mod commands;
 mod endpoints;
 mod extent;
 mod fill;
@@ -66,6 +68,7 @@ fn main() -> ExitCode {
             more.first().and_then(|nodes| nodes.parse().ok()),
         )),
         ["endpoints", ..] => bench(&Part::Endpoints),
+        ["offline", ..] => bench(&Part::Offline),
         _ => bench(&Part::All),
     };
     match outcome {
@@ -85,6 +88,8 @@ enum Part {
     Fleet(Option<usize>),
     /// The endpoints whose cost does not depend on the cluster.
     Endpoints,
+    /// The functions and commands that need no API server.
+    Offline,
 }
 
 /// Runs a part. Returns whether every result is within its limit.
@@ -92,11 +97,13 @@ fn bench(part: &Part) -> Result<bool> {
     let mut report = Report::default();
     let quick = std::env::var_os("BENCH_QUICK").is_some_and(|quick| !quick.is_empty());
     let extent = if quick { extent::QUICK } else { extent::FULL };
-    if matches!(part, Part::All) {
+    if matches!(part, Part::All | Part::Offline) {
         report.section("Pure functions");
         pure::measure(&mut report)?;
         report.section("Instructions of pure functions");
         instructions::measure(&mut report)?;
+        report.section("Commands");
+        commands::measure(&mut report)?;
     }
     // A child process ends with the thread that started it, so that one thread starts all of them.
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -108,6 +115,7 @@ fn bench(part: &Part) -> Result<bool> {
                 sizes::measure(&mut report, extent).await?;
                 fleet::measure(&mut report, extent.fleet).await
             }
+            Part::Offline => Ok(()),
             Part::Fleet(nodes) => fleet::measure(&mut report, nodes.unwrap_or(extent.fleet)).await,
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;

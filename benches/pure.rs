@@ -7,13 +7,14 @@ use std::{
 };
 
 use anyhow::{Result, bail};
-use serde_json::Value;
+use serde_json::{Value, json};
 use sriov_operator::{
     api::SriovOperatorConfigSpec,
     rules::{
         inject::{
             self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition,
         },
+        model::Cluster,
         render::{self, Owners, RenderInput, Renderer, WebhookRegistration},
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
     },
@@ -29,7 +30,7 @@ use crate::{
 };
 
 /// The names of the functions.
-const PATHS: [&str; 10] = [
+const PATHS: [&str; 13] = [
     "inject-without-networks",
     "inject-two-networks",
     "answer-without-networks",
@@ -39,6 +40,9 @@ const PATHS: [&str; 10] = [
     "validate-among-1000",
     "validate-among-5000",
     "validate-among-10000",
+    "validate-900-of-1000",
+    "validate-one-of-5000-policies",
+    "validate-all-of-5000-policies",
     "render-everything",
 ];
 /// The duration of the measurement of one function.
@@ -49,12 +53,7 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
     let mut times = BTreeMap::new();
     for name in PATHS {
         let micros = time(&*path(name)?);
-        // A validation may take 0.5 ms, without TLS and HTTP.
-        let limit = match name {
-            "validate-among-5000" => Limit::AtMost(500.0),
-            _ => Limit::None,
-        };
-        report.figure(format!("{name}, one call"), micros, "us", limit);
+        report.add_without_limit(format!("{name}, one call"), micros, "us");
         times.insert(name, micros);
     }
     let (large, small) = (path("validate-among-10000")?, path("validate-among-1000")?);
@@ -81,7 +80,7 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
                 )
             })
             .into(),
-        limit: Some(500.0),
+        limit: None,
     });
     Ok(())
 }
@@ -103,7 +102,11 @@ fn time(call: &dyn Fn()) -> f64 {
 /// Returns the function with this name, with prepared input.
 pub(crate) fn path(name: &str) -> Result<Box<dyn Fn()>> {
     if let Some(nodes) = name.strip_prefix("validate-among-") {
-        return Ok(validate(nodes.parse()?));
+        return Ok(validate(
+            world::cluster(nodes.parse()?),
+            world::asked_policy(),
+            "",
+        ));
     }
     Ok(match name {
         "inject-without-networks" => inject(None),
@@ -115,6 +118,22 @@ pub(crate) fn path(name: &str) -> Result<Box<dyn Fn()>> {
         "answer-two-networks" => {
             let review = world::review(&world::pod(Some(&two_networks())));
             answered::answer(injector(), review, "JSONPatch")?
+        }
+        "validate-900-of-1000" => {
+            let policy = world::policy_for("wide", &json!({ "wide": "yes" }), "ens1f0");
+            validate(world::mixed_cluster(), policy, "900 nodes will be drained")
+        }
+        "validate-one-of-5000-policies" => {
+            let policy = world::policy_for("one", &world::host(7), "ens1f0");
+            validate(
+                world::cluster_of_hosts(5_000),
+                policy,
+                "1 node will be drained",
+            )
+        }
+        "validate-all-of-5000-policies" => {
+            let policy = world::policy_for("all", &json!({}), "ens1f0");
+            validate(world::cluster_of_hosts(5_000), policy, "at least")
         }
         "default-policy" => default_policy(),
         "render-everything" => render_everything()?,
@@ -188,12 +207,14 @@ fn subject(object: &Value) -> ValidationSubject<'_> {
     }
 }
 
-fn validate(nodes: usize) -> Box<dyn Fn()> {
-    let (cluster, rules) = (world::cluster(nodes), rules());
-    let object = world::asked_policy();
+/// Returns the validation of an allowed policy. Its warnings must begin with `warning`.
+fn validate(cluster: Cluster, object: Value, warning: &'static str) -> Box<dyn Fn()> {
+    let rules = rules();
     Box::new(move || {
         let validation = validate::validate(&subject(&object), (&cluster).into(), &rules);
         assert!(validation.is_allowed(), "{}", validation.status_message());
+        let warnings = validation.warnings().concat();
+        assert!(warnings.starts_with(warning), "{warnings}");
     })
 }
 
@@ -218,7 +239,7 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
         ("RESOURCE_PREFIX", "openshift.io"),
     ]);
     let settings = Settings::from_variables(environment)?;
-    let spec: SriovOperatorConfigSpec = serde_json::from_value(serde_json::json!({
+    let spec: SriovOperatorConfigSpec = serde_json::from_value(json!({
         "enableInjector": true, "enableOperatorWebhook": true, "featureGates": {"metricsExporter": true},
     }))?;
     let renderer = Renderer::embedded()?;

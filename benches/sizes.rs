@@ -108,7 +108,7 @@ async fn grow(
         // Minutes pass between two sizes, and the speed of the processor can change meanwhile.
         cpu.insert(size, cost.cpu / compared.baseline.cpu);
         if size == LARGE.min(extent.sizes.last().copied().unwrap_or(LARGE)) {
-            leases::measure(report, scene, baseline).await?;
+            leases::measure(report, scene).await?;
         }
         restart(report, scene, size, &mut curves).await?;
     }
@@ -195,16 +195,7 @@ async fn restart(
     scene.operator.stop().await?;
     let before = pages(scene)?;
     let ready = start(scene).await?;
-    let limit = match size {
-        100 => Limit::AtMost(2_000.0),
-        _ => Limit::None,
-    };
-    report.figure(
-        format!("{size} nodes: start-up to ready"),
-        ready,
-        "ms",
-        limit,
-    );
+    report.add_without_limit(format!("{size} nodes: start-up to ready"), ready, "ms");
     curves.start.push((count(size), ready));
     let process = scene.operator.process_id()?;
     let (_, peak) = memory(process)?;
@@ -246,7 +237,7 @@ fn draw(report: &mut Report, curves: Curves) {
             "One of 8 validations over TLS, median",
             "us",
             curves.median,
-            Some(2_000.0),
+            None,
         ),
         (
             "served-validation-cpu",

@@ -102,6 +102,23 @@ pub(crate) fn asked_policy() -> Value {
     policy_of("asked", "ens1f0#40-47")
 }
 
+/// Returns the node selector of one node.
+pub(crate) fn host(number: usize) -> Value {
+    json!({ "kubernetes.io/hostname": node_name(number) })
+}
+
+/// Returns the stored policy of one node.
+pub(crate) fn policy_of_host(number: usize) -> Value {
+    policy_for(&node_name(number), &host(number), "ens1f1")
+}
+
+/// Returns a policy for a whole NIC of the selected nodes.
+pub(crate) fn policy_for(name: &str, nodes: &Value, nic: &str) -> Value {
+    let mut policy = policy_of(name, nic);
+    policy["spec"]["nodeSelector"] = nodes.clone();
+    policy
+}
+
 fn policy_of(name: &str, pf_name: &str) -> Value {
     json!({
         "apiVersion": "sriovnetwork.openshift.io/v1",
@@ -147,9 +164,37 @@ pub(crate) fn nad_name(number: usize) -> String {
 
 /// Returns the cluster for the pure functions.
 pub(crate) fn cluster(nodes: usize) -> Cluster {
+    let nodes = (0..nodes).map(|number| node(number, nodes));
+    cluster_of(nodes, (0..POLICIES).map(policy))
+}
+
+/// Returns 1000 nodes, of which 900 have the label `wide`. Each stored policy has its own nodes, and neighbors have different policies.
+pub(crate) fn mixed_cluster() -> Cluster {
+    let team = |number: usize| format!("team-{}", number % POLICIES);
+    let nodes = (0..1_000).map(|number| {
+        let mut node = node(number, 1);
+        node["metadata"]["labels"]["team"] = team(number).into();
+        node["metadata"]["labels"]["wide"] = if number < 900 { "yes" } else { "no" }.into();
+        node
+    });
+    let policy = |number| policy_for(&team(number), &json!({ "team": team(number) }), "ens1f1");
+    cluster_of(nodes, (0..POLICIES).map(policy))
+}
+
+/// Returns a cluster with a policy for each node.
+pub(crate) fn cluster_of_hosts(nodes: usize) -> Cluster {
+    let policies = (0..nodes).map(policy_of_host);
+    cluster_of((0..nodes).map(|number| node(number, 1)), policies)
+}
+
+fn cluster_of(
+    nodes: impl Iterator<Item = Value>,
+    policies: impl Iterator<Item = Value>,
+) -> Cluster {
     let mut cluster = Cluster::default();
-    let policies = (0..POLICIES).map(policy);
-    let objects = (0..nodes).flat_map(|number| [node(number, nodes), state(number)]);
+    let objects = nodes
+        .enumerate()
+        .flat_map(|(number, node)| [node, state(number)]);
     for object in objects.chain(policies).chain([nic_ids()]) {
         let ignored = cluster.insert_object(&object, NAMESPACE);
         assert!(ignored.is_empty(), "{ignored:?}");

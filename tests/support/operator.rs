@@ -271,6 +271,13 @@ impl Operator {
         process.check_running()
     }
 
+    /// Returns a client with the account of the operator.
+    #[allow(dead_code, reason = "only the benchmark asks for it")]
+    pub(crate) async fn account(&self) -> Result<User> {
+        let kubeconfig = std::fs::read_to_string(&self.kubeconfig)?;
+        Ok(User::new(super::control_plane::client(&kubeconfig).await?))
+    }
+
     /// Uses the API server of this kubeconfig from the next start on, with the same token.
     pub(crate) fn reach(&mut self, server: &str) -> Result<()> {
         let mut config: serde_json::Value =
