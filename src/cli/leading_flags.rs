@@ -8,7 +8,7 @@ use super::snapshot::client::ClusterArgs;
 
 /// Moves the flags that choose a cluster behind the name of the command. A command that lacks such a flag ignores it, so that an alias
 /// with `--context` works for all commands.
-pub(super) fn move_behind_command(program: &Command, arguments: Vec<OsString>) -> Vec<OsString> {
+pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> Vec<OsString> {
     let known = ClusterArgs::augment_args(Command::new("flags"));
     let mut rest = arguments.iter().peekable();
     let mut moved: Vec<OsString> = rest.next().cloned().into_iter().collect();
@@ -63,8 +63,8 @@ mod tests {
             Command::new("crds"),
             Command::new("rollout").subcommand(leaf("pause")),
         ]);
-        let words = line.split(' ').map(OsString::from).collect();
-        let words = move_behind_command(&program, words);
+        let words: Vec<_> = line.split(' ').map(OsString::from).collect();
+        let words = move_behind_command(&program, &words);
         words.join(" ".as_ref()).into_string().unwrap()
     }
 

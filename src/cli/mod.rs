@@ -81,9 +81,9 @@ pub fn main() -> ExitCode {
     let path = arguments.first().map(Path::new);
     let name = path.and_then(|path| path.file_name()?.to_str());
     let result = match name {
-        Some("kubectl-sriov") => parse::<KubectlPlugin>(arguments).and_then(|it| it.command.run()),
+        Some("kubectl-sriov") => parse::<KubectlPlugin>(&arguments).and_then(|it| it.command.run()),
         Some("kubectl_complete-sriov") => complete(&arguments),
-        _ => parse::<Cli>(arguments).and_then(|it| it.command.run()),
+        _ => parse::<Cli>(&arguments).and_then(|it| it.command.run()),
     };
     result.unwrap_or_else(|error| {
         print_error(&error);
@@ -131,7 +131,7 @@ impl AdminCommand {
 }
 
 /// Reads the flags and the environment variables. Ends the process after help, or after an error with examples if the usage is wrong.
-fn parse<P: Parser>(arguments: Vec<OsString>) -> Result<P> {
+fn parse<P: Parser>(arguments: &[OsString]) -> Result<P> {
     let command = command::<P>();
     let arguments = leading_flags::move_behind_command(&command, arguments);
     let arguments = settings::without_empty_flags(arguments);

@@ -36,7 +36,7 @@ pub(crate) struct ClusterArgs {
     #[arg(long, env, hide_env_values = true, value_name = "PATHS")]
     kubeconfig: Option<OsString>,
     #[command(flatten)]
-    overrides: Overrides,
+    overrides: Box<Overrides>,
 }
 
 /// A cluster that answers, and the namespace of the operator in it.
