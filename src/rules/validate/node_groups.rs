@@ -8,7 +8,10 @@ use std::{
 
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    rules::model::{ClusterView, Node, ParsedPolicy, SelectionIndex, nic_selector::Nic},
+    rules::{
+        model::{ClusterView, Node, ParsedPolicy, SelectionIndex, nic_selector::Nic},
+        node_state::misfit::yielding_conflict,
+    },
 };
 
 /// Nodes with the same NICs and the same other policies.
@@ -29,11 +32,14 @@ pub(super) struct NodeGroups<'a> {
 }
 
 impl<'a> NodeGroups<'a> {
-    /// Groups nodes by all policies except the one with this name.
+    /// Groups nodes by all policies except the one with this name. A policy that gives way to that one is left out, so that it blocks no
+    /// update.
     pub(super) fn new(name: &'a str, view: ClusterView<'a>, nodes: &[&'a Node]) -> Self {
         let (selections, policies) = index_policies(name, view, nodes);
+        let can_give_way = view.waiting_except(name).next().is_some();
+        let stored = view.cluster.policy(name).filter(|_| can_give_way);
         let mut lists = NicLists::default();
-        // The key has the numbers of the selections, and then that of the list of NICs.
+        // The key has the numbers of the selections, that of the list of NICs, and 1 if `stored` selects the node.
         let mut positions: BTreeMap<Vec<usize>, usize> = BTreeMap::new();
         let (mut groups, mut key) = (Vec::new(), Vec::new());
         let mut members = Vec::with_capacity(nodes.len());
@@ -42,9 +48,15 @@ impl<'a> NodeGroups<'a> {
             selections.find(node, &mut key);
             let selecting = key.len();
             key.push(nics.map_or(usize::MAX, |nics| lists.number(nics)));
+            let stored = stored.filter(|stored| node.has_labels(stored.node_selector()));
+            key.push(stored.is_some().into());
             let position = positions.get(&key).copied().unwrap_or_else(|| {
                 let others = key[..selecting].iter().flat_map(|it| &policies[*it]);
                 let mut others: Vec<&ParsedPolicy> = others.copied().collect();
+                if let Some(stored) = stored {
+                    let nics = nics.unwrap_or_default();
+                    others.retain(|other| yielding_conflict(other, stored, nics).is_none());
+                }
                 others.sort_unstable_by(|a, b| a.name().cmp(b.name()));
                 positions.insert(key.clone(), groups.len());
                 let nodes = Vec::new();
