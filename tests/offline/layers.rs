@@ -113,6 +113,22 @@ fn a_command_uses_neither_another_command_nor_a_controller() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn the_input_and_the_output_of_commands_know_no_report() -> Result<()> {
+    let (sources, mut wrong) = (sources()?, Vec::new());
+    let is_in = |path: &ModulePath, folder: &str| path.starts_with(&["cli".into(), folder.into()]);
+    ensure!(sources.keys().any(|module| is_in(module, "reports")));
+    for (module, source) in &sources {
+        let is_below = is_in(module, "snapshot") || is_in(module, "output");
+        let mut imports = own_paths(module, source, source).into_iter();
+        if is_below && imports.any(|import| is_in(&import, "reports")) {
+            wrong.push(module.join("::"));
+        }
+    }
+    ensure!(wrong.is_empty(), "these modules use a report: {wrong:?}");
+    Ok(())
+}
+
 /// Returns the first name of [`IMPURE`] in the code, outside of its texts.
 fn find_impure(source: &str) -> Option<&'static str> {
     let source = source.replace("\\\"", "").replace("'\"'", "");

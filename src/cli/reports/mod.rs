@@ -1,3 +1,5 @@
 //! The reports that several commands use. They are based on `snapshot` and `output`, and know no command.
 
 pub(crate) mod probe;
+pub(crate) mod rollout;
+pub(crate) mod status;

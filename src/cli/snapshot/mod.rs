@@ -26,6 +26,7 @@ pub(crate) mod operator_image;
 pub(crate) mod operator_settings;
 pub(crate) mod part;
 pub(crate) mod planner;
+pub(crate) mod polling;
 pub(crate) mod readable;
 pub(crate) mod reader;
 pub(crate) mod schema;

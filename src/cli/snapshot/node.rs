@@ -1,8 +1,11 @@
 //! A node as the commands have read it, for the same view that the operator has.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, Pod, PodSpec};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::{
     api::SriovNetworkNodeState,
@@ -23,6 +26,22 @@ use crate::{
 
 /// The longest error that is shown.
 const MAX_ERROR: usize = 4096;
+
+pub(crate) type NodesByName = BTreeMap<String, NodeSummary>;
+
+/// A Node with its name.
+#[derive(Deserialize)]
+#[serde(try_from = "Value")]
+pub(crate) struct NamedNode(pub(crate) String, pub(crate) NodeSummary);
+
+impl TryFrom<Value> for NamedNode {
+    type Error = serde_json::Error;
+
+    fn try_from(node: Value) -> Result<Self, Self::Error> {
+        let name = String::deserialize(&node["metadata"]["name"])?;
+        Ok(Self(name, NodeSummary::deserialize(node)?))
+    }
+}
 
 /// A Node with its node state.
 #[derive(Clone, Debug)]

@@ -1,66 +1,63 @@
-//! `sriov-operator status`: shows the status of an installation, its problems and how to fix them.
-//!
-//! ```text
-//! API server -- gather --> StatusObjects -- one file for each part --> StatusReport -- problems, screen --> text
-//! ```
-//!
-//! [`gather()`] sends the requests, with the rights of the user. Everything else is pure. If the user may not read a part, the
-//! screen says so, and shows the others. The command writes nothing and shows no private key.
-
-mod admission_policies;
-mod certificates;
-mod components;
-mod gather;
-mod machine_pools;
-mod networks;
-mod node_findings;
-mod nodes;
-mod problems;
-mod replicas;
-mod report;
-mod screen;
-#[cfg(test)]
-mod tests;
-mod webhooks;
+//! `sriov-operator status`: prints the [`StatusReport`] once, after each change, or when the installation is healthy.
 
 use std::{
     io::{IsTerminal, stdout},
+    process::ExitCode,
     time::Duration,
 };
 
 use anyhow::Result;
 
-use self::{
-    gather::{StatusObjects, gather},
-    report::StatusReport,
-};
 use crate::{
     cli::{
-        output::{self, ColorArgs, ReportFormat},
-        snapshot::client::ClusterArgs,
+        output::{
+            self, ColorArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
+        },
+        reports::status::{StatusReport, StatusVerdict},
+        snapshot::{
+            client::{ClusterArgs, ConnectedCluster},
+            polling::Polling,
+        },
     },
     process,
-    settings::SecretNames,
+    settings::{SecretNames, duration, format_duration},
 };
 
 /// The time between two requests of `--watch`.
 const WATCH_PERIOD: Duration = Duration::from_secs(2);
+/// Exit code if something is wrong.
+const PROBLEM: u8 = 1;
+/// Exit code if the command cannot tell.
+const UNREADABLE: u8 = 2;
 
 /// Show the status of the installation, its problems and how to fix them.
 ///
-/// The command reads the cluster with your permissions and changes nothing. It names the parts that you may not read. The exit
-/// code is 0 if the command can read the cluster, even if there are problems.
+/// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read the main objects. The command reads
+/// the cluster with your permissions and changes nothing. It names the parts that you may not read.
+///
+/// The exit code is 0 if the command can read the cluster, even if there are problems, and 1 otherwise. With --exit-code or --wait, it
+/// is 1 for Unhealthy or after the time limit, and 2 for Unknown or if the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator status
-  sriov-operator status --output json")]
+  sriov-operator status --output json
+  sriov-operator status --wait --timeout 5m")]
 pub(crate) struct StatusCommand {
     /// Format of the status.
     #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
+    output: StatusFormat,
     /// Print the status again after each change, until you interrupt the command.
-    #[arg(short, long)]
+    #[arg(short, long, conflicts_with_all = ["wait", "exit_code"])]
     watch: bool,
+    /// Wait until the verdict is Healthy, and then print the status.
+    #[arg(long)]
+    wait: bool,
+    /// Time limit of --wait. 0s means no limit.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m", requires = "wait")]
+    timeout: Duration,
+    /// Exit with 1 if the verdict is Unhealthy, and with 2 if it is Unknown.
+    #[arg(long)]
+    exit_code: bool,
     #[command(flatten)]
     color: ColorArgs,
     #[command(flatten)]
@@ -69,35 +66,74 @@ pub(crate) struct StatusCommand {
     secrets: SecretNames,
 }
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+enum StatusFormat {
+    /// Text for people.
+    #[default]
+    #[value(alias = "table")]
+    Text,
+    /// Text with all nodes and networks, and with the PCI addresses and policies of each node.
+    Wide,
+    /// JSON.
+    Json,
+    /// YAML.
+    Yaml,
+}
+
 impl StatusCommand {
-    pub(crate) fn run(&self) -> std::process::ExitCode {
-        match self.execute() {
-            Ok(()) => std::process::ExitCode::SUCCESS,
+    pub(crate) fn run(&self) -> ExitCode {
+        let has_code = self.exit_code || self.wait;
+        let verdict = process::runtime().and_then(|runtime| runtime.block_on(self.show()));
+        ExitCode::from(match verdict {
+            Ok(StatusVerdict::Unhealthy) if has_code => PROBLEM,
+            Ok(StatusVerdict::Progressing) if self.wait => PROBLEM,
+            Ok(StatusVerdict::Unknown) if has_code => UNREADABLE,
+            Ok(_) => 0,
             Err(error) => {
-                output::print_error(&error);
-                std::process::ExitCode::FAILURE
+                print_error(&error);
+                if has_code { UNREADABLE } else { 1 }
+            }
+        })
+    }
+
+    /// Returns the last verdict.
+    async fn show(&self) -> Result<StatusVerdict> {
+        let cluster = self.cluster.connect().await?;
+        let mut shown = if self.wait {
+            self.wait_until_healthy(&cluster).await
+        } else {
+            StatusReport::read(&cluster, &self.secrets).await
+        };
+        let mut has_reader = self.print(&shown)?;
+        while self.watch && has_reader {
+            tokio::time::sleep(WATCH_PERIOD).await;
+            let report = StatusReport::read(&cluster, &self.secrets).await;
+            if !report.is_same(&shown) {
+                has_reader = self.print(&report)?;
+                shown = report;
             }
         }
+        Ok(shown.verdict)
     }
 
-    fn execute(&self) -> Result<()> {
-        process::runtime()?.block_on(self.show())
-    }
-
-    async fn show(&self) -> Result<()> {
-        let cluster = self.cluster.connect().await?;
-        let mut shown: Option<StatusReport> = None;
+    /// Returns the first healthy report, or the last one.
+    async fn wait_until_healthy(&self, cluster: &ConnectedCluster) -> StatusReport {
+        let (mut polling, mut progress) = (Polling::start(self.timeout), ProgressLines::start());
         loop {
-            let gathered = Box::pin(gather(&cluster, &self.secrets)).await;
-            let report = StatusReport::new(&gathered);
-            if shown.as_ref().is_none_or(|shown| !report.is_same(shown)) {
-                let has_reader = self.print(&report)?;
-                if !self.watch || !has_reader {
-                    return Ok(());
-                }
-                shown = Some(report);
+            let report = StatusReport::read(cluster, &self.secrets).await;
+            let lacks_right = report.verdict == StatusVerdict::Unknown && !report.has_failed_read();
+            if report.verdict == StatusVerdict::Healthy || lacks_right {
+                return report;
             }
-            tokio::time::sleep(WATCH_PERIOD).await;
+            progress.show(format!("waiting: {}", report.summary));
+            if !polling.pause().await {
+                drop(progress);
+                let limit = format_duration(self.timeout);
+                print_to_stderr(format_args!(
+                    "the installation is not healthy after {limit}"
+                ));
+                return report;
+            }
         }
     }
 
@@ -105,24 +141,19 @@ impl StatusCommand {
     fn print(&self, report: &StatusReport) -> Result<bool> {
         let mut out = stdout().lock();
         let format = match self.output {
-            ReportFormat::Json if self.watch => ReportFormat::JsonLine,
-            format => format,
+            StatusFormat::Json if self.watch => ReportFormat::JsonLine,
+            StatusFormat::Json => ReportFormat::Json,
+            StatusFormat::Yaml => ReportFormat::Yaml,
+            StatusFormat::Text | StatusFormat::Wide => ReportFormat::Text,
         };
         let clears = self.watch && out.is_terminal();
         output::report(&mut out, format, report, || {
             let clear = if clears { "\x1b[H\x1b[2J" } else { "" };
-            Ok(format!(
-                "{clear}{}",
-                report.screen(self.color.is_enabled())?
-            ))
+            let screen = match self.output {
+                StatusFormat::Wide => report.wide_screen(self.color.is_enabled()),
+                _ => report.screen(self.color.is_enabled()),
+            };
+            Ok(format!("{clear}{}", screen?))
         })
-    }
-}
-
-impl StatusReport {
-    fn new(gathered: &StatusObjects) -> Self {
-        let mut report = Self::without_problems(gathered);
-        report.problems = problems::find(&report);
-        report
     }
 }

@@ -31,6 +31,9 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct StatusReport {
+    pub(crate) verdict: StatusVerdict,
+    /// The main reason for the verdict.
+    pub(crate) summary: String,
     pub(crate) namespace: String,
     pub(crate) observed_at: Timestamp,
     pub(crate) config: Readable<Option<ConfigStatus>>,
@@ -71,6 +74,17 @@ pub(crate) struct StatusReport {
     pub(crate) problems: Vec<StatusProblem>,
 }
 
+/// The overall result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(crate) enum StatusVerdict {
+    Healthy,
+    /// There is no problem, but a rollout has not ended.
+    Progressing,
+    Unhealthy,
+    /// No problem shows, but the config, the policies or the node states cannot be read.
+    Unknown,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct StatusProblem {
     pub(crate) what: String,
@@ -78,13 +92,15 @@ pub(crate) struct StatusProblem {
 }
 
 impl StatusReport {
-    /// Returns the report without its problems.
+    /// Returns the report without its problems and its verdict.
     pub(super) fn without_problems(gathered: &StatusObjects) -> Self {
         let StatusObjects { now, .. } = *gathered;
         let config = gathered.config.as_ref();
         let lease = gathered.lease.as_ref();
         let pods = gathered.pods.as_ref();
         Self {
+            verdict: StatusVerdict::Unknown,
+            summary: String::new(),
             namespace: gathered.namespace.clone(),
             observed_at: now,
             config: config.map(|config| config.as_ref().map(ConfigStatus::new)),
@@ -117,6 +133,20 @@ impl StatusReport {
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
         }
+    }
+
+    /// Returns true if a request for a main part has failed, so that another attempt can succeed.
+    pub(crate) fn has_failed_read(&self) -> bool {
+        let failure = self.config.failure().or(self.policies.failure());
+        failure.or(self.nodes.failure()).is_some()
+    }
+
+    /// Returns the nodes whose config daemon has failed or has not finished.
+    pub(crate) fn unfinished_nodes(&self) -> BTreeSet<String> {
+        let nodes = self.nodes.read().into_iter().flat_map(|it| &it.states);
+        let nodes = nodes.filter(|node| node.sync_status != "Succeeded" || node.drain.is_some());
+        let names = nodes.map(|node| &node.name);
+        names.chain(self.daemon_logs.keys()).cloned().collect()
     }
 
     /// Returns whether another report differs only in times that change by themselves.

@@ -61,7 +61,7 @@ fn colors_change_no_text() {
         colored.contains("\u{1b}[32mTrue\u{1b}[0m since"),
         "{colored}"
     );
-    for code in ["\u{1b}[32m", "\u{1b}[31m", "\u{1b}[0m"] {
+    for code in ["\u{1b}[32m", "\u{1b}[31m", "\u{1b}[33m", "\u{1b}[0m"] {
         colored = colored.replace(code, "");
     }
     assert_eq!(colored, report.screen(false).unwrap());

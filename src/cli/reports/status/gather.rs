@@ -11,7 +11,6 @@ use k8s_openapi::api::{
     networking::v1::NetworkPolicy,
 };
 use kube::api::{DynamicObject, PartialObjectMeta};
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
@@ -21,7 +20,8 @@ use super::{
 };
 use crate::{
     api::{
-        API_VERSION, CA_SECRET, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig,
+        API_VERSION, CA_SECRET, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     caches::nad_collection,
     certs::published::WebhookConfiguration,
@@ -31,13 +31,12 @@ use crate::{
         held_nodes::{self, HeldGroup},
         lists::list,
         live::Snapshot,
-        node::ReadNode,
+        node::{NamedNode, NodesByName, ReadNode},
         part::Part,
         readable::Readable,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
     rules::{
-        model::NodeSummary,
         network::NetworkKind,
         render::CONFIG_DAEMON,
         rollout::{status::NodePower, view::DaemonProgress},
@@ -47,8 +46,6 @@ use crate::{
 
 /// The most config daemons whose log is read.
 const MAX_LOGS: usize = 5;
-
-pub(crate) type NodesByName = BTreeMap<String, NodeSummary>;
 
 /// The objects from which the report is created. Namespaced objects are from the namespace of the operator, unless the comment of the
 /// field says otherwise.
@@ -65,6 +62,7 @@ pub(crate) struct StatusObjects {
     pub(crate) network_policies: Readable<Vec<NetworkPolicy>>,
     pub(crate) services: Readable<Vec<Service>>,
     pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
+    pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
     pub(crate) node_states: Readable<Vec<SriovNetworkNodeState>>,
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
@@ -84,20 +82,6 @@ pub(crate) struct StatusObjects {
     pub(crate) replica_nodes: NodeLabels,
     /// The nodes whose changes wait.
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
-}
-
-/// A Node with its name.
-#[derive(Deserialize)]
-#[serde(try_from = "Value")]
-struct NamedNode(String, NodeSummary);
-
-impl TryFrom<Value> for NamedNode {
-    type Error = serde_json::Error;
-
-    fn try_from(node: Value) -> Result<Self, Self::Error> {
-        let name = String::deserialize(&node["metadata"]["name"])?;
-        Ok(Self(name, NodeSummary::deserialize(node)?))
-    }
 }
 
 /// Reads all objects that the report needs.
@@ -177,6 +161,7 @@ pub(crate) async fn gather(
         network_policies,
         services,
         policies: snapshot.all(Part::POLICIES).await.into(),
+        pools: snapshot.all(Part::POOLS).await.into(),
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),

@@ -7,11 +7,20 @@ use super::report::StatusReport;
 use crate::cli::output;
 
 /// The most nodes and networks that the screen shows.
-const SHOWN: usize = 30;
+const SHOWN: u32 = 30;
 
 impl StatusReport {
     /// Returns the screen.
     pub(crate) fn screen(&self, colors: bool) -> Result<String, Error> {
+        self.render(colors, false)
+    }
+
+    /// Returns the screen with all nodes and networks, and with more columns.
+    pub(crate) fn wide_screen(&self, colors: bool) -> Result<String, Error> {
+        self.render(colors, true)
+    }
+
+    fn render(&self, colors: bool, is_wide: bool) -> Result<String, Error> {
         let mut environment = output::templates(colors)?;
         let now = self.observed_at;
         environment.add_filter("label", |text: String| format!("{text:<10}"));
@@ -20,7 +29,8 @@ impl StatusReport {
         environment.add_filter("distance", move |at: String| distance(&at, now));
         environment.add_filter("left", move |until: String| left(&until, now));
         environment.add_filter("unsettled_first", unsettled_first);
-        environment.add_global("shown", SHOWN);
+        environment.add_global("shown", if is_wide { u32::MAX } else { SHOWN });
+        environment.add_global("wide", is_wide);
         output::render(&environment, include_str!("screen.txt"), self)
     }
 }

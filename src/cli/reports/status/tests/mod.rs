@@ -25,6 +25,7 @@ mod nodes;
 mod problems;
 mod recordings;
 mod screen;
+mod verdict;
 
 fn object<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
@@ -91,6 +92,7 @@ fn world() -> StatusObjects {
     StatusObjects {
         nodes: Readable::Read(BTreeMap::new()),
         replica_nodes: BTreeMap::new(),
+        pools: Readable::Read(Vec::new()),
         held_nodes: Readable::Read(Vec::new()),
         missing_admission_policies: Readable::Read(Vec::new()),
         now: now(),

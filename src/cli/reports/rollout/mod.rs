@@ -1,0 +1,278 @@
+//! Decides if a rollout has ended, and says what it waits for.
+//!
+//! The conditions of the config, the policies and the pools count only for their current generation. No condition covers a node that
+//! a policy has left, so the node states are the last step.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use kube::{ResourceExt, api::ObjectMeta};
+use serde::Serialize;
+
+use crate::{
+    api::{
+        Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
+        SriovOperatorConfig,
+        condition::{MatchedNodesStatus, READY},
+        node_policy::DEFAULT_POLICY_NAME,
+    },
+    base::text::{MAX_LINE, shorten},
+    cli::snapshot::node::ReadNode,
+    rules::{
+        model::NodeSummary,
+        node_state::refusal::NOT_APPLIED,
+        rollout::{
+            hold::HoldReason,
+            status::{ConditionKind, DaemonReport, NodePower},
+        },
+    },
+};
+
+/// The most nodes that a report names.
+const MAX_NODES: usize = 10;
+
+/// The state of a rollout. A later variant overrides an earlier one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) enum RolloutPhase {
+    #[default]
+    Complete,
+    Waiting,
+    Failed,
+}
+
+/// The state of the rollout of one object.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct ObjectProgress {
+    /// Such as `policy/fast` or `node/worker-1`.
+    pub(crate) object: String,
+    pub(crate) state: RolloutPhase,
+    /// The reason of the condition that decides, or `NotReconciled`.
+    pub(crate) reason: String,
+    pub(crate) message: String,
+}
+
+/// The state of a rollout, which is also the format of `rollout status --output json`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RolloutReport {
+    pub(crate) state: RolloutPhase,
+    /// The policies and pools. The config and the nodes appear only if they have not finished.
+    pub(crate) objects: Vec<ObjectProgress>,
+    /// The number of unfinished nodes that `objects` leaves out.
+    pub(crate) unlisted_nodes: usize,
+    #[serde(skip)]
+    listed_nodes: usize,
+}
+
+impl ObjectProgress {
+    pub(crate) fn line(&self) -> String {
+        format!("{}: {}", self.object, self.message)
+    }
+}
+
+/// The conditions of an object, without those of an earlier generation.
+#[derive(Clone, Copy)]
+struct CurrentConditions<'a>(&'a ObjectMeta, &'a [Condition]);
+
+impl<'a> CurrentConditions<'a> {
+    fn get(self, type_: &str) -> Option<&'a Condition> {
+        let mut conditions = self.1.iter();
+        conditions.find(|it| it.type_ == type_ && it.observed_generation == self.0.generation)
+    }
+
+    fn reason(self, kind: ConditionKind) -> Option<&'a str> {
+        self.get(kind.name()).map(|it| it.reason.as_str())
+    }
+}
+
+impl RolloutReport {
+    /// Returns the objects that give the rollout its state.
+    pub(crate) fn deciding(&self) -> impl Iterator<Item = &ObjectProgress> {
+        self.objects.iter().filter(|it| it.state == self.state)
+    }
+
+    fn add(&mut self, object: String, state: RolloutPhase, reason: &str, message: &str) {
+        self.state = self.state.max(state);
+        self.objects.push(ObjectProgress {
+            object,
+            state,
+            reason: reason.to_owned(),
+            message: message.to_owned(),
+        });
+    }
+
+    fn add_unreconciled(&mut self, object: String) {
+        let message = "the operator has not reconciled the latest change yet";
+        self.add(object, RolloutPhase::Waiting, "NotReconciled", message);
+    }
+
+    pub(crate) fn add_config(&mut self, config: &SriovOperatorConfig) {
+        let object = || format!("config/{}", config.name_any());
+        let conditions = config.status.as_ref().map_or(&[][..], |it| &it.conditions);
+        match CurrentConditions(&config.metadata, conditions).get(READY) {
+            None => self.add_unreconciled(object()),
+            Some(ready) if ready.status == "True" => {}
+            Some(ready) => {
+                // The operator retries after other errors.
+                let state = match &*ready.reason {
+                    "UnsupportedConfiguration" => RolloutPhase::Failed,
+                    _ => RolloutPhase::Waiting,
+                };
+                self.add(object(), state, &ready.reason, &ready.message);
+            }
+        }
+    }
+
+    /// Adds the cause of blocked drains to a rollout that waits.
+    pub(crate) fn add_blocked_drains(&mut self, config: &SriovOperatorConfig) {
+        let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
+        let blocked = conditions.find(|it| it.type_ == "Draining" && it.reason == "DrainBlocked");
+        if let Some(blocked) = blocked.filter(|_| self.state == RolloutPhase::Waiting) {
+            let object = format!("config/{}", config.name_any());
+            self.add(object, self.state, &blocked.reason, &blocked.message);
+        }
+    }
+
+    pub(crate) fn add_policy(&mut self, policy: &SriovNetworkNodePolicy) {
+        let name = policy.name_any();
+        if name != DEFAULT_POLICY_NAME {
+            // Neither a policy without VFs nor one for an empty node pool is `Ready`.
+            let is_empty = policy.spec.as_ref().is_some_and(|spec| spec.num_vfs == 0);
+            let (object, status) = (format!("policy/{name}"), policy.status.as_ref());
+            self.add_selection(object, &policy.metadata, status, |ready, matched| {
+                is_empty && matched > 0 || ready.reason == "WaitingForNodes"
+            });
+        }
+    }
+
+    pub(crate) fn add_pool(&mut self, pool: &SriovNetworkPoolConfig) {
+        // A pool with hardware offload has no conditions.
+        if pool.spec.offload_pool().is_none() {
+            let object = format!("pool/{}", pool.name_any());
+            self.add_selection(object, &pool.metadata, pool.status.as_ref(), |ready, _| {
+                ready.reason == "NoMatchingNodes"
+            });
+        }
+    }
+
+    /// Adds a policy or a pool. If no node has work left but `Ready` is false, `is_intended` gets this condition and the number of nodes.
+    fn add_selection(
+        &mut self,
+        object: String,
+        metadata: &ObjectMeta,
+        status: Option<&MatchedNodesStatus>,
+        is_intended: impl FnOnce(&Condition, i64) -> bool,
+    ) {
+        let conditions = CurrentConditions(metadata, status.map_or(&[], |it| &it.conditions));
+        let Some((status, ready)) = status.zip(conditions.get(READY)) else {
+            return self.add_unreconciled(object);
+        };
+        let progressing = conditions.reason(ConditionKind::Progressing);
+        let degraded = conditions.get(ConditionKind::Degraded.name());
+        let matched = status.matched_node_count.unwrap_or_default();
+        let has_work = status.ready_node_count.unwrap_or_default() < matched;
+        let (state, reason) = if ready.status == "True" {
+            (RolloutPhase::Complete, None)
+        } else if progressing == Some(HoldReason::CanaryFailed.as_str()) {
+            (RolloutPhase::Failed, progressing)
+        } else if let Some(degraded) = degraded.filter(|it| it.status == "True") {
+            (RolloutPhase::Failed, Some(&*degraded.reason))
+        } else if ready.message.contains(NOT_APPLIED) {
+            (RolloutPhase::Failed, None)
+        } else if has_work {
+            (RolloutPhase::Waiting, progressing)
+        } else if is_intended(ready, matched) {
+            (RolloutPhase::Complete, None)
+        } else {
+            (RolloutPhase::Failed, None)
+        };
+        let reason = reason.unwrap_or(&ready.reason);
+        self.add(object, state, reason, &ready.message);
+    }
+
+    /// Adds a node that has not finished. `policies` has all policies by name.
+    pub(crate) fn add_node(
+        &mut self,
+        node: &NodeSummary,
+        state: &SriovNetworkNodeState,
+        policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
+        now: Timestamp,
+    ) {
+        let Some((phase, reason, message)) = judge_node(node, state, policies, now) else {
+            return;
+        };
+        // The first failure is always listed, because it decides the state.
+        if self.listed_nodes < MAX_NODES || phase > self.state {
+            self.listed_nodes += 1;
+            let object = format!("node/{}", state.name_any());
+            let message = shorten(&message, 4 * MAX_LINE);
+            self.add(object, phase, &shorten(&reason, MAX_LINE), &message);
+        } else {
+            self.unlisted_nodes += 1;
+        }
+    }
+}
+
+/// Returns the state, the reason and the message of a node that has not finished.
+fn judge_node(
+    node: &NodeSummary,
+    state: &SriovNetworkNodeState,
+    policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
+    now: Timestamp,
+) -> Option<(RolloutPhase, String, String)> {
+    let (name, read) = (state.name_any(), ReadNode::new(Some(node.clone()), state)?);
+    let view = read.view(now);
+    let nics = state.spec.interfaces.as_deref().unwrap_or_default();
+    if !view.is_in_rollout() || nics.is_empty() && view.report == DaemonReport::Missing {
+        return None;
+    }
+    let conditions = state.status.as_ref().map_or(&[][..], |it| &it.conditions);
+    let conditions = CurrentConditions(&state.metadata, conditions);
+    let progress = view.node_progress(&name);
+    let text = || progress.text_with(&view.trouble);
+    if view.is_stuck() {
+        let reason = "ConfigurationFailed".to_owned();
+        return Some((RolloutPhase::Failed, reason, text()));
+    }
+    let progressing = conditions.get(ConditionKind::Progressing.name());
+    let is_hold = |it: &&Condition| {
+        HoldReason::ALL
+            .iter()
+            .any(|hold| hold.as_str() == it.reason)
+    };
+    if let Some(hold) = progressing.filter(is_hold) {
+        let phase = if hold.reason == HoldReason::CanaryFailed.as_str() {
+            RolloutPhase::Failed
+        } else {
+            RolloutPhase::Waiting
+        };
+        return Some((phase, hold.reason.clone(), hold.message.clone()));
+    }
+    let selects_node = |policy: &&SriovNetworkNodePolicy| {
+        let mut labels = policy.spec.iter().flat_map(|spec| &spec.node_selector);
+        labels.all(|(key, value)| node.labels.get(key) == Some(value))
+    };
+    let groups = nics.iter().flat_map(|nic| nic.vf_groups.iter().flatten());
+    let mut used = groups.filter_map(|group| group.policy_name.as_ref());
+    if let Some(policy) = used.find(|name| !policies.get(*name).is_some_and(selects_node)) {
+        let message = format!("the operator has not removed the VFs of the policy {policy} yet");
+        return Some((RolloutPhase::Waiting, "NotReconciled".to_owned(), message));
+    }
+    // A node that is down and has applied its spec is no part of a rollout.
+    let is_idle = view.trouble.power == NodePower::Down && view.report == DaemonReport::Applied;
+    if is_idle || progress.readiness_with(&view.trouble).is_ready() {
+        return None;
+    }
+    let reason = progressing.map_or("NotReconciled", |it| &it.reason);
+    Some((RolloutPhase::Waiting, reason.to_owned(), text()))
+}
+
+/// Returns the policies by name, for [`RolloutReport::add_node`].
+pub(crate) fn by_name(
+    policies: &[SriovNetworkNodePolicy],
+) -> BTreeMap<String, &SriovNetworkNodePolicy> {
+    policies.iter().map(|it| (it.name_any(), it)).collect()
+}

@@ -1,0 +1,152 @@
+//! Tests the state of a rollout.
+
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::{RolloutPhase::*, *};
+use crate::rules::rollout::status::{
+    DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes,
+};
+
+fn object<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+fn readiness(report: &DaemonReport) -> NodeReadiness {
+    let progress = NodeProgress {
+        name: "a",
+        report,
+        drain: DrainPhase::Idle,
+        stalled_since: None,
+    };
+    progress.readiness()
+}
+
+/// Returns generation 2 of a policy, with the status that the operator writes for these nodes.
+fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> SriovNetworkNodePolicy {
+    let conditions = nodes.conditions(invalid).into_iter().map(|it| {
+        let status = if it.status { "True" } else { "False" };
+        let (kind, now) = (it.kind.name(), Timestamp::UNIX_EPOCH);
+        Condition::new(&[], kind, status, it.reason, &it.message, Some(2), now)
+    });
+    object(json!({
+        "metadata": {"name": "fast", "generation": 2},
+        "spec": {"resourceName": "fast", "numVfs": 4, "nicSelector": {}, "nodeSelector": {"rack": "a"}},
+        "status": {"conditions": conditions.collect::<Vec<_>>(), "matchedNodeCount": nodes.matched(), "readyNodeCount": nodes.ready()},
+    }))
+}
+
+fn one_node(report: &DaemonReport, hold: Option<HoldReason>) -> SelectedNodes {
+    let mut nodes = SelectedNodes::default();
+    let hold = hold.map(|reason| NodeHold {
+        reason: reason.as_str(),
+        text: "the text of the hold",
+    });
+    nodes.add("a", readiness(report), hold);
+    nodes
+}
+
+fn judge(policy: &SriovNetworkNodePolicy) -> (RolloutPhase, String) {
+    let mut report = RolloutReport::default();
+    report.add_policy(policy);
+    (report.state, report.objects.remove(0).reason)
+}
+
+#[test]
+fn the_conditions_of_an_earlier_generation_decide_nothing() {
+    for report in [DaemonReport::Applied, DaemonReport::Failed("x".into())] {
+        let mut policy = policy(&one_node(&report, None), None);
+        policy.metadata.generation = Some(3);
+        assert_eq!(judge(&policy), (Waiting, "NotReconciled".to_owned()));
+        policy.status = None;
+        assert_eq!(judge(&policy).0, Waiting);
+    }
+}
+
+#[test]
+fn a_policy_ends_waits_or_fails_with_its_nodes() {
+    for (report, expected) in [
+        (DaemonReport::Applied, Complete),
+        (DaemonReport::InProgress(None), Waiting),
+        (DaemonReport::Outdated, Waiting),
+        (DaemonReport::Failed("x".into()), Failed),
+    ] {
+        assert_eq!(judge(&policy(&one_node(&report, None), None)).0, expected);
+    }
+    for hold in HoldReason::ALL {
+        let held = policy(&one_node(&DaemonReport::Applied, Some(hold)), None);
+        let state = match hold {
+            HoldReason::CanaryFailed => Failed,
+            _ => Waiting,
+        };
+        assert_eq!(judge(&held), (state, hold.as_str().to_owned()));
+    }
+}
+
+#[test]
+fn a_policy_without_an_effect_fails_unless_this_is_intended() {
+    let unmatched = policy(&SelectedNodes::default(), None);
+    assert_eq!(judge(&unmatched), (Failed, "NoMatchingNodes".to_owned()));
+    let mut awaiting = unmatched.clone();
+    awaiting.status.as_mut().unwrap().conditions[0].reason = "WaitingForNodes".to_owned();
+    assert_eq!(judge(&awaiting).0, Complete);
+    let held = one_node(&DaemonReport::Applied, Some(HoldReason::Paused));
+    assert_eq!(judge(&policy(&held, Some(NOT_APPLIED))).0, Failed);
+    let mut without_vfs = policy(&one_node(&DaemonReport::Applied, None), Some("no VF"));
+    assert_eq!(judge(&without_vfs).0, Failed);
+    without_vfs.spec.as_mut().unwrap().num_vfs = 0;
+    assert_eq!(judge(&without_vfs).0, Complete);
+
+    let mut report = RolloutReport::default();
+    let empty = json!({"metadata": unmatched.metadata, "spec": {}, "status": unmatched.status});
+    report.add_pool(&object(empty));
+    assert_eq!(report.state, Complete, "a pool may be empty");
+}
+
+#[test]
+fn a_blocked_drain_is_named_only_while_the_rollout_waits() {
+    let now = Timestamp::UNIX_EPOCH;
+    let condition =
+        |kind, reason| Condition::new(&[], kind, "True", reason, "budget", Some(1), now);
+    let conditions = [
+        condition("Ready", "R"),
+        condition("Draining", "DrainBlocked"),
+    ];
+    let mut config: SriovOperatorConfig = object(
+        json!({"metadata": {"name": "default", "generation": 1}, "status": {"conditions": conditions}}),
+    );
+    for (generation, expected) in [(1, vec![]), (2, vec!["NotReconciled", "DrainBlocked"])] {
+        config.metadata.generation = Some(generation);
+        let mut report = RolloutReport::default();
+        report.add_config(&config);
+        report.add_blocked_drains(&config);
+        let reasons: Vec<&str> = report.deciding().map(|it| &*it.reason).collect();
+        assert_eq!(reasons, expected);
+    }
+}
+
+#[test]
+fn a_node_that_a_policy_has_left_is_awaited() {
+    let policies = [policy(&SelectedNodes::default(), None)];
+    let judge = |policies: &[_], rack: &str, status: &str, nodes: usize| {
+        let node = object(json!({"metadata": {"labels": {"rack": rack}}}));
+        let groups = json!([{"policyName": "fast"}]);
+        let state = object(json!({
+            "metadata": {"name": "a"},
+            "spec": {"interfaces": [{"pciAddress": "p", "vfGroups": groups}]},
+            "status": {"syncStatus": status, "interfaces": [{"pciAddress": "p"}]},
+        }));
+        let mut report = RolloutReport::default();
+        for _ in 0..nodes {
+            report.add_node(&node, &state, &by_name(policies), Timestamp::UNIX_EPOCH);
+        }
+        report
+    };
+    assert_eq!(judge(&policies, "a", "Succeeded", 1).state, Complete);
+    assert_eq!(judge(&policies, "a", "InProgress", 1).state, Waiting);
+    assert_eq!(judge(&policies, "a", "Failed", 1).state, Failed);
+    assert_eq!(judge(&policies, "b", "Succeeded", 1).state, Waiting);
+    let deleted = judge(&[], "a", "Succeeded", 5000);
+    assert!(deleted.objects[0].line().contains("policy fast yet"));
+    assert_eq!((deleted.objects.len(), deleted.unlisted_nodes), (10, 4990));
+}

@@ -1,0 +1,42 @@
+//! The status of an installation, its problems and how to fix them. `status` prints it, and `support-bundle` stores it.
+//!
+//! ```text
+//! API server -- gather --> StatusObjects -- one file for each part --> StatusReport -- problems, verdict, screen --> text
+//! ```
+//!
+//! [`gather()`] sends the requests, with the rights of the user. Everything else is pure. If the user may not read a part, the
+//! screen says so, and shows the others. The report contains no private key.
+
+mod admission_policies;
+mod certificates;
+mod components;
+mod gather;
+mod machine_pools;
+mod networks;
+mod node_findings;
+mod nodes;
+mod problems;
+mod replicas;
+mod report;
+mod screen;
+#[cfg(test)]
+mod tests;
+mod verdict;
+mod webhooks;
+
+use self::gather::{StatusObjects, gather};
+pub(crate) use self::report::{StatusReport, StatusVerdict};
+use crate::{cli::snapshot::client::ConnectedCluster, settings::SecretNames};
+
+impl StatusReport {
+    pub(crate) async fn read(cluster: &ConnectedCluster, secrets: &SecretNames) -> Self {
+        Self::new(&Box::pin(gather(cluster, secrets)).await)
+    }
+
+    fn new(gathered: &StatusObjects) -> Self {
+        let mut report = Self::without_problems(gathered);
+        report.problems = problems::find(&report);
+        (report.verdict, report.summary) = verdict::find(&report, gathered);
+        report
+    }
+}

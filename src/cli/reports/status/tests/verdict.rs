@@ -1,0 +1,45 @@
+//! Tests the verdict in the first line and in the JSON.
+
+use super::*;
+
+#[track_caller]
+fn assert_verdict(world: &StatusObjects, verdict: &str, said: &str) {
+    let report = StatusReport::new(world);
+    let screen = report.screen(false).unwrap();
+    let first = screen.lines().next().unwrap();
+    assert_eq!(first, format!("{verdict}: {}", report.summary));
+    assert!(first.contains(said), "{first}");
+    assert_eq!(json!(report)["verdict"], verdict);
+}
+
+#[test]
+fn only_a_finished_installation_that_could_be_read_is_healthy() {
+    let mut world = world();
+    assert_verdict(&world, "Progressing", "has not reconciled");
+    world.policies = Readable::Read(Vec::new());
+    assert_verdict(&world, "Healthy", "no problems");
+    world.node_states = denied();
+    assert_verdict(&world, "Unknown", "the node states: you have no right");
+    world.lease = Readable::Read(None);
+    assert_verdict(&world, "Unhealthy", "no replica leads");
+    world.config = Readable::Read(None);
+    assert_verdict(&world, "Unhealthy", "2 problems. The first: there is no");
+}
+
+#[test]
+fn the_wide_screen_shows_all_nodes_with_their_policies() {
+    let mut world = world();
+    let nics = json!([{"pciAddress": "0000:01:00.0", "vfGroups": [{"policyName": "mine"}]}]);
+    let state = |number| {
+        object(json!({"metadata": {"name": format!("n{number}")}, "spec": {"interfaces": nics}}))
+    };
+    world.node_states = Readable::Read((10..50).map(state).collect());
+    let report = StatusReport::new(&world);
+    let (narrow, wide) = (
+        report.screen(false).unwrap(),
+        report.wide_screen(false).unwrap(),
+    );
+    assert!(narrow.contains("and 10 more"), "{narrow}");
+    assert!(!wide.contains(" more, which"), "{wide}");
+    assert_eq!(wide.matches("0000:01:00.0   mine\n").count(), 40, "{wide}");
+}

@@ -1,0 +1,66 @@
+//! The overall result of the status, with one sentence that explains it.
+
+use kube::ResourceExt;
+
+use super::{
+    gather::StatusObjects,
+    report::{StatusReport, StatusVerdict},
+};
+use crate::{
+    base::text::{MAX_LINE, one_line, shorten},
+    cli::{
+        reports::rollout::{RolloutPhase, RolloutReport, by_name},
+        snapshot::readable::Readable,
+    },
+};
+
+pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVerdict, String) {
+    let short = |text: &str| shorten(&one_line(text), MAX_LINE).into_owned();
+    match &report.problems[..] {
+        [] => {}
+        [only] => return (StatusVerdict::Unhealthy, short(&only.what)),
+        [first, ..] => {
+            let (count, first) = (report.problems.len(), short(&first.what));
+            let summary = format!("{count} problems. The first: {first}");
+            return (StatusVerdict::Unhealthy, summary);
+        }
+    }
+    // Most problems show in one of these parts.
+    let parts = [
+        ("the config", gathered.config.as_ref().map(drop)),
+        ("the policies", gathered.policies.as_ref().map(drop)),
+        ("the node states", gathered.node_states.as_ref().map(drop)),
+    ];
+    for (name, part) in parts {
+        if let Readable::Unreadable { unreadable, .. } = part {
+            let summary = format!("failed to check {name}: {unreadable}");
+            return (StatusVerdict::Unknown, short(&summary));
+        }
+    }
+    let rollout = find_rollout(gathered);
+    let first = rollout.deciding().next().map(|it| short(&it.line()));
+    let first = first.unwrap_or_default();
+    match rollout.state {
+        RolloutPhase::Complete => (StatusVerdict::Healthy, "no problems found".to_owned()),
+        RolloutPhase::Waiting => (StatusVerdict::Progressing, first),
+        RolloutPhase::Failed => (StatusVerdict::Unhealthy, first),
+    }
+}
+
+fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
+    let mut rollout = RolloutReport::default();
+    let policies = gathered.policies.read().map_or(&[][..], Vec::as_slice);
+    for policy in policies {
+        rollout.add_policy(policy);
+    }
+    for pool in gathered.pools.read().into_iter().flatten() {
+        rollout.add_pool(pool);
+    }
+    let (policies, nodes) = (by_name(policies), gathered.nodes.read());
+    for state in gathered.node_states.read().into_iter().flatten() {
+        if let Some(node) = nodes.and_then(|nodes| nodes.get(&state.name_any())) {
+            rollout.add_node(node, state, &policies, gathered.now);
+        }
+    }
+    rollout
+}

@@ -1,0 +1,58 @@
+//! The pauses and the time limit of a command that reads a cluster again and again.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(30);
+
+pub(crate) struct Polling {
+    started: Instant,
+    read_started: Instant,
+    /// Zero means no limit, as in `kubectl rollout status`.
+    limit: Duration,
+}
+
+impl Polling {
+    pub(crate) fn start(limit: Duration) -> Self {
+        let now = Instant::now();
+        Self {
+            started: now,
+            read_started: now,
+            limit,
+        }
+    }
+
+    /// Waits until the next read. Returns false if the time limit has expired.
+    ///
+    /// The pause grows with the time of the last read, so that the command does not keep the API server of a large cluster busy.
+    pub(crate) async fn pause(&mut self) -> bool {
+        let mut pause = (self.read_started.elapsed() * 4).clamp(MIN_PAUSE, MAX_PAUSE);
+        if !self.limit.is_zero() {
+            pause = pause.min(self.limit.saturating_sub(self.started.elapsed()));
+        }
+        sleep(pause).await;
+        self.read_started = Instant::now();
+        !pause.is_zero()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_reads_get_long_pauses_and_the_last_read_is_at_the_limit() {
+        let mut polling = Polling::start(Duration::from_secs(25));
+        let mut reads = vec![0];
+        loop {
+            sleep(Duration::from_secs(2)).await;
+            if !polling.pause().await {
+                break;
+            }
+            reads.push(polling.started.elapsed().as_secs());
+        }
+        assert_eq!(reads, [0, 10, 20, 25]);
+    }
+}
