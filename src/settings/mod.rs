@@ -45,6 +45,7 @@ pub use given::{GivenSettings, flags_among, flags_of_variables};
 pub(crate) use installation::InstallationSettings;
 pub use process::{LeaderElection, LogFormat, ProcessSettings};
 pub use values::{BindAddress, PolicyPort, duration, format_duration};
+pub(crate) use values::{dns_label, dns_subdomain};
 
 /// The resource prefix that the chart sets, for commands that cannot read the setting.
 pub const DEFAULT_RESOURCE_PREFIX: &str = "openshift.io";

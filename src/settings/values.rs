@@ -164,12 +164,12 @@ pub(super) fn network_policy_peers(text: &str) -> Result<Vec<NetworkPolicyPeer>,
 }
 
 /// Parses the name of a namespace.
-pub(super) fn dns_label(text: &str) -> Result<String, NameError> {
+pub(crate) fn dns_label(text: &str) -> Result<String, NameError> {
     check_dns_label(text).map(|()| text.to_owned())
 }
 
 /// Parses the name of a Secret or of most other objects.
-pub(super) fn dns_subdomain(text: &str) -> Result<String, NameError> {
+pub(crate) fn dns_subdomain(text: &str) -> Result<String, NameError> {
     check_dns_subdomain(text).map(|()| text.to_owned())
 }
 

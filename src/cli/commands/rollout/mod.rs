@@ -1,13 +1,63 @@
-//! `rollout`
+//! `sriov-operator rollout`: follows, pauses and resumes the rollout of policies.
+
+mod pause;
+mod status;
 
 use std::process::ExitCode;
 
+use self::{pause::PauseArgs, status::RolloutStatusCommand};
+use crate::{cli::output::print_error, process};
+
+/// Exit code if a request fails.
+const NO_ACCESS: u8 = 2;
+
+/// Follow, pause or resume the rollout of policies to the nodes.
 #[derive(Debug, clap::Args)]
-pub(crate) struct RolloutCommand {}
+#[command(after_help = "Examples:
+  sriov-operator rollout status
+  sriov-operator rollout pause --pool workers
+  sriov-operator rollout resume --pool workers")]
+#[command(arg_required_else_help = false)]
+pub(crate) struct RolloutCommand {
+    #[command(subcommand)]
+    action: RolloutAction,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum RolloutAction {
+    Status(RolloutStatusCommand),
+    /// Pause the rollout: no node gets new settings, and no drain begins.
+    ///
+    /// The command sets the annotation sriovnetwork.openshift.io/rollout-paused on the SriovOperatorConfig or on a pool. A drain that has
+    /// begun continues.
+    ///
+    /// The exit code is 0 if the rollout is paused, and 2 if the command cannot set the annotation.
+    #[command(after_help = "Examples:
+  kubectl sriov rollout pause
+  kubectl sriov rollout pause --pool workers")]
+    Pause(PauseArgs),
+    /// Resume a paused rollout.
+    ///
+    /// The command removes the annotation sriovnetwork.openshift.io/rollout-paused from the SriovOperatorConfig or from a pool. It names
+    /// the other objects that still pause nodes.
+    ///
+    /// The exit code is 0 if the object has no such annotation now, and 2 if the command cannot remove it.
+    #[command(after_help = "Examples:
+  kubectl sriov rollout resume
+  kubectl sriov rollout resume --pool workers")]
+    Resume(PauseArgs),
+}
 
 impl RolloutCommand {
-    #[allow(clippy::unused_self)]
     pub(crate) fn run(&self) -> ExitCode {
-        ExitCode::FAILURE
+        let result = process::runtime().and_then(|runtime| match &self.action {
+            RolloutAction::Status(status) => runtime.block_on(Box::pin(status.follow())),
+            RolloutAction::Pause(args) => runtime.block_on(Box::pin(args.set_paused(true))),
+            RolloutAction::Resume(args) => runtime.block_on(Box::pin(args.set_paused(false))),
+        });
+        result.unwrap_or_else(|error| {
+            print_error(&error);
+            ExitCode::from(NO_ACCESS)
+        })
     }
 }

@@ -34,10 +34,7 @@ use self::{
 };
 use crate::{
     api::SriovNetworkNodePolicy,
-    base::{
-        fingerprint::fingerprint,
-        names::{NameError, check_dns_label, check_dns_subdomain},
-    },
+    base::fingerprint::fingerprint,
     cli::{
         output::{
             self, ColorArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
@@ -53,7 +50,7 @@ use crate::{
         self,
         supervisor::{StopSignal, stop_signals},
     },
-    settings::duration,
+    settings::{dns_label, dns_subdomain, duration},
 };
 
 /// Exit code if the command cannot run the test.
@@ -81,13 +78,13 @@ pub(crate) struct VerifyCommand {
     #[arg(value_name = "NETWORK", value_parser = NetworkName::parse)]
     network: NetworkName,
     /// One or two nodes for the pods, separated by a comma. The pods tolerate the taints of these nodes.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = node_name)]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
     nodes: Vec<String>,
     /// For a network with static IPAM: the addresses of the two pods, such as 192.0.2.1/24,192.0.2.2/24.
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     ips: Vec<IpNet>,
     /// Namespace of the pods. The default is the namespace of the network.
-    #[arg(long, value_name = "NAME", value_parser = namespace_name)]
+    #[arg(long, value_name = "NAME", value_parser = dns_label)]
     pod_namespace: Option<String>,
     /// Image of the operator for the pods. The default is the image in its Deployment.
     #[arg(long)]
@@ -102,14 +99,6 @@ pub(crate) struct VerifyCommand {
     color: ColorArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
-}
-
-fn node_name(text: &str) -> Result<String, NameError> {
-    check_dns_subdomain(text).map(|()| text.to_owned())
-}
-
-fn namespace_name(text: &str) -> Result<String, NameError> {
-    check_dns_label(text).map(|()| text.to_owned())
 }
 
 impl VerifyCommand {

@@ -1,6 +1,7 @@
 //! The commands that follow a rollout, test a network, and collect data for support.
 
 mod kubelet;
+mod rollout;
 mod verify;
 
 use anyhow::{Context, Result};

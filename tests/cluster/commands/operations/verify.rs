@@ -51,7 +51,6 @@ async fn restricted_pods_exchange_packets_on_two_nodes_or_on_one() -> Result<()>
     let verify = cli::run(&kubeconfig, &["verify", "fast", "-n", "default"]);
     let outcome = kubelet.run_during(verify).await?;
     ensure!(outcome.err.contains("uses one node"), "{outcome:?}");
-    println!("{}{}", outcome.err, outcome.out);
     let report = outcome.succeeded()?;
     ensure!(report.contains("Not covered: the cable"), "{report}");
     ensure!(list_pods(admin).await?.is_empty());

@@ -1,0 +1,159 @@
+//! `rollout pause` and `rollout resume`: set or remove the annotation that pauses a rollout.
+
+use std::{fmt::Debug, io::stdout, process::ExitCode};
+
+use anyhow::{Context, Result, bail};
+use kube::{
+    Api, Resource, ResourceExt,
+    api::{Patch, PatchParams},
+    core::NamespaceResourceScope,
+};
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::json;
+
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig},
+    base::text::escape_control,
+    cli::{
+        output::{self, ReportFormat, print_to_stderr},
+        snapshot::{
+            client::{ClusterArgs, ConnectedCluster},
+            lists::allow_unknown_kind,
+        },
+    },
+    k8s::call::call,
+    rules::model::rollout_settings::PAUSED,
+    settings::dns_subdomain,
+};
+
+/// The field manager of `kubectl annotate`, so that both ways to set the annotation are the same.
+const FIELD_MANAGER: &str = "kubectl-annotate";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct PauseArgs {
+    /// Pool whose nodes the command affects. By default, it affects all nodes.
+    #[arg(long, value_name = "NAME", value_parser = dns_subdomain)]
+    pool: Option<String>,
+    /// Format of the result.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PauseReport {
+    /// `config/default` or `pool/NAME`.
+    object: String,
+    paused: bool,
+    changed: bool,
+    /// After `resume`, the other objects that pause nodes.
+    still_paused: Vec<String>,
+}
+
+impl PauseArgs {
+    pub(super) async fn set_paused(&self, paused: bool) -> Result<ExitCode> {
+        let cluster = self.cluster.connect().await?;
+        let (object, changed) = if let Some(name) = &self.pool {
+            let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;
+            if paused && pool.spec.offload_pool().is_some() {
+                bail!(
+                    "the pool {name} has OVS hardware offload, so it cannot pause its nodes. Omit --pool to pause all nodes"
+                );
+            }
+            let changed = annotate(&cluster, &pool, paused).await?;
+            (format!("pool/{name}"), changed)
+        } else {
+            let config: SriovOperatorConfig = read(&cluster, DEFAULT_CONFIG_NAME).await?;
+            let changed = annotate(&cluster, &config, paused).await?;
+            (format!("config/{DEFAULT_CONFIG_NAME}"), changed)
+        };
+        let mut report = PauseReport {
+            object,
+            paused,
+            changed,
+            still_paused: Vec::new(),
+        };
+        if !paused {
+            report.still_paused = find_paused(&cluster).await;
+        }
+        output::report(&mut stdout().lock(), self.output, &report, || {
+            Ok(report.text())
+        })?;
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+impl PauseReport {
+    fn text(&self) -> String {
+        let result = match (self.paused, self.changed) {
+            (true, true) => "paused. Drains that have begun continue",
+            (true, false) => "is already paused",
+            (false, true) => "resumed",
+            (false, false) => "is not paused",
+        };
+        let others = self.still_paused.iter().map(|object| {
+            let pool = object.strip_prefix("pool/");
+            let flag = pool.map_or_else(String::new, |name| format!(" --pool {name}"));
+            format!("{object} is still paused. To resume it: kubectl sriov rollout resume{flag}")
+        });
+        let lines = [format!("{} {result}", self.object)].into_iter();
+        let lines = lines.chain(others);
+        lines
+            .map(|line| escape_control(&line).into_owned() + "\n")
+            .collect()
+    }
+}
+
+async fn read<K>(cluster: &ConnectedCluster, name: &str) -> Result<K>
+where
+    K: Resource<DynamicType = ()> + DeserializeOwned,
+{
+    let (kind, namespace) = (K::kind(&()), &cluster.namespace);
+    let object = allow_unknown_kind(cluster.get(name).await)?;
+    object.with_context(|| format!("there is no {kind} {name} in namespace {namespace}"))
+}
+
+/// Sets or removes the annotation. Returns false if the object needs no change.
+async fn annotate<K>(cluster: &ConnectedCluster, object: &K, paused: bool) -> Result<bool>
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug,
+    K: DeserializeOwned,
+{
+    let wanted = paused.then_some("true");
+    if object.annotations().get(PAUSED).map(String::as_str) == wanted {
+        return Ok(false);
+    }
+    let api: Api<K> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
+    let params = PatchParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    let patch = Patch::Merge(json!({"metadata": {"annotations": {PAUSED: wanted}}}));
+    let name = object.name_any();
+    let request = api.patch(&name, &params, &patch);
+    // The message of the API server names a missing permission.
+    call("annotate", format!("{} {name}", K::kind(&())), request).await?;
+    Ok(true)
+}
+
+/// Returns the objects whose annotation pauses nodes. An invalid value also does.
+async fn find_paused(cluster: &ConnectedCluster) -> Vec<String> {
+    fn name_if_paused(kind: &str, object: &impl ResourceExt) -> Option<String> {
+        let value = object.annotations().get(PAUSED)?;
+        (value != "false").then(|| format!("{kind}/{}", object.name_any()))
+    }
+    let read = tokio::try_join!(
+        cluster.get::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME),
+        cluster.list::<SriovNetworkPoolConfig>(),
+    );
+    let (config, pools) = read.unwrap_or_else(|error| {
+        print_to_stderr(format_args!("warning: other pauses are not shown: {error}"));
+        (None, Vec::new())
+    });
+    let pools = pools.iter().filter(|it| it.spec.offload_pool().is_none());
+    let config = config.and_then(|config| name_if_paused("config", &config));
+    let pools = pools.filter_map(|pool| name_if_paused("pool", pool));
+    config.into_iter().chain(pools).collect()
+}

@@ -1,0 +1,187 @@
+//! `rollout status`: reads the cluster until the rollout has ended or failed.
+
+use std::{io::stdout, process::ExitCode, time::Duration};
+
+use anyhow::{Context, Result, ensure};
+use clap::ArgAction;
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Node;
+use kube::ResourceExt;
+use tokio::time::Instant;
+
+use crate::{
+    api::{
+        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
+        SriovOperatorConfig,
+    },
+    cli::{
+        output::{self, ColorArgs, ReportFormat, progress::ProgressLines},
+        reports::rollout::{ObjectProgress, RolloutPhase, RolloutReport, by_name},
+        snapshot::{
+            client::{ClusterArgs, ConnectedCluster},
+            lists,
+            node::{NamedNode, NodesByName},
+            polling::Polling,
+        },
+    },
+    k8s::{call::CallError, collection::Collection},
+    settings::{dns_subdomain, duration},
+};
+
+/// The time for which a rollout must stay complete. A new label of a node changes no generation, so the operator needs a moment.
+const COMPLETE_FOR: Duration = Duration::from_secs(2);
+/// The time for which a rollout must stay failed. After an installation, a policy selects no node until the node states exist.
+const FAILED_FOR: Duration = Duration::from_secs(10);
+/// Exit code if the rollout has not ended.
+const NOT_ENDED: u8 = 3;
+
+/// Wait until the policies and pools have reached their nodes, and say what the rollout waits for.
+///
+/// You can run the command directly after kubectl apply, because it ignores the conditions of earlier versions. It waits during a pause,
+/// for a maintenance window, for canaries and for drains. It fails if a node or a canary fails, or if a policy has no effect.
+///
+/// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read the cluster, and 3 if the rollout has
+/// not ended in time.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  kubectl sriov rollout status
+  kubectl sriov rollout status fast --timeout 30m
+  kubectl sriov rollout status --watch=false --output json")]
+pub(super) struct RolloutStatusCommand {
+    /// Policies to wait for. By default, the command waits for all policies, pools and nodes.
+    #[arg(value_name = "POLICY", value_parser = dns_subdomain)]
+    policies: Vec<String>,
+    /// Wait for the end of the rollout. With --watch=false, print its current state.
+    #[arg(short, long, value_name = "BOOL", action = ArgAction::Set, default_value_t = true)]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    watch: bool,
+    /// Time limit. 0s means no limit.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "0s")]
+    timeout: Duration,
+    /// Format of the result.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+impl RolloutStatusCommand {
+    pub(super) async fn follow(&self) -> Result<ExitCode> {
+        let cluster = self.cluster.connect().await?;
+        let polling = Polling::start(self.timeout);
+        let mut report = self.read(&cluster).await?;
+        if self.watch {
+            report = self.wait(&cluster, polling, report).await?;
+        }
+        output::report(&mut stdout().lock(), self.output, &report, || {
+            let templates = output::templates(self.color.is_enabled())?;
+            Ok(output::render(
+                &templates,
+                include_str!("status.txt"),
+                &report,
+            )?)
+        })?;
+        Ok(ExitCode::from(match report.state {
+            RolloutPhase::Complete => 0,
+            RolloutPhase::Failed => 1,
+            RolloutPhase::Waiting => NOT_ENDED,
+        }))
+    }
+
+    /// Returns the last report.
+    async fn wait(
+        &self,
+        cluster: &ConnectedCluster,
+        mut polling: Polling,
+        mut report: RolloutReport,
+    ) -> Result<RolloutReport> {
+        let mut progress = ProgressLines::start();
+        let (mut since, mut lasted) = (Instant::now(), Duration::ZERO);
+        let mut failure: Option<String> = None;
+        loop {
+            let mut lines: Vec<String> = match report.state {
+                RolloutPhase::Complete if lasted >= COMPLETE_FOR => return Ok(report),
+                RolloutPhase::Failed if lasted >= FAILED_FOR => return Ok(report),
+                RolloutPhase::Complete => Vec::new(),
+                _ => report.deciding().map(waiting_line).collect(),
+            };
+            lines.extend(failure.take());
+            progress.show_all(lines);
+            if !polling.pause().await {
+                return Ok(report);
+            }
+            let read_at = Instant::now();
+            match self.read(cluster).await {
+                Ok(next) => {
+                    if next.state != report.state {
+                        since = Instant::now();
+                    }
+                    (lasted, report) = (read_at.saturating_duration_since(since), next);
+                }
+                // A rollout can reboot the node of the API server.
+                Err(error) if error.downcast_ref().is_some_and(is_temporary) => {
+                    failure = Some(format!("trying again: {error}"));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Reads the nodes only if all other objects have finished, so that a long rollout needs three small requests for each report.
+    async fn read(&self, cluster: &ConnectedCluster) -> Result<RolloutReport> {
+        let namespace = &cluster.namespace;
+        let config = cluster
+            .get::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
+            .await;
+        let config = lists::allow_unknown_kind(config)?.with_context(|| {
+            format!("there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME} in namespace {namespace}. Name the namespace of the operator with --namespace")
+        })?;
+        let policies = cluster.list::<SriovNetworkNodePolicy>().await?;
+        let (mut report, policies) = (RolloutReport::default(), by_name(&policies));
+        for name in &self.policies {
+            ensure!(
+                policies.contains_key(name),
+                "there is no SriovNetworkNodePolicy {name} in namespace {namespace}"
+            );
+        }
+        report.add_config(&config);
+        for (name, policy) in &policies {
+            if self.policies.is_empty() || self.policies.contains(name) {
+                report.add_policy(policy);
+            }
+        }
+        if self.policies.is_empty() {
+            for pool in cluster.list::<SriovNetworkPoolConfig>().await? {
+                report.add_pool(&pool);
+            }
+        }
+        if self.policies.is_empty() && report.state == RolloutPhase::Complete {
+            let (client, mut nodes) = (&cluster.client, NodesByName::new());
+            let add = |NamedNode(name, node)| drop(nodes.insert(name, node));
+            lists::for_each(client, &Collection::of::<Node>(None), add).await?;
+            let add = |state: SriovNetworkNodeState| {
+                if let Some(node) = nodes.get(&state.name_any()) {
+                    report.add_node(node, &state, &policies, Timestamp::now());
+                }
+            };
+            let states = cluster.collection::<SriovNetworkNodeState>();
+            lists::for_each(client, &states, add).await?;
+        }
+        report.add_blocked_drains(&config);
+        Ok(report)
+    }
+}
+
+fn waiting_line(object: &ObjectProgress) -> String {
+    match object.state {
+        RolloutPhase::Failed => format!("failing: {}", object.line()),
+        _ => format!("waiting for {}", object.line()),
+    }
+}
+
+fn is_temporary(error: &CallError) -> bool {
+    let is_throttled = error.status().is_some_and(|status| status.code == 429);
+    error.is_result_unknown() || error.is_expired() || is_throttled
+}
