@@ -3,3 +3,4 @@
 pub(crate) mod probe;
 pub(crate) mod rollout;
 pub(crate) mod status;
+pub(crate) mod version;
