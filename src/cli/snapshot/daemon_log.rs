@@ -60,22 +60,12 @@ impl DaemonLog {
         let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
         let params = LogParams {
             container: Some(CONFIG_DAEMON.to_owned()),
-            limit_bytes: Some(MAX_BYTES.into()),
             tail_lines: Some(LINES),
             ..LogParams::default()
         };
         let read = async {
-            // The API server passes on the answer of the node, which can ignore the limit.
-            let log = pods.log_stream(pod, &params).await?;
-            let mut log = pin!(log.take(MAX_BYTES.into()));
-            let mut text = Vec::new();
-            log.read_to_end(&mut text)
-                .await
-                .map_err(kube::Error::ReadEvents)?;
-            Ok::<_, kube::Error>(LastAttempt::new(
-                &String::from_utf8_lossy(&text),
-                generation,
-            ))
+            let text = read_log(&pods, pod, params, MAX_BYTES).await?;
+            Ok(LastAttempt::new(&text, generation))
         };
         let attempt = call_within(LOG_TIMEOUT, "read the log of", pod, read).await;
         let has_failed = attempt.as_ref().is_ok_and(|attempt| attempt.has_failed);
@@ -92,6 +82,23 @@ impl DaemonLog {
             errors: Readable::with_right(&format!("get pods/log in namespace {namespace}"), errors),
         }
     }
+}
+
+/// Reads at most `max_bytes` of a log.
+pub(crate) async fn read_log(
+    pods: &Api<Pod>,
+    pod: &str,
+    mut params: LogParams,
+    max_bytes: u32,
+) -> Result<String, kube::Error> {
+    params.limit_bytes = Some(max_bytes.into());
+    // The API server passes on the answer of the node, which can ignore the limit.
+    let log = pods.log_stream(pod, &params).await?;
+    let mut log = pin!(log.take(max_bytes.into()));
+    let mut text = Vec::new();
+    let read = log.read_to_end(&mut text).await;
+    read.map_err(kube::Error::ReadEvents)?;
+    Ok(String::from_utf8_lossy(&text).into_owned())
 }
 
 impl LoggedError {

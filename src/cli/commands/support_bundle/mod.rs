@@ -1,13 +1,137 @@
-//! `support-bundle`
+//! `sriov-operator support-bundle`: writes the objects, Events and logs of an installation into one archive.
+//!
+//! ```text
+//! API server -- collect, logs --> redact, secret_text --> archive
+//! ```
 
-use std::process::ExitCode;
+mod archive;
+mod collect;
+mod logs;
+mod redact;
+mod secret_text;
+#[cfg(test)]
+mod tests;
 
+use std::{
+    fs::{self, File},
+    io::{ErrorKind, stdout},
+    os::unix::fs::OpenOptionsExt,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
+
+use anyhow::{Context, Result, anyhow, bail};
+use jiff::Timestamp;
+use serde::Serialize;
+
+use self::collect::{BundleContents, Collector};
+use crate::{
+    cli::{
+        output::{self, ReportFormat, print_error},
+        snapshot::client::ClusterArgs,
+    },
+    process::{self, supervisor::stop_signals},
+    settings::{SecretNames, dns_subdomain},
+};
+
+/// Exit code if the command has written no archive.
+const NOT_WRITTEN: u8 = 2;
+
+const TEMPLATE: &str = "\
+Wrote {{ file }} with {{ entries | length }} files.
+It contains no Secret, token or key. It does contain the names and addresses of your nodes and networks.
+{% for reason in notRead %}
+{% if loop.first %}
+
+Not in the archive:
+{% endif %}
+- {{ reason }}
+{% endfor %}
+";
+
+/// Write the objects, Events and logs of the installation and the output of status into one archive.
+///
+/// The archive contains no Secret, token or key. It lists the parts that the command could not read. A supporter can pass it to
+/// --cluster-state of check and plan. The command changes nothing in the cluster, and never overwrites a file.
+///
+/// The exit code is 0 if the command has written the archive, even if parts are missing, and 2 otherwise.
 #[derive(Debug, clap::Args)]
-pub(crate) struct SupportBundleCommand {}
+#[command(after_help = "Examples:
+  sriov-operator support-bundle
+  sriov-operator support-bundle --file case.tar.gz --nodes worker-1,worker-2")]
+pub(crate) struct SupportBundleCommand {
+    /// Path of the archive. The default is sriov-support-DATE-TIME.tar.gz.
+    #[arg(short, long, value_name = "PATH")]
+    file: Option<PathBuf>,
+    /// Nodes whose logs the archive gets, separated by commas. By default, it gets those of 10 nodes, first of nodes with problems.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
+    nodes: Vec<String>,
+    /// Format of the summary.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    secrets: SecretNames,
+}
+
+#[derive(Serialize)]
+struct BundleReport {
+    file: String,
+    #[serde(flatten)]
+    contents: BundleContents,
+}
 
 impl SupportBundleCommand {
-    #[allow(clippy::unused_self)]
     pub(crate) fn run(&self) -> ExitCode {
-        ExitCode::FAILURE
+        match process::runtime().and_then(|runtime| runtime.block_on(Box::pin(self.write()))) {
+            Ok(()) => ExitCode::SUCCESS,
+            Err(error) => {
+                print_error(&error);
+                ExitCode::from(NOT_WRITTEN)
+            }
+        }
+    }
+
+    async fn write(&self) -> Result<()> {
+        let cluster = self.cluster.connect().await?;
+        let now = Timestamp::now();
+        let default = || format!("sriov-support-{}.tar.gz", now.strftime("%Y%m%d-%H%M%S")).into();
+        let path = self.file.clone().unwrap_or_else(default);
+        let mut signals = stop_signals().context("failed to handle signals")?;
+        let collector = Collector::new(&cluster, create(&path)?, now);
+        let written = tokio::select! {
+            written = Box::pin(collector.collect(&self.secrets, &self.nodes)) => written,
+            Some(signal) = signals.recv() => Err(anyhow!("received {signal}")),
+        };
+        // A part of an archive would look like a whole one.
+        let written = written.inspect_err(|_| drop(fs::remove_file(&path)));
+        let report = BundleReport {
+            contents: written.with_context(|| format!("failed to write {}", path.display()))?,
+            file: path.display().to_string(),
+        };
+        let text = || {
+            Ok(output::render(
+                &output::templates(false)?,
+                TEMPLATE,
+                &report,
+            )?)
+        };
+        output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
+    }
+}
+
+/// Creates a file that only the user can read.
+fn create(path: &Path) -> Result<File> {
+    if path.as_os_str() == "-" {
+        bail!("--file must name a file, because the standard output gets the summary");
+    }
+    let mut options = File::options();
+    match options.write(true).create_new(true).mode(0o600).open(path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => bail!(
+            "{} exists already. Delete it, or name another file with --file",
+            path.display()
+        ),
+        file => file.with_context(|| format!("failed to create {}", path.display())),
     }
 }
