@@ -23,9 +23,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: OVSNetwork
     listKind: OVSNetworkList
     plural: ovsnetworks
+    shortNames:
+    - ovsnet
     singular: ovsnetwork
   scope: Namespaced
   versions:
@@ -36,6 +40,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.networkNamespace
+      name: Network Namespace
+      type: string
+    - jsonPath: .spec.vlan
+      name: VLAN
+      type: integer
     name: v1
     schema:
       openAPIV3Schema:
@@ -177,9 +190,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovIBNetwork
     listKind: SriovIBNetworkList
     plural: sriovibnetworks
+    shortNames:
+    - sriovibnet
     singular: sriovibnetwork
   scope: Namespaced
   versions:
@@ -190,6 +207,12 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.networkNamespace
+      name: Network Namespace
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -298,9 +321,14 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetworkNodePolicy
     listKind: SriovNetworkNodePolicyList
     plural: sriovnetworknodepolicies
+    shortNames:
+    - sriovpolicy
+    - snnp
     singular: sriovnetworknodepolicy
   scope: Namespaced
   versions:
@@ -323,6 +351,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.numVfs
+      name: VFs
+      type: integer
+    - jsonPath: .spec.priority
+      name: Priority
+      type: integer
     name: v1
     schema:
       openAPIV3Schema:
@@ -575,9 +612,14 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetworkNodeState
     listKind: SriovNetworkNodeStateList
     plural: sriovnetworknodestates
+    shortNames:
+    - sriovstate
+    - snns
     singular: sriovnetworknodestate
   scope: Namespaced
   versions:
@@ -1048,9 +1090,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetworkPoolConfig
     listKind: SriovNetworkPoolConfigList
     plural: sriovnetworkpoolconfigs
+    shortNames:
+    - sriovpool
     singular: sriovnetworkpoolconfig
   scope: Namespaced
   versions:
@@ -1217,9 +1263,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetwork
     listKind: SriovNetworkList
     plural: sriovnetworks
+    shortNames:
+    - sriovnet
     singular: sriovnetwork
   scope: Namespaced
   versions:
@@ -1230,6 +1280,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.networkNamespace
+      name: Network Namespace
+      type: string
+    - jsonPath: .spec.vlan
+      name: VLAN
+      type: integer
     name: v1
     schema:
       openAPIV3Schema:
@@ -1390,9 +1449,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovOperatorConfig
     listKind: SriovOperatorConfigList
     plural: sriovoperatorconfigs
+    shortNames:
+    - sriovconfig
     singular: sriovoperatorconfig
   scope: Namespaced
   versions:

@@ -21,6 +21,9 @@ use super::{
 /// operator have it only for `observedGeneration`.
 pub(super) const INT64_MARKER: &str = "x-int64";
 
+/// The category of all kinds, for `kubectl get sriov`.
+const CATEGORY: &str = "sriov";
+
 /// The name, the type and the JSON path of a printer column.
 type PrinterColumn = (&'static str, &'static str, &'static str);
 
@@ -47,6 +50,17 @@ const MATCHED_NODES_COLUMNS: [PrinterColumn; 6] = [
     DEGRADED,
     AGE,
 ];
+const RESOURCE: PrinterColumn = ("Resource", "string", ".spec.resourceName");
+const VLAN: PrinterColumn = ("VLAN", "integer", ".spec.vlan");
+const NETWORK_NAMESPACE: PrinterColumn = ("Network Namespace", "string", ".spec.networkNamespace");
+/// The columns of a spec follow the age, because an empty cell would move the later columns for scripts that split a line into words.
+const POLICY_SPEC_COLUMNS: [PrinterColumn; 3] = [
+    RESOURCE,
+    ("VFs", "integer", ".spec.numVfs"),
+    ("Priority", "integer", ".spec.priority"),
+];
+const ETHERNET_NETWORK_COLUMNS: [PrinterColumn; 5] =
+    [READY, AGE, RESOURCE, NETWORK_NAMESPACE, VLAN];
 const NODE_STATE_COLUMNS: [PrinterColumn; 10] = [
     ("Sync Status", "string", ".status.syncStatus"),
     (
@@ -82,37 +96,44 @@ pub fn all() -> Vec<Value> {
     vec![
         crd::<OVSNetwork, OVSNetworkSpec, ConditionsStatus>(
             "A network that pods attach to through virtual functions behind an Open vSwitch bridge.",
-            &[READY, AGE],
+            &["ovsnet"],
+            &ETHERNET_NETWORK_COLUMNS,
         ),
         crd::<SriovIBNetwork, SriovIBNetworkSpec, ConditionsStatus>(
             "An InfiniBand network that pods attach to through virtual functions.",
-            &[READY, AGE],
+            &["sriovibnet"],
+            &[READY, AGE, RESOURCE, NETWORK_NAMESPACE],
         ),
         crd::<SriovNetworkNodePolicy, SriovNetworkNodePolicySpec, MatchedNodesStatus>(
             "Creates virtual functions on the selected NICs of the selected nodes, and offers them as a resource.",
-            &MATCHED_NODES_COLUMNS,
+            &["sriovpolicy", "snnp"],
+            &[MATCHED_NODES_COLUMNS.as_slice(), &POLICY_SPEC_COLUMNS].concat(),
         ),
         crd::<SriovNetworkNodeState, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus>(
             "The SR-IOV state of the node of the same name.",
+            &["sriovstate", "snns"],
             &NODE_STATE_COLUMNS,
         ),
         crd::<SriovNetworkPoolConfig, SriovNetworkPoolConfigSpec, MatchedNodesStatus>(
             "Settings for a pool of nodes: the number of concurrent drains, the RDMA mode and the OVS hardware offload.",
+            &["sriovpool"],
             &MATCHED_NODES_COLUMNS,
         ),
         crd::<SriovNetwork, SriovNetworkSpec, ConditionsStatus>(
             "An Ethernet network that pods attach to through virtual functions.",
-            &[READY, AGE],
+            &["sriovnet"],
+            &ETHERNET_NETWORK_COLUMNS,
         ),
         crd::<SriovOperatorConfig, SriovOperatorConfigSpec, SriovOperatorConfigStatus>(
             "Configures the components that the operator deploys. The operator reads only the object named default in its namespace.",
+            &["sriovconfig"],
             &[READY, AGE],
         ),
     ]
 }
 
 /// Creates the CRD of one kind.
-fn crd<K, Spec, Status>(description: &str, columns: &[PrinterColumn]) -> Value
+fn crd<K, Spec, Status>(description: &str, short_names: &[&str], columns: &[PrinterColumn]) -> Value
 where
     K: Resource<DynamicType = ()>,
     Spec: JsonSchema,
@@ -147,9 +168,11 @@ where
         "spec": {
             "group": GROUP,
             "names": {
+                "categories": [CATEGORY],
                 "kind": kind,
                 "listKind": format!("{kind}List"),
                 "plural": plural,
+                "shortNames": short_names,
                 "singular": kind.to_lowercase(),
             },
             "scope": "Namespaced",

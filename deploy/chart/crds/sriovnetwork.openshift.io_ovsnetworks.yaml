@@ -6,9 +6,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: OVSNetwork
     listKind: OVSNetworkList
     plural: ovsnetworks
+    shortNames:
+    - ovsnet
     singular: ovsnetwork
   scope: Namespaced
   versions:
@@ -19,6 +23,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.networkNamespace
+      name: Network Namespace
+      type: string
+    - jsonPath: .spec.vlan
+      name: VLAN
+      type: integer
     name: v1
     schema:
       openAPIV3Schema:

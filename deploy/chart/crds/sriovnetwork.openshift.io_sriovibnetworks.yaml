@@ -6,9 +6,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovIBNetwork
     listKind: SriovIBNetworkList
     plural: sriovibnetworks
+    shortNames:
+    - sriovibnet
     singular: sriovibnetwork
   scope: Namespaced
   versions:
@@ -19,6 +23,12 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.networkNamespace
+      name: Network Namespace
+      type: string
     name: v1
     schema:
       openAPIV3Schema:

@@ -6,9 +6,14 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetworkNodePolicy
     listKind: SriovNetworkNodePolicyList
     plural: sriovnetworknodepolicies
+    shortNames:
+    - sriovpolicy
+    - snnp
     singular: sriovnetworknodepolicy
   scope: Namespaced
   versions:
@@ -31,6 +36,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .spec.resourceName
+      name: Resource
+      type: string
+    - jsonPath: .spec.numVfs
+      name: VFs
+      type: integer
+    - jsonPath: .spec.priority
+      name: Priority
+      type: integer
     name: v1
     schema:
       openAPIV3Schema:

@@ -6,9 +6,14 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetworkNodeState
     listKind: SriovNetworkNodeStateList
     plural: sriovnetworknodestates
+    shortNames:
+    - sriovstate
+    - snns
     singular: sriovnetworknodestate
   scope: Namespaced
   versions:

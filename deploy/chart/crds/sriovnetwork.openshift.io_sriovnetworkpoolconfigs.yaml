@@ -6,9 +6,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovNetworkPoolConfig
     listKind: SriovNetworkPoolConfigList
     plural: sriovnetworkpoolconfigs
+    shortNames:
+    - sriovpool
     singular: sriovnetworkpoolconfig
   scope: Namespaced
   versions:

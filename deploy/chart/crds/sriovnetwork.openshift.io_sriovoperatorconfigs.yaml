@@ -6,9 +6,13 @@ metadata:
 spec:
   group: sriovnetwork.openshift.io
   names:
+    categories:
+    - sriov
     kind: SriovOperatorConfig
     listKind: SriovOperatorConfigList
     plural: sriovoperatorconfigs
+    shortNames:
+    - sriovconfig
     singular: sriovoperatorconfig
   scope: Namespaced
   versions:

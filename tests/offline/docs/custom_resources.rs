@@ -31,6 +31,10 @@ fn the_reference_has_every_field() -> Result<()> {
         let kind = crd["spec"]["names"]["kind"].as_str().context("no kind")?;
         let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
         write!(text, "\n## {kind}\n\n{}\n", description(schema, kind)?)?;
+        let short_names = crd["spec"]["names"]["shortNames"].as_array();
+        let short_names = short_names.context("no short names")?.iter();
+        let short_names: Vec<&str> = short_names.filter_map(Value::as_str).collect();
+        write!(text, "\nFor kubectl: `{}`.\n", short_names.join("` or `"))?;
         for part in ["spec", "status"] {
             text.push_str("\n| Field | Type | Description |\n| --- | --- | --- |\n");
             write_fields(&mut text, part, &schema["properties"][part])?;
