@@ -8,6 +8,7 @@ mod text;
 use std::{
     env,
     io::{ErrorKind, IsTerminal, Write, stdout},
+    process::ExitCode,
 };
 
 use anyhow::{Context, Result};
@@ -118,6 +119,17 @@ pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
 pub(crate) fn print_error(error: &anyhow::Error) {
     let error = error_chain(error.as_ref());
     print_to_stderr(format_args!("sriov-operator: {error}"));
+}
+
+/// Returns the exit code of a command that reports: 0 for a good result, 1 for a bad one, and 2 without a result. Prints the error.
+pub(crate) fn exit_code(is_good: Result<bool>) -> ExitCode {
+    match is_good {
+        Ok(is_good) => ExitCode::from(u8::from(!is_good)),
+        Err(error) => {
+            print_error(&error);
+            ExitCode::from(2)
+        }
+    }
 }
 
 /// Returns a report as YAML or JSON.

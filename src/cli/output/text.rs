@@ -9,7 +9,7 @@ use minijinja::{
 use serde::Serialize;
 use unicode_width::UnicodeWidthStr;
 
-use crate::base::text::escape_control;
+use crate::base::text::{ShortList, escape_control};
 
 /// The codes of the colors.
 pub(crate) const GOOD: u8 = 32;
@@ -32,7 +32,7 @@ pub(crate) fn paint(text: &str, code: u8, colors: bool) -> String {
 /// Returns an environment for templates of text for people.
 ///
 /// Neighboring lines with tabs are the rows of a table. The filters `good`, `bad`, `warn` and `strong` color a text if `colors` is
-/// true, and `json` writes a value as JSON.
+/// true, `json` writes a value as JSON, and `few` writes the first items of a list and the number of the others.
 pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
     let mut environment = Environment::new();
     let syntax = SyntaxConfig::builder()
@@ -56,6 +56,9 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
     }
     environment.add_filter("json", |value: Variable| {
         serde_json::to_string(&value).unwrap_or_default()
+    });
+    environment.add_filter("few", |items: Vec<String>| {
+        items.into_iter().collect::<ShortList>().join(", ")
     });
     Ok(environment)
 }

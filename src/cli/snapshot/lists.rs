@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kube::Client;
+use memchr::memmem::Finder;
 use serde::de::{DeserializeOwned, Error as _};
 
 use crate::{
@@ -25,6 +26,36 @@ pub(crate) async fn for_each<T: DeserializeOwned>(
     mut add: impl FnMut(T),
 ) -> Result<(), CallError> {
     let listed = collection.list(client, |page| decode_each(collection, &page, &mut add));
+    listed.await.map(drop)
+}
+
+/// Like [`for_each`], for a type without the name of the object.
+pub(super) async fn for_each_named<T: DeserializeOwned>(
+    client: &Client,
+    collection: &Collection,
+    mut add: impl FnMut(&str, T),
+) -> Result<(), CallError> {
+    let listed = collection.list(client, |page| {
+        for object in &page {
+            let add = |decoded| add(&object.key.name, decoded);
+            decode_each(collection, std::slice::from_ref(object), add);
+        }
+    });
+    listed.await.map(drop)
+}
+
+/// Like [`for_each`], but skips the objects whose JSON lacks a text. The search is much faster than decoding an object.
+pub(super) async fn for_each_containing<T: DeserializeOwned>(
+    client: &Client,
+    collection: &Collection,
+    text: &str,
+    mut add: impl FnMut(T),
+) -> Result<(), CallError> {
+    let finder = Finder::new(text);
+    let listed = collection.list(client, |mut page| {
+        page.retain(|object| finder.find(object.text.as_bytes()).is_some());
+        decode_each(collection, &page, &mut add);
+    });
     listed.await.map(drop)
 }
 

@@ -16,12 +16,15 @@ use super::{
 };
 use crate::{
     k8s::{
-        call::{CallError, limit_time},
+        call::{CallError, call, limit_time},
         collection::Collection,
         object::RawObject,
     },
     settings::GivenSettings,
 };
+
+/// The API group of the IPAM plugin Whereabouts.
+pub(crate) const WHEREABOUTS_GROUP: &str = "whereabouts.cni.cncf.io";
 
 type PartObjects = Result<Vec<RawObject>, CallError>;
 
@@ -136,6 +139,12 @@ fn shrink(part: Part, mut object: RawObject) -> RawObject {
         object.text = node.to_string().into();
     }
     object
+}
+
+/// Returns the names of the API groups, which show what is installed. Every user may read them.
+pub(crate) async fn api_groups(cluster: &ConnectedCluster) -> Result<BTreeSet<String>, CallError> {
+    let groups = call("list", "the API groups", cluster.client.list_api_groups()).await?;
+    Ok(groups.groups.into_iter().map(|group| group.name).collect())
 }
 
 /// Reads the cluster state that is needed to check objects of these kinds.

@@ -1,22 +1,30 @@
-//! A node as the commands have read it, for the same view that the operator has.
+//! A node as the commands have read it, for the same view that the operator has, and the flags that choose nodes.
 
 use std::collections::BTreeMap;
 
+use anyhow::{Result, bail};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Event, Pod, PodSpec};
+use k8s_openapi::api::core::v1::{Event, Node, Pod, PodSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    api::SriovNetworkNodeState,
+    api::{
+        SriovNetworkNodeState, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
+        node_state::{Interface, InterfaceStatus},
+    },
     base::{
+        names::check_dns_subdomain,
         text::{non_empty, one_line, shorten},
         time::span,
     },
-    k8s::event_time::occurrences,
+    k8s::{collection::Collection, event_time::occurrences},
     rules::{
         model::NodeSummary,
-        node::config_daemon::failures::{REBOOT_EVENT, SETTLING},
+        node::config_daemon::{
+            failures::{REBOOT_EVENT, SETTLING},
+            link::nics_without_link,
+        },
         rollout::{
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
             view::{DaemonProgress, NodeHistory, ObservedNode, Observer, view_with_history},
@@ -41,6 +49,120 @@ impl TryFrom<Value> for NamedNode {
         let name = String::deserialize(&node["metadata"]["name"])?;
         Ok(Self(name, NodeSummary::deserialize(node)?))
     }
+}
+
+/// The steps for a NIC that is not in the list of supported NICs.
+pub(crate) const ALLOW_NIC: &str = "To allow a NIC, add its PCI IDs to the chart value supportedExtraNICs, such as 'MyNIC: \"8086 1521 1520\"' for \
+     vendor, PF and VF, and delete the pods of the config daemon";
+
+/// The flags that limit a list to some nodes.
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct NodeFilterArgs {
+    /// Names of nodes. The default is all nodes.
+    #[arg(value_name = "NODE", value_parser = node_name)]
+    pub(crate) nodes: Vec<String>,
+    /// Label selector of the nodes, as with kubectl, such as rack=a.
+    #[arg(short = 'l', long, value_name = "SELECTOR", conflicts_with = "nodes")]
+    pub(crate) selector: Option<String>,
+}
+
+impl NodeFilterArgs {
+    /// Returns the Nodes to list. The caller still needs [`Self::has_name`].
+    pub(crate) fn nodes(&self) -> Collection {
+        let nodes = self.narrow(Collection::of::<Node>(None), "metadata.name");
+        match &self.selector {
+            Some(selector) => nodes.selected_by(selector.clone()),
+            None => nodes,
+        }
+    }
+
+    /// Lets the API server select the objects of a single node. `field` contains the name of the node.
+    pub(crate) fn narrow(&self, all: Collection, field: &str) -> Collection {
+        match self.nodes.as_slice() {
+            [node] => all.with_field(field, node),
+            _ => all,
+        }
+    }
+
+    /// Returns true if the user has named this node, or no node.
+    pub(crate) fn has_name(&self, node: &str) -> bool {
+        self.nodes.is_empty() || self.nodes.iter().any(|named| named == node)
+    }
+
+    /// Fails if a named node does not exist.
+    pub(crate) fn check_names(&self, exists: impl Fn(&str) -> bool) -> Result<()> {
+        match self.nodes.iter().find(|node| !exists(node)) {
+            Some(node) => bail!("the node {node} does not exist"),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Parses `NAME` or `node/NAME`.
+pub(crate) fn node_name(text: &str) -> Result<String, &'static str> {
+    let name = text.strip_prefix("node/").unwrap_or(text);
+    check_dns_subdomain(name).map(|()| name.to_owned())
+}
+
+/// The status of a node state with only its NICs and its `syncStatus`, so that an error in a condition hides no NIC.
+#[derive(Debug, Default, Deserialize)]
+#[serde(from = "NicFields")]
+pub(crate) struct NicStatus(pub(crate) SriovNetworkNodeStateStatus);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct NicFields {
+    interfaces: Option<Vec<InterfaceStatus>>,
+    sync_status: Option<String>,
+}
+
+impl From<NicFields> for NicStatus {
+    fn from(fields: NicFields) -> Self {
+        Self(SriovNetworkNodeStateStatus {
+            interfaces: fields.interfaces,
+            sync_status: fields.sync_status,
+            ..SriovNetworkNodeStateStatus::default()
+        })
+    }
+}
+
+/// The link of a NIC.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum LinkState {
+    Up,
+    /// The interface is up, but has no carrier.
+    NoCarrier,
+    /// The interface is down, so that the state of the cable is unknown.
+    Down,
+    Unknown,
+}
+
+/// Returns the reported NICs with their links, and their speeds in Mbit/s.
+pub(crate) fn links(
+    status: &SriovNetworkNodeStateStatus,
+) -> Vec<(&InterfaceStatus, LinkState, Option<i32>)> {
+    let nics = status.interfaces.iter().flatten();
+    let all = nics.clone().map(|nic| Interface {
+        pci_address: nic.pci_address.clone(),
+        ..Interface::default()
+    });
+    let all = SriovNetworkNodeStateSpec {
+        interfaces: Some(all.collect()),
+        ..SriovNetworkNodeStateSpec::default()
+    };
+    let without_link: Vec<&InterfaceStatus> = nics_without_link(&all, status).collect();
+    let links = nics.map(|nic| {
+        let speed = nic.link_speed.as_deref();
+        let speed = speed.and_then(|speed| speed.strip_suffix(" Mb/s")?.parse().ok());
+        match speed.filter(|speed| *speed > 0) {
+            _ if nic.link_admin_state.as_deref() == Some("down") => (nic, LinkState::Down, None),
+            Some(speed) => (nic, LinkState::Up, Some(speed)),
+            None if without_link.contains(&nic) => (nic, LinkState::NoCarrier, None),
+            None => (nic, LinkState::Unknown, None),
+        }
+    });
+    links.collect()
 }
 
 /// A Node with its node state.

@@ -2,11 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::{Result, bail};
 use kube::Resource;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
-use super::{client::ConnectedCluster, lists, live::Snapshot, part::Part, readable::Readable};
+use super::{
+    client::ConnectedCluster,
+    lists,
+    live::Snapshot,
+    part::Part,
+    readable::{Readable, UnreadableCause},
+};
 use crate::k8s::{
     call::{CallError, limit_time},
     collection::Collection,
@@ -16,7 +23,7 @@ use crate::k8s::{
 const MAX_OBJECTS: usize = 1000;
 const PAGE_SIZE: u32 = 20;
 
-/// Reads the objects that an explanation needs.
+/// Reads the objects that a report needs.
 pub(crate) struct FactReader<'a> {
     pub(crate) cluster: &'a ConnectedCluster,
     /// The reason for each part that could not be read.
@@ -77,10 +84,31 @@ impl<'a> FactReader<'a> {
     pub(crate) async fn for_each<T: DeserializeOwned>(
         &self,
         all: &Collection,
+        mut add: impl FnMut(T),
+    ) -> Readable<()> {
+        self.for_each_named(all, |_, object| add(object)).await
+    }
+
+    /// Passes the name and the content of each object of a collection to `add`.
+    pub(crate) async fn for_each_named<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        add: impl FnMut(&str, T),
+    ) -> Readable<()> {
+        let listed = lists::for_each_named(&self.cluster.client, all, add);
+        let listed = limit_time(lists::LIST_TIMEOUT, "list", all.name(), listed).await;
+        self.part(&all.right("list"), listed)
+    }
+
+    /// Passes each object whose JSON contains a text to `add`. Only each page has a time limit, because the collection can contain
+    /// all pods of a large cluster.
+    pub(crate) async fn for_each_containing<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        text: &str,
         add: impl FnMut(T),
     ) -> Readable<()> {
-        let listed = lists::for_each(&self.cluster.client, all, add);
-        let listed = limit_time(lists::LIST_TIMEOUT, "list", all.name(), listed).await;
+        let listed = lists::for_each_containing(&self.cluster.client, all, text, add).await;
         self.part(&all.right("list"), listed)
     }
 
@@ -110,5 +138,19 @@ impl<'a> FactReader<'a> {
     /// Remembers why something could not be read.
     pub(crate) fn record(&self, reason: String) {
         self.unreadable.lock().insert(reason);
+    }
+}
+
+/// Returns a part without which a command cannot work. The error names the missing permission.
+pub(crate) fn required<T>(part: Readable<T>) -> Result<T> {
+    match part {
+        Readable::Read(read) => Ok(read),
+        Readable::Unreadable {
+            cause: UnreadableCause::UnknownKind,
+            ..
+        } => bail!(
+            "the CRDs of the operator are missing. Run `kubectl sriov preflight`, and install the operator"
+        ),
+        Readable::Unreadable { unreadable, .. } => bail!(unreadable),
     }
 }

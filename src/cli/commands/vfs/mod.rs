@@ -1,13 +1,168 @@
-//! `vfs`
+//! `sriov-operator vfs`: lists the VFs that nodes offer and pods use.
+//!
+//! The command reads its lists at the same time, page by page, and keeps only the pods that have devices.
 
-use std::process::ExitCode;
+mod report;
+#[cfg(test)]
+mod tests;
 
+use std::{collections::BTreeMap, io::stdout, process::ExitCode};
+
+use anyhow::Result;
+use k8s_openapi::api::core::v1::Pod;
+use serde::Deserialize;
+
+use self::report::{VfReport, VfTally};
+use crate::{
+    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    cli::{
+        output::{self, ColorArgs, ReportFormat},
+        snapshot::{
+            client::{ClusterArgs, ConnectedCluster},
+            node::NodeFilterArgs,
+            operator_settings,
+            reader::{FactReader, required},
+        },
+    },
+    k8s::collection::Collection,
+    process,
+    rules::model::{
+        NodeSummary,
+        vf_use::{DevicePod, HOLDING_PODS},
+    },
+    settings::{DEFAULT_RESOURCE_PREFIX, GivenSettings},
+};
+
+/// The number of pods in a page, as with kubectl.
+const POD_PAGE: u32 = 500;
+
+/// List the capacity and the use of VFs, and their pods, for each node and resource.
+///
+/// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it has finished.
+///
+/// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a permission, and 2 if the command
+/// cannot read the nodes or the node states.
 #[derive(Debug, clap::Args)]
-pub(crate) struct VfsCommand {}
+#[command(after_help = "Examples:
+  sriov-operator vfs
+  sriov-operator vfs worker-0
+  sriov-operator vfs --resource fast --output json")]
+pub(crate) struct VfsCommand {
+    #[command(flatten)]
+    query: VfQuery,
+    /// Format of the list.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: ReportFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+#[derive(Debug, Default, clap::Args)]
+struct VfQuery {
+    #[command(flatten)]
+    filter: NodeFilterArgs,
+    /// List only this resource, with or without its prefix.
+    #[arg(long, value_name = "NAME")]
+    resource: Option<String>,
+    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the operator, or openshift.io.
+    #[arg(long, env, hide_env_values = true, value_name = "PREFIX")]
+    resource_prefix: Option<String>,
+}
+
+/// A node state without its status, which is large.
+#[derive(Deserialize)]
+struct WantedState {
+    #[serde(default)]
+    spec: SriovNetworkNodeStateSpec,
+}
 
 impl VfsCommand {
-    #[allow(clippy::unused_self)]
     pub(crate) fn run(&self) -> ExitCode {
-        ExitCode::FAILURE
+        output::exit_code(self.list())
+    }
+
+    /// Prints the list. Returns true if it is complete.
+    fn list(&self) -> Result<bool> {
+        let report = async { Box::pin(self.query.read(&self.cluster.connect().await?)).await };
+        let report = process::runtime()?.block_on(report)?;
+        let text = || Ok(report.text(self.color.is_enabled())?);
+        output::report(&mut stdout().lock(), self.output, &report, text)?;
+        Ok(report.not_read.is_empty())
+    }
+}
+
+impl VfQuery {
+    async fn read(&self, cluster: &ConnectedCluster) -> Result<VfReport> {
+        let (reader, filter) = (FactReader::new(cluster), &self.filter);
+        let prefix = format!("{}/", self.prefix(&reader).await);
+        let (mut nodes, mut wanted, mut pods) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut defined = Vec::new();
+        let all_nodes = filter.nodes();
+        let states = filter.narrow(
+            cluster.collection::<SriovNetworkNodeState>(),
+            "metadata.name",
+        );
+        let policies = cluster.collection::<SriovNetworkNodePolicy>();
+        let (all_pods, mention) = (self.pods(), format!("\"{prefix}"));
+        let (listed_nodes, listed_states, _, listed_pods) = tokio::join!(
+            reader.for_each_named(&all_nodes, |name, node: NodeSummary| {
+                if filter.has_name(name) {
+                    nodes.insert(name.to_owned(), node);
+                }
+            }),
+            reader.for_each_named(&states, |name, state: WantedState| {
+                wanted.insert(name.to_owned(), report::wanted_vfs(&state.spec));
+            }),
+            reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {
+                defined.extend(policy.spec.map(|spec| spec.resource_name));
+            }),
+            reader.for_each_containing(&all_pods, &mention, |pod: DevicePod| {
+                pods.extend(report::HoldingPod::new(&pod));
+            }),
+        );
+        required(listed_states)?;
+        required(listed_nodes)?;
+        filter.check_names(|node| nodes.contains_key(node))?;
+        let tally = VfTally {
+            prefix,
+            defined,
+            nodes,
+            wanted,
+            pods: listed_pods.read().map(|()| pods),
+        };
+        tally.report(self.resource.as_deref(), reader.unreadable())
+    }
+
+    fn pods(&self) -> Collection {
+        let fields = match self.filter.nodes.as_slice() {
+            [node] => format!("spec.nodeName={node},{HOLDING_PODS}"),
+            _ => HOLDING_PODS.to_owned(),
+        };
+        let pods = Collection::of::<Pod>(None).with_fields(fields);
+        pods.only_first(usize::MAX, POD_PAGE)
+    }
+
+    async fn prefix(&self, reader: &FactReader<'_>) -> String {
+        let of_resource = self
+            .resource
+            .as_deref()
+            .and_then(|name| name.split_once('/'));
+        let given = of_resource
+            .map(|(prefix, _)| prefix)
+            .or(self.resource_prefix.as_deref());
+        if let Some(prefix) = given.filter(|prefix| !prefix.is_empty()) {
+            return prefix.to_owned();
+        }
+        match operator_settings::resolve(reader.cluster, &GivenSettings(Vec::new()), &[]).await {
+            Ok(settings) => settings.components.resource_prefix,
+            Err(error) => {
+                reader.record(format!(
+                    "the prefix of the resources, which --resource-prefix sets. Assuming {DEFAULT_RESOURCE_PREFIX}: {error:#}"
+                ));
+                DEFAULT_RESOURCE_PREFIX.to_owned()
+            }
+        }
     }
 }

@@ -1,0 +1,225 @@
+//! Groups the nodes by their NICs.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use minijinja::Error;
+use serde::{Deserialize, Serialize};
+
+use super::models;
+use crate::{
+    api::{
+        SriovNetworkNodeStateSpec,
+        node_state::{Interface, InterfaceStatus},
+    },
+    base::text::non_empty,
+    cli::{
+        output,
+        snapshot::node::{ALLOW_NIC, LinkState, NicStatus, links},
+    },
+    rules::model::supported_nics::NicIds,
+};
+
+/// The parts of a node state that the list needs.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ListedState {
+    spec: SriovNetworkNodeStateSpec,
+    status: Option<NicStatus>,
+}
+
+/// The NICs of a cluster.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct NicReport {
+    /// The largest group comes first.
+    groups: Vec<NodeGroup>,
+    /// The nodes whose config daemon has found no NIC.
+    nodes_without_nics: Vec<String>,
+    /// The nodes whose config daemon has not reported yet.
+    nodes_without_report: Vec<String>,
+    /// The nodes without a node state, on which no config daemon runs.
+    nodes_without_daemon: Vec<String>,
+    /// The reason for each part that could not be read.
+    pub(super) not_read: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct NodeGroup {
+    nodes: Vec<String>,
+    nics: Vec<ListedNic>,
+}
+
+/// A NIC without the properties that differ between equal nodes, such as the MAC address.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ListedNic {
+    pci_address: String,
+    name: Option<String>,
+    model: Option<String>,
+    vendor: String,
+    #[serde(rename = "deviceID")]
+    device_id: String,
+    driver: Option<String>,
+    link_type: Option<String>,
+    link: LinkState,
+    speed_mbps: Option<i32>,
+    mtu: Option<i64>,
+    e_switch_mode: Option<String>,
+    /// The network of the NIC of a virtual machine.
+    net_filter: Option<String>,
+    total_vfs: i64,
+    num_vfs: i64,
+    /// The number of VFs in the spec of the node state. `None` if no policy uses the NIC.
+    wanted_vfs: Option<i64>,
+    policies: Vec<PolicyUse>,
+    /// `None` if the list of supported NICs cannot be read.
+    supported: Option<bool>,
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PolicyUse {
+    name: Option<String>,
+    resource_name: Option<String>,
+    vf_range: Option<String>,
+}
+
+/// The content of a node state, as far as the list shows it.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum NodeNics {
+    Reported(Vec<ListedNic>),
+    NoNic,
+    NoReport,
+    NoDaemon,
+}
+
+/// The nodes, by their NICs.
+pub(super) struct NodeGroups {
+    /// The data of the ConfigMap with the supported NICs.
+    listed: BTreeMap<String, String>,
+    supported: Option<NicIds>,
+    groups: BTreeMap<NodeNics, BTreeSet<String>>,
+}
+
+impl NodeGroups {
+    /// `supported` is the data of the ConfigMap with the supported NICs, if it can be read.
+    pub(super) fn new(supported: Option<&BTreeMap<String, String>>) -> Self {
+        Self {
+            listed: supported.cloned().unwrap_or_default(),
+            supported: supported.map(|data| NicIds::parse(data).0),
+            groups: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, node: &str, state: &ListedState) {
+        let status = state.status.as_ref().map(|status| &status.0);
+        let nics = status.map(links).unwrap_or_default().into_iter();
+        let nics = nics.map(|(nic, link, speed)| {
+            let mut wanted = state.spec.interfaces.iter().flatten();
+            let wanted = wanted.find(|wanted| wanted.pci_address == nic.pci_address);
+            self.describe(nic, link, speed, wanted)
+        });
+        let mut nics: Vec<ListedNic> = nics.collect();
+        nics.sort();
+        let nics = match status.and_then(|status| status.sync_status.as_deref()) {
+            _ if !nics.is_empty() => NodeNics::Reported(nics),
+            Some("Succeeded") => NodeNics::NoNic,
+            _ => NodeNics::NoReport,
+        };
+        let nodes = self.groups.entry(nics).or_default();
+        nodes.insert(node.to_owned());
+    }
+
+    fn describe(
+        &self,
+        nic: &InterfaceStatus,
+        link: LinkState,
+        speed_mbps: Option<i32>,
+        wanted: Option<&Interface>,
+    ) -> ListedNic {
+        let text = |text: &Option<String>| non_empty(text.as_ref()).map(str::to_owned);
+        let vendor = nic.vendor.clone().unwrap_or_default();
+        let device_id = nic.device_id.clone().unwrap_or_default();
+        let net_filter = text(&nic.net_filter);
+        let groups = wanted
+            .into_iter()
+            .flat_map(|it| it.vf_groups.iter().flatten());
+        let policies = groups.map(|group| PolicyUse {
+            name: text(&group.policy_name),
+            resource_name: text(&group.resource_name),
+            vf_range: text(&group.vf_range),
+        });
+        let mut policies: Vec<PolicyUse> = policies.collect();
+        policies.sort();
+        ListedNic {
+            pci_address: nic.pci_address.clone(),
+            name: text(&nic.name),
+            model: models::name(&vendor, &device_id, &self.listed),
+            supported: self.supported.as_ref().map(|ids| {
+                ids.has_pf(&vendor, &device_id)
+                    || (net_filter.is_some() && ids.has_vf(&vendor, &device_id))
+            }),
+            vendor,
+            device_id,
+            driver: text(&nic.driver),
+            link_type: text(&nic.link_type),
+            link,
+            speed_mbps,
+            mtu: nic.mtu,
+            e_switch_mode: text(&nic.e_switch_mode),
+            net_filter,
+            total_vfs: nic.total_vfs.unwrap_or_default(),
+            num_vfs: nic.num_vfs.unwrap_or_default(),
+            wanted_vfs: wanted.map(|wanted| wanted.num_vfs.unwrap_or_default()),
+            policies,
+        }
+    }
+
+    /// Keeps only these nodes, and adds those that have no node state.
+    pub(super) fn set_nodes(&mut self, nodes: &BTreeSet<String>) {
+        let mut without_state = nodes.clone();
+        for group in self.groups.values_mut() {
+            group.retain(|node| without_state.remove(node));
+        }
+        self.groups.insert(NodeNics::NoDaemon, without_state);
+    }
+
+    pub(super) fn report(
+        self,
+        is_shown: impl Fn(&str) -> bool,
+        not_read: Vec<String>,
+    ) -> NicReport {
+        let mut report = NicReport {
+            not_read,
+            ..NicReport::default()
+        };
+        for (nics, nodes) in self.groups {
+            let nodes: Vec<String> = nodes.into_iter().filter(|node| is_shown(node)).collect();
+            match nics {
+                _ if nodes.is_empty() => {}
+                NodeNics::Reported(nics) => report.groups.push(NodeGroup { nodes, nics }),
+                NodeNics::NoNic => report.nodes_without_nics = nodes,
+                NodeNics::NoReport => report.nodes_without_report = nodes,
+                NodeNics::NoDaemon => report.nodes_without_daemon = nodes,
+            }
+        }
+        let order = |group: &NodeGroup| (Reverse(group.nodes.len()), group.nodes.first().cloned());
+        report.groups.sort_by_cached_key(order);
+        report
+    }
+}
+
+impl NicReport {
+    pub(super) fn text(&self, colors: bool) -> Result<String, Error> {
+        let mut environment = output::templates(colors)?;
+        environment.add_global("allow", ALLOW_NIC);
+        environment.add_filter("speed", |mbps: i32| match mbps {
+            ..1000 => format!("{mbps} Mb/s"),
+            _ => format!("{} Gb/s", f64::from(mbps) / 1000.0),
+        });
+        output::render(&environment, include_str!("report.txt"), self)
+    }
+}

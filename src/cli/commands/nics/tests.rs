@@ -1,0 +1,163 @@
+//! Lists the NICs of a fake API server.
+
+use std::{fs, path::Path};
+
+use http::StatusCode;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::k8s::fake_api::FakeApi;
+
+const STATES: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";
+
+/// Returns the node state at the end of a recording.
+fn recorded(name: &str) -> Value {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/recordings");
+    let text = fs::read_to_string(folder.join(format!("{name}.json"))).unwrap();
+    serde_json::from_str::<Value>(&text).unwrap()["after"]["nodeState"].take()
+}
+
+/// Returns a cluster with these nodes. A node with the state `null` has no node state.
+fn cluster(nodes: &[(&str, Value)]) -> FakeApi {
+    let api = FakeApi::default();
+    let data =
+        json!({"igb": "8086 10c9 10ca", "MyNIC": "1924 0a03 1a03", "iavf": "8086 158b 154c"});
+    api.put(
+        "/api/v1/namespaces/sriov/configmaps",
+        json!({"metadata": {"name": "supported-nic-ids"}, "data": data}),
+    );
+    for (name, state) in nodes {
+        let mut state = state.clone();
+        api.put("/api/v1/nodes", json!({"metadata": {"name": name}}));
+        if !state.is_null() {
+            state["metadata"] = json!({"name": name});
+            api.put(STATES, state);
+        }
+    }
+    api
+}
+
+async fn list(api: &FakeApi, nodes: &[&str]) -> Result<NicReport> {
+    let cluster = ConnectedCluster {
+        client: api.client(),
+        namespace: "sriov".to_owned(),
+    };
+    let filter = NodeFilterArgs {
+        nodes: nodes.iter().map(ToString::to_string).collect(),
+        selector: None,
+    };
+    Box::pin(read(&cluster, &filter)).await
+}
+
+/// Fails unless the text contains each of these texts, with any distance between the words.
+#[track_caller]
+fn shows(report: &NicReport, expected: &[&str]) {
+    let text = report.text(false).unwrap();
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for expected in expected {
+        assert!(words.contains(expected), "{expected:?} is not in\n{text}");
+    }
+}
+
+#[tokio::test]
+async fn equal_nodes_form_a_group_and_the_others_are_named() {
+    let real = recorded("09-second-policy");
+    let (mut other_mac, mut other_name) = (real.clone(), real.clone());
+    other_mac["status"]["interfaces"][0]["mac"] = "52:54:00:00:00:01".into();
+    other_name["status"]["interfaces"][1]["name"] = "eno2".into();
+    let api = cluster(&[
+        ("a", other_name),
+        ("b", real.clone()),
+        ("c", other_mac),
+        (
+            "empty",
+            json!({"spec": {}, "status": {"syncStatus": "Succeeded"}}),
+        ),
+        ("new", json!({"spec": {}})),
+        ("master", Value::Null),
+        ("deleted", real),
+    ]);
+    api.delete("/api/v1/nodes", "deleted");
+    let report = list(&api, &[]).await.unwrap();
+    assert_eq!(json!(report)["groups"][0]["nodes"], json!(["b", "c"]));
+    shows(
+        &report,
+        &[
+            "2 nodes: b, c NIC",
+            "enp1s0 0000:01:00.0 Intel 82576 8086:10c9 igb ETH up 1 Gb/s 9000 4/7 example (0-1), second (2-3)",
+            "enp2s0 0000:02:00.0 Intel 82576 8086:10c9 igb ETH down - 1500 0/7 - 1 node: a NIC",
+            "1 node without a supported NIC: empty",
+            "1 node without a report of the config daemon: new",
+            "1 node without a config daemon: master",
+            "supportedExtraNICs",
+        ],
+    );
+    let some = json!(list(&api, &["a", "new"]).await.unwrap());
+    assert_eq!(some["groups"].as_array().unwrap().len(), 1);
+    assert_eq!(some["nodesWithoutDaemon"], json!([]));
+    let error = list(&api, &["a", "typo"]).await.unwrap_err();
+    assert_eq!(error.to_string(), "the node typo does not exist");
+}
+
+#[tokio::test]
+async fn unusual_nics_are_described() {
+    let nics = json!([
+        {"pciAddress": "1", "name": "own", "vendor": "1924", "deviceID": "0a03", "totalvfs": 8, "numVfs": 2, "linkSpeed": "2500 Mb/s"},
+        {"pciAddress": "2", "name": "ib0", "vendor": "15b3", "deviceID": "101b", "linkType": "IB", "linkSpeed": "-1 Mb/s"},
+        {"pciAddress": "3", "vendor": "8086", "deviceID": "154c", "netFilter": "openstack/NetworkID:n", "linkSpeed": "-1 Mb/s"},
+        {"pciAddress": "4", "name": "a\u{1b}[2J\tb", "totalvfs": 8},
+    ]);
+    let spec = json!({"interfaces": [{"pciAddress": "4", "numVfs": 4}]});
+    let api = cluster(&[("a", json!({"spec": spec, "status": {"interfaces": nics}}))]);
+    let report = list(&api, &[]).await.unwrap();
+    shows(
+        &report,
+        &[
+            "own 1 MyNIC 1924:0a03 - - up 2.5 Gb/s",
+            "own has VFs that no policy uses",
+            "NVIDIA ConnectX-6 15b3:101b - IB no carrier",
+            "ib0 is not in the list of supported NICs. ib0 offers no VFs",
+            "- 3 Intel 8086:154c - - ?",
+            "3 is a VF of a virtual machine, in the network openstack/NetworkID:n",
+            "a\\u001b[2J\\tb 4",
+            "0/8 (4 wanted)",
+        ],
+    );
+    assert_eq!(json!(report)["groups"][0]["nics"][2]["supported"], true);
+}
+
+#[tokio::test]
+async fn a_missing_permission_or_crd_is_named() {
+    let api = cluster(&[("a", recorded("01-first-policy"))]);
+    api.fail("/v1/nodes", Some(StatusCode::FORBIDDEN));
+    api.fail("configmaps", Some(StatusCode::FORBIDDEN));
+    let report = list(&api, &[]).await.unwrap();
+    shows(
+        &report,
+        &[
+            "enp1s0",
+            "to list nodes",
+            "to list configmaps in namespace sriov",
+        ],
+    );
+    assert!(json!(report)["groups"][0]["nics"][0]["supported"].is_null());
+    api.set_unknown("sriovnetwork.openshift.io", true);
+    let error = list(&api, &[]).await.unwrap_err().to_string();
+    assert!(error.contains("install the operator"), "{error}");
+}
+
+#[test]
+fn each_nic_of_the_chart_has_a_model_name() {
+    let path =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy/chart/templates/supported-nics.yaml");
+    let template = fs::read_to_string(path).unwrap();
+    let lines = template.lines();
+    let lines: Vec<_> = lines
+        .filter_map(|line| line.strip_suffix('"')?.split_once(": \""))
+        .collect();
+    assert!(lines.len() > 40);
+    for (key, ids) in lines {
+        let name = models::name(&ids[..4], &ids[5..9], &[].into());
+        assert!(name.is_some_and(|name| name.contains(' ')), "{key}");
+    }
+}

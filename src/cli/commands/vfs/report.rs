@@ -1,0 +1,257 @@
+//! Adds up the VFs of each node and resource.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Result, bail};
+use serde::Serialize;
+
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    base::text::{ShortList, quote},
+    cli::output,
+    rules::model::{
+        NodeSummary,
+        vf_range::VfRange,
+        vf_use::{DeviceCounts, DevicePod},
+    },
+};
+
+/// The parts of a cluster that the list needs.
+pub(super) struct VfTally {
+    /// The prefix of the resources, with its slash.
+    pub(super) prefix: String,
+    /// The resources of the policies, without the prefix.
+    pub(super) defined: Vec<String>,
+    pub(super) nodes: BTreeMap<String, NodeSummary>,
+    /// The result of [`wanted_vfs`] for each node.
+    pub(super) wanted: BTreeMap<String, BTreeMap<String, i64>>,
+    /// `None` if the pods cannot be read.
+    pub(super) pods: Option<Vec<HoldingPod>>,
+}
+
+/// A pod that holds devices.
+pub(super) struct HoldingPod {
+    node: String,
+    namespace: String,
+    name: String,
+    devices: DeviceCounts,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct VfReport {
+    /// The sums of the listed nodes.
+    resources: Vec<ResourceSum>,
+    /// One item for each node and resource.
+    nodes: Vec<NodeResource>,
+    /// The reason for each part that could not be read.
+    pub(super) not_read: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct ResourceSum {
+    resource: String,
+    nodes: usize,
+    #[serde(flatten)]
+    counts: VfCounts,
+}
+
+#[derive(Debug, Serialize)]
+struct NodeResource {
+    node: String,
+    resource: String,
+    #[serde(flatten)]
+    counts: VfCounts,
+    /// The number of VFs in the spec of the node state.
+    wanted: i64,
+    ready: bool,
+    cordoned: bool,
+    pods: Vec<PodUse>,
+}
+
+/// The use is `None` if the pods cannot be read.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct VfCounts {
+    /// The allocatable devices.
+    capacity: i64,
+    used: Option<i64>,
+    free: Option<i64>,
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+struct PodUse {
+    namespace: String,
+    name: String,
+    vfs: i64,
+}
+
+/// The numbers of one resource on one node.
+#[derive(Default)]
+struct NodeEntry {
+    capacity: i64,
+    wanted: i64,
+    pods: Vec<PodUse>,
+}
+
+impl HoldingPod {
+    pub(super) fn new(pod: &DevicePod) -> Option<Self> {
+        let (node, devices) = pod.held_devices()?;
+        Some(Self {
+            node: node.to_owned(),
+            namespace: pod.metadata.namespace.clone(),
+            name: pod.metadata.name.clone(),
+            devices,
+        })
+    }
+}
+
+/// Returns the number of VFs that a spec gives each resource, by its name without the prefix.
+pub(super) fn wanted_vfs(spec: &SriovNetworkNodeStateSpec) -> BTreeMap<String, i64> {
+    let mut wanted = BTreeMap::new();
+    let nics = spec.interfaces.iter().flatten();
+    for group in nics.flat_map(|nic| nic.vf_groups.iter().flatten()) {
+        let range = group.vf_range.as_deref().and_then(VfRange::parse);
+        if let Some((resource, range)) = group.resource_name.clone().zip(range) {
+            *wanted.entry(resource).or_default() += i64::from(range.end() - range.start()) + 1;
+        }
+    }
+    wanted
+}
+
+impl VfTally {
+    /// Returns the list of all resources, or of one. Fails if this one is unknown.
+    pub(super) fn report(&self, only: Option<&str>, not_read: Vec<String>) -> Result<VfReport> {
+        let mut names = self.resource_names();
+        if let Some(only) = only {
+            let name = only.strip_prefix(&self.prefix).unwrap_or(only);
+            if !names.contains(name) {
+                let known: ShortList = names.iter().collect();
+                let known = if known.is_empty() {
+                    "none".to_owned()
+                } else {
+                    known.join(", ")
+                };
+                bail!(
+                    "--resource: no policy creates the resource {}. The resources are: {known}",
+                    quote(only)
+                );
+            }
+            names.retain(|known| *known == name);
+        }
+        let zero = self.pods.as_ref().map(|_| 0);
+        let empty = |name: &str| ResourceSum {
+            resource: format!("{}{name}", self.prefix),
+            nodes: 0,
+            counts: VfCounts {
+                capacity: 0,
+                used: zero,
+                free: zero,
+            },
+        };
+        // The resource of a policy is listed even if no node offers it.
+        let defined = self
+            .defined
+            .iter()
+            .map(String::as_str)
+            .filter(|name| names.contains(name));
+        let mut sums: BTreeMap<&str, ResourceSum> =
+            defined.map(|name| (name, empty(name))).collect();
+        let mut nodes = Vec::new();
+        for ((node, name), mut entry) in self.entries() {
+            let Some(summary) = self.nodes.get(node).filter(|_| names.contains(name)) else {
+                continue;
+            };
+            entry.pods.sort();
+            let used: Option<i64> = zero.map(|_| entry.pods.iter().map(|pod| pod.vfs).sum());
+            let counts = VfCounts {
+                capacity: entry.capacity,
+                used,
+                // Pods keep their VFs if the node offers fewer.
+                free: used.map(|used| (entry.capacity - used).max(0)),
+            };
+            let sum = sums.entry(name).or_insert_with(|| empty(name));
+            sum.nodes += 1;
+            sum.counts.add(counts);
+            nodes.push(NodeResource {
+                node: node.to_owned(),
+                resource: sum.resource.clone(),
+                counts,
+                wanted: entry.wanted,
+                ready: !summary.is_down,
+                cordoned: summary.is_cordoned(),
+                pods: entry.pods,
+            });
+        }
+        Ok(VfReport {
+            resources: sums.into_values().collect(),
+            nodes,
+            not_read,
+        })
+    }
+
+    /// Returns the resources that are or were VFs. The prefix alone does not tell, because other device plugins can use it too.
+    fn resource_names(&self) -> BTreeSet<&str> {
+        let wanted = self.wanted.values().flat_map(BTreeMap::keys);
+        let current = self.defined.iter().chain(wanted).map(String::as_str);
+        let former = self
+            .nodes
+            .values()
+            .flat_map(|node| node.former_resources().split(','));
+        current
+            .chain(former)
+            .filter(|name| !name.is_empty())
+            .collect()
+    }
+
+    /// Returns the numbers by node and resource, for all resources with the prefix.
+    fn entries(&self) -> BTreeMap<(&str, &str), NodeEntry> {
+        let mut entries: BTreeMap<(&str, &str), NodeEntry> = BTreeMap::new();
+        for (node, summary) in &self.nodes {
+            for (resource, count) in summary.devices.iter().flatten() {
+                if let Some(name) = resource.strip_prefix(&self.prefix) {
+                    entries.entry((node, name)).or_default().capacity = (*count).into();
+                }
+            }
+        }
+        for (node, resources) in &self.wanted {
+            for (name, count) in resources {
+                entries.entry((node, name)).or_default().wanted = *count;
+            }
+        }
+        for pod in self.pods.iter().flatten() {
+            for (resource, count) in &pod.devices {
+                if let Some(name) = resource.strip_prefix(&self.prefix) {
+                    entries
+                        .entry((&pod.node, name))
+                        .or_default()
+                        .pods
+                        .push(PodUse {
+                            namespace: pod.namespace.clone(),
+                            name: pod.name.clone(),
+                            vfs: *count,
+                        });
+                }
+            }
+        }
+        entries
+    }
+}
+
+impl VfCounts {
+    fn add(&mut self, more: Self) {
+        let sum = |a: Option<i64>, b: Option<i64>| Some(a? + b?);
+        self.capacity += more.capacity;
+        self.used = sum(self.used, more.used);
+        self.free = sum(self.free, more.free);
+    }
+}
+
+impl VfReport {
+    pub(super) fn text(&self, colors: bool) -> Result<String, minijinja::Error> {
+        output::render(
+            &output::templates(colors)?,
+            include_str!("report.txt"),
+            self,
+        )
+    }
+}
