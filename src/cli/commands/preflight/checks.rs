@@ -1,0 +1,260 @@
+//! Decides about each requirement of the installation.
+
+use super::{
+    facts::{ClusterFacts, FoundDaemonSet},
+    report::{
+        Check,
+        CheckResult::{Failed, Passed, Unknown, Warning},
+        Finding, PreflightReport,
+    },
+};
+use crate::{
+    base::text::{ShortList, node_count, quote},
+    cli::snapshot::live::WHEREABOUTS_GROUP,
+    k8s::apply::Kind,
+    rules::model::daemon_nodes::default_daemon_nodes,
+};
+
+/// The oldest version of Kubernetes that the chart accepts.
+pub(super) const OLDEST_KUBERNETES: (u32, u32) = (1, 30);
+/// The default of the chart value `operator.cniBinPath`.
+pub(super) const DEFAULT_CNI_DIRECTORY: &str = "/opt/cni/bin";
+const ENFORCE_LABEL: &str = "pod-security.kubernetes.io/enforce";
+const OPENSHIFT_GROUP: &str = "config.openshift.io";
+
+pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
+    let checks = [
+        ("kubernetes", "Kubernetes", kubernetes(facts)),
+        ("nodes", "Nodes", nodes(facts)),
+        ("multus", "Multus", multus(facts)),
+        ("ipam", "IPAM", ipam(facts)),
+        ("podSecurity", "Pod Security", pod_security(facts)),
+        ("permissions", "Permissions", permissions(facts)),
+        ("otherOperator", "Other operator", other_operator(facts)),
+    ];
+    let checks = checks.map(|(name, title, finding)| Check {
+        name,
+        title,
+        finding,
+    });
+    PreflightReport {
+        ready: checks
+            .iter()
+            .all(|check| matches!(check.finding.result, Passed | Warning)),
+        namespace: facts.namespace.clone(),
+        checks: checks.into(),
+    }
+}
+
+fn is_installed(facts: &ClusterFacts) -> bool {
+    let mut operators = facts.operators.read().into_iter().flatten();
+    operators.any(|it| it.is_own && it.namespace == facts.namespace)
+}
+
+fn kubernetes(facts: &ClusterFacts) -> Finding {
+    let version = &facts.version;
+    let numbers = version
+        .trim_start_matches('v')
+        .split(|it: char| !it.is_ascii_digit());
+    let mut numbers = numbers.map(|number| number.parse::<u32>().ok());
+    let (major, minor) = OLDEST_KUBERNETES;
+    match numbers.next().flatten().zip(numbers.next().flatten()) {
+        None => Unknown.because(format!(
+            "the version {} has an unknown format",
+            quote(version)
+        )),
+        Some(found) if found < OLDEST_KUBERNETES => Failed
+            .because(format!("{version} is too old"))
+            .with_fix(format!(
+                "Upgrade the cluster to Kubernetes {major}.{minor} or newer."
+            )),
+        Some(_) if facts.api_groups.contains(OPENSHIFT_GROUP) && !is_installed(facts) => Warning
+            .because(format!("{version} of OpenShift, which needs a chart value"))
+            .with_fix("Install the chart with --set operator.clusterType=openshift."),
+        Some(_) => Passed.because(version),
+    }
+}
+
+fn nodes(facts: &ClusterFacts) -> Finding {
+    Finding::of(&facts.nodes, |nodes| {
+        let selector = default_daemon_nodes(nodes, None);
+        let selected = nodes
+            .iter()
+            .filter(|node| node.has_labels(&selector))
+            .count();
+        let labels: Vec<String> = selector
+            .iter()
+            .map(|(key, value)| format!("{key}={value}"))
+            .collect();
+        let message = format!(
+            "the default selector of the config daemon selects {selected} of {}: {}",
+            node_count(nodes.iter().count()),
+            labels.join(",")
+        );
+        if selected > 0 {
+            return Passed.because(message);
+        }
+        Warning.because(message).with_fix(
+            "Add Linux nodes with SR-IOV NICs, or set the chart value sriovOperatorConfig.configDaemonNodeSelector.",
+        )
+    })
+}
+
+fn multus(facts: &ClusterFacts) -> Finding {
+    const INSTALL: &str = "Install Multus: https://github.com/k8snetworkplumbingwg/multus-cni";
+    if !facts
+        .api_groups
+        .contains(Kind::NETWORK_ATTACHMENT_DEFINITION.group)
+    {
+        return Failed
+            .because("the CRD of NetworkAttachmentDefinitions is missing, so pods cannot attach to a second network")
+            .with_fix(INSTALL);
+    }
+    Finding::of(&facts.daemon_sets, |daemon_sets| {
+        let Some(multus) = daemon_sets.multus.iter().max_by_key(|it| it.ready) else {
+            return Warning
+                .because("the CRD exists, but no DaemonSet runs Multus. Ignore this if your nodes get Multus in another way")
+                .with_fix(INSTALL);
+        };
+        let FoundDaemonSet {
+            namespace,
+            name,
+            ready,
+            desired,
+            cni_directory,
+        } = multus;
+        let message =
+            format!("the DaemonSet {namespace}/{name} has {ready} of {desired} pods ready");
+        let result = match *ready {
+            0 => Failed,
+            ready if ready < *desired => Warning,
+            _ => Passed,
+        };
+        let mut finding = result.because(message);
+        if result != Passed {
+            finding = finding.with_fix(format!("kubectl -n {namespace} describe daemonset {name}"));
+        }
+        let directory = cni_directory
+            .as_deref()
+            .filter(|it| *it != DEFAULT_CNI_DIRECTORY);
+        if let Some(directory) = directory.filter(|_| !is_installed(facts)) {
+            if result == Passed {
+                finding.result = Warning;
+            }
+            finding = finding.with_fix(format!(
+                "Set the chart value operator.cniBinPath to {}, where Multus has its plugins.",
+                quote(directory)
+            ));
+        }
+        finding
+    })
+}
+
+fn ipam(facts: &ClusterFacts) -> Finding {
+    if facts.api_groups.contains(WHEREABOUTS_GROUP) {
+        return Passed.because("the CRDs of Whereabouts exist");
+    }
+    Warning
+        .because("Whereabouts is missing, and host-local gives pods on two nodes the same addresses")
+        .with_fix("For a network on several nodes, use DHCP, or install https://github.com/k8snetworkplumbingwg/whereabouts")
+}
+
+fn pod_security(facts: &ClusterFacts) -> Finding {
+    let namespace = &facts.namespace;
+    let label =
+        format!("kubectl label --overwrite namespace {namespace} {ENFORCE_LABEL}=privileged");
+    Finding::of(&facts.namespace_labels, |labels| {
+        let Some(labels) = labels else {
+            return Warning
+                .because("the namespace does not exist yet, and must allow privileged pods")
+                .with_fix(format!("kubectl create namespace {namespace}"))
+                .with_fix(label);
+        };
+        match labels.get(ENFORCE_LABEL).map(String::as_str) {
+            Some("privileged") => Passed.because("the namespace allows privileged pods"),
+            Some(level) => Failed
+                .because(format!("the namespace enforces the level {level}, which denies the pods of the config daemon"))
+                .with_fix(label),
+            None => Warning
+                .because("the namespace has no level, and the default of the cluster may deny the pods of the config daemon")
+                .with_fix(label),
+        }
+    })
+}
+
+fn permissions(facts: &ClusterFacts) -> Finding {
+    Finding::of(&facts.missing_permissions, |missing| {
+        if missing.is_empty() {
+            return Passed.because("you may install the chart");
+        }
+        // An installed operator works without the permissions of this user.
+        let result = if is_installed(facts) { Warning } else { Failed };
+        result
+            .because(format!(
+                "to install or upgrade the chart, you lack: {}",
+                missing.join(", ")
+            ))
+            .with_fix("Use an account with the ClusterRole cluster-admin.")
+    })
+}
+
+fn other_operator(facts: &ClusterFacts) -> Finding {
+    let namespace = &facts.namespace;
+    Finding::of(&facts.operators, |operators| {
+        if let Some(other) = operators
+            .iter()
+            .find(|it| !it.is_own || it.namespace != *namespace)
+        {
+            let place = format!("the Deployment {}/{}", other.namespace, other.name);
+            return if other.is_own {
+                Failed
+                    .because(format!(
+                        "{place} runs this operator, and a cluster can have only one"
+                    ))
+                    .with_fix("Upgrade that installation, or uninstall it first.")
+            } else {
+                Failed
+                    .because(format!("{place} runs another SR-IOV network operator, and a cluster can have only one"))
+                    .with_fix("Migrate in place as docs/migrate.md describes, or uninstall that operator first.")
+            };
+        }
+        Finding::of(&facts.webhooks, |webhooks| {
+            if let Some((webhook, called)) = webhooks.iter().find(|(_, called)| called != namespace)
+            {
+                return Failed
+                    .because(format!(
+                        "the {webhook} of another installation calls the namespace {called}"
+                    ))
+                    .with_fix(format!(
+                        "If that installation is gone: kubectl delete {}",
+                        webhook.to_lowercase()
+                    ));
+            }
+            other_device_plugin(facts)
+        })
+    })
+}
+
+fn other_device_plugin(facts: &ClusterFacts) -> Finding {
+    Finding::of(&facts.daemon_sets, |daemon_sets| {
+        let others = daemon_sets
+            .device_plugins
+            .iter()
+            .filter(|it| it.namespace != facts.namespace);
+        let others: ShortList = others
+            .map(|it| format!("{}/{}", it.namespace, it.name))
+            .collect();
+        if !others.is_empty() {
+            Warning
+                .because(format!(
+                    "another SR-IOV device plugin can offer the same VFs: {}",
+                    others.join(", ")
+                ))
+                .with_fix("Delete its DaemonSet, or keep it away from the nodes of your policies.")
+        } else if is_installed(facts) {
+            Passed.because("none, and this operator is installed already")
+        } else {
+            Passed.because("none")
+        }
+    })
+}

@@ -1,0 +1,202 @@
+//! Reads what the checks need. Of the workloads of the cluster, only a few names stay in memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Result;
+use k8s_openapi::api::{
+    apps::v1::{DaemonSet, Deployment},
+    core::v1::{Namespace, Node, PodSpec},
+};
+use kube::{ResourceExt, api::PartialObjectMeta};
+use serde_json::Value;
+
+use super::permissions;
+use crate::{
+    certs::published::WebhookConfiguration,
+    cli::snapshot::{
+        client::ConnectedCluster, live::api_groups, operator_settings::is_operator,
+        readable::Readable, reader::FactReader,
+    },
+    k8s::{call::call, collection::Collection},
+    rules::model::Nodes,
+};
+
+/// The variable that the containers of this operator and of all builds of the upstream operator have.
+const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
+
+#[derive(Clone, Debug)]
+pub(super) struct ClusterFacts {
+    /// The namespace of the operator.
+    pub(super) namespace: String,
+    /// The version of the API server, such as `v1.30.2+k3s1`.
+    pub(super) version: String,
+    pub(super) api_groups: BTreeSet<String>,
+    /// `None` if the namespace does not exist.
+    pub(super) namespace_labels: Readable<Option<BTreeMap<String, String>>>,
+    pub(super) nodes: Readable<Nodes>,
+    pub(super) daemon_sets: Readable<NetworkDaemonSets>,
+    pub(super) operators: Readable<Vec<FoundOperator>>,
+    /// The webhook configurations that have the names of ours, each with the namespace that it calls.
+    pub(super) webhooks: Readable<Vec<(String, String)>>,
+    pub(super) missing_permissions: Readable<Vec<String>>,
+}
+
+/// The DaemonSets that the operator needs, or that compete with it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NetworkDaemonSets {
+    pub(super) multus: Vec<FoundDaemonSet>,
+    pub(super) device_plugins: Vec<FoundDaemonSet>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct FoundDaemonSet {
+    pub(super) namespace: String,
+    pub(super) name: String,
+    pub(super) ready: i32,
+    pub(super) desired: i32,
+    /// The directory of the CNI plugins on the nodes.
+    pub(super) cni_directory: Option<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct FoundOperator {
+    pub(super) namespace: String,
+    pub(super) name: String,
+    /// False for the upstream operator.
+    pub(super) is_own: bool,
+}
+
+pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
+    let reader = FactReader::new(cluster);
+    let namespaces = Collection::of::<Namespace>(None);
+    let namespace = reader
+        .get::<Namespace>(&namespaces, &cluster.namespace)
+        .await;
+    let has_namespace = !matches!(namespace, Readable::Read(None));
+    let (mut nodes, mut daemon_sets, mut operators) =
+        (Nodes::default(), NetworkDaemonSets::default(), Vec::new());
+    let all_nodes = Collection::of::<Node>(None).metadata_only();
+    let all_daemon_sets = Collection::of::<DaemonSet>(None);
+    let all_deployments = Collection::of::<Deployment>(None);
+    let (
+        version,
+        groups,
+        listed_nodes,
+        listed_daemon_sets,
+        listed_operators,
+        webhooks,
+        missing_permissions,
+    ) = tokio::join!(
+        call("read", "the version", cluster.client.apiserver_version()),
+        api_groups(cluster),
+        reader.for_each(&all_nodes, |node: PartialObjectMeta| add_node(
+            &mut nodes, &node
+        )),
+        reader.for_each(&all_daemon_sets, |found: DaemonSet| daemon_sets.add(&found)),
+        reader.for_each_containing(&all_deployments, OPERATOR_VARIABLE, |found: Deployment| {
+            operators.extend(FoundOperator::new(&found));
+        }),
+        read_webhooks(&reader),
+        permissions::find_missing(cluster, has_namespace),
+    );
+    Ok(ClusterFacts {
+        namespace: cluster.namespace.clone(),
+        version: version?.git_version,
+        api_groups: groups?,
+        namespace_labels: namespace.map(|found| found.map(|found| found.labels().clone())),
+        nodes: listed_nodes.map(|()| nodes),
+        daemon_sets: listed_daemon_sets.map(|()| daemon_sets),
+        operators: listed_operators.map(|()| operators),
+        webhooks,
+        missing_permissions,
+    })
+}
+
+fn add_node(nodes: &mut Nodes, node: &PartialObjectMeta) {
+    let labels = node.metadata.labels.iter().flatten();
+    let labels = labels.map(|(key, value)| (key.as_str(), value.as_str()));
+    let name = node.metadata.name.as_deref().unwrap_or_default();
+    nodes.insert(name, labels.collect(), "");
+}
+
+async fn read_webhooks(reader: &FactReader<'_>) -> Readable<Vec<(String, String)>> {
+    let mut found = Readable::Read(Vec::new());
+    for configuration in WebhookConfiguration::ALL {
+        let all = Collection::new(configuration.kind().path(""));
+        let live = reader.get::<Value>(&all, configuration.name()).await;
+        found = found.and_then(|mut found| {
+            live.map(|live| {
+                let live = live.unwrap_or_default();
+                let called = live["webhooks"][0]["clientConfig"]["service"]["namespace"].as_str();
+                found.extend(called.map(|called| (configuration.to_string(), called.to_owned())));
+                found
+            })
+        });
+    }
+    found
+}
+
+impl NetworkDaemonSets {
+    pub(super) fn add(&mut self, daemon_set: &DaemonSet) {
+        let Some(pod) = daemon_set
+            .spec
+            .as_ref()
+            .and_then(|spec| spec.template.spec.as_ref())
+        else {
+            return;
+        };
+        let name = daemon_set.name_any();
+        let has_image = |part: &str| {
+            let mut images = pod.containers.iter().filter_map(|it| it.image.as_deref());
+            images.any(|image| image.contains(part))
+        };
+        // The images of OpenShift have only digests. Other DaemonSets there have names that begin with `multus-`.
+        let list = if name == "multus" || has_image("multus-cni") || has_image("multus-thick") {
+            &mut self.multus
+        } else if has_image("sriov-network-device-plugin") || has_image("sriov-device-plugin") {
+            &mut self.device_plugins
+        } else {
+            return;
+        };
+        let status = daemon_set.status.as_ref();
+        list.push(FoundDaemonSet {
+            namespace: daemon_set.namespace().unwrap_or_default(),
+            name,
+            ready: status.map_or(0, |status| status.number_ready),
+            desired: status.map_or(0, |status| status.desired_number_scheduled),
+            cni_directory: cni_directory(pod),
+        });
+    }
+}
+
+/// Returns the path of the volume into which the manifests of Multus install the plugin.
+fn cni_directory(pod: &PodSpec) -> Option<String> {
+    let volume = pod
+        .volumes
+        .iter()
+        .flatten()
+        .find(|it| it.name == "cnibin")?;
+    Some(
+        volume
+            .host_path
+            .as_ref()?
+            .path
+            .trim_end_matches('/')
+            .to_owned(),
+    )
+}
+
+impl FoundOperator {
+    /// Returns `None` if the Deployment is no SR-IOV operator.
+    pub(super) fn new(deployment: &Deployment) -> Option<Self> {
+        let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
+        let mut variables = pod.containers.iter().flat_map(|it| it.env.iter().flatten());
+        variables
+            .any(|variable| variable.name == OPERATOR_VARIABLE)
+            .then(|| Self {
+                namespace: deployment.namespace().unwrap_or_default(),
+                name: deployment.name_any(),
+                is_own: is_operator(deployment),
+            })
+    }
+}
