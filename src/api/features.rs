@@ -94,7 +94,7 @@ impl Features {
             .filter(|name| !known.contains(&name.as_str()));
         let warnings = unknown.map(|name| {
             format!(
-                "spec.featureGates: {} is unknown and has no effect; the known feature gates are {}",
+                "spec.featureGates: {} is unknown and has no effect; use one of {}",
                 quote(name),
                 known.join(", ")
             )
