@@ -12,6 +12,7 @@ use super::{
     protected_pods::ProtectedPod,
 };
 use crate::{
+    api::node_policy::DEFAULT_POLICY_NAME,
     base::text::ShortList,
     cli::{
         output,
@@ -22,7 +23,9 @@ use crate::{
     },
     rules::{
         drain::{DrainRequest, queue::drain_queues},
+        model::ClusterView,
         node::config_daemon::NodeEffect,
+        validate::node_policy::find_wait,
     },
 };
 
@@ -79,6 +82,7 @@ impl RolloutReport {
         names.sort_unstable();
         let mut notes = state.ignored.clone();
         notes.extend(describe_running_drains(state, &names));
+        notes.extend(describe_waiting_policies(state));
         let mut nodes = Vec::new();
         let mut summary = EffectCounts::default();
         for name in names {
@@ -155,6 +159,17 @@ fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<Strin
     (!busy.is_empty()).then(|| {
         let nodes = busy.join(", ");
         format!("the drain of {nodes} has begun, and continues after a pause or a revert")
+    })
+}
+
+/// Returns a note about each policy that waits for nodes, because the plan cannot show its effect.
+fn describe_waiting_policies(state: &ClusterState) -> impl Iterator<Item = String> {
+    let policies = ClusterView::from(&state.cluster).policies_except(DEFAULT_POLICY_NAME);
+    policies.filter_map(|policy| {
+        let (name, cause) = (policy.name(), find_wait(policy, &state.cluster)?);
+        Some(format!(
+            "policy {name} waits for nodes, so its NICs were not checked: {cause}"
+        ))
     })
 }
 

@@ -26,7 +26,7 @@ use crate::{
 const FUTURE_NODE: &str = "selected by both policies";
 
 /// Returns why a policy waits for nodes. Returns `None` if it may not wait, or if the config daemon runs on one of its nodes.
-pub(super) fn find_wait(policy: &ParsedPolicy, cluster: &Cluster) -> Option<String> {
+pub(crate) fn find_wait(policy: &ParsedPolicy, cluster: &Cluster) -> Option<String> {
     if !policy.may_wait_for_nodes() {
         return None;
     }

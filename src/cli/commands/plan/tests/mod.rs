@@ -340,3 +340,16 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
         assert_eq!(api.requests("/pods?").len(), lists);
     }
 }
+
+#[test]
+fn a_policy_that_waits_for_nodes_gets_a_note() {
+    let mut waiting = policy(&json!({}));
+    waiting["metadata"]["name"] = "early".into();
+    waiting["spec"]["nodeSelector"] = json!({"pool": "gpu"});
+    let denial = format!("{:#}", plan(std::slice::from_ref(&waiting)).unwrap_err());
+    assert!(denial.contains("wait-for-nodes"), "{denial}");
+    waiting["metadata"]["annotations"] =
+        json!({"sriovnetwork.openshift.io/wait-for-nodes": "true"});
+    let notes = plan(&[waiting]).unwrap()["notes"].to_string();
+    assert!(notes.contains("policy early waits for nodes"), "{notes}");
+}
