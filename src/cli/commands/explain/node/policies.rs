@@ -10,7 +10,7 @@ use crate::{
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
         node::config_daemon::failures::SETTLING,
-        node_state::waiting_nics,
+        node_state::{misfit::yielding_conflict, waiting_nics},
     },
 };
 
@@ -157,6 +157,18 @@ fn explain_nic(
             facts.kubectl(&format!("get sriovnetworknodepolicy {policy} -o yaml")),
         );
     }
+    for (loser, winner) in losers
+        .iter()
+        .flat_map(|loser| winners.iter().map(move |it| (loser, it)))
+    {
+        if let Some(conflict) = yielding_conflict(loser, winner, std::slice::from_ref(nic)) {
+            let text = format!(
+                "The policy {} waited for the node, and is not applied because it conflicts with another one: {conflict}",
+                loser.name()
+            );
+            return Explanation::problem(&text, evidence, next(loser));
+        }
+    }
     match (&winners[..], &losers[..]) {
         ([], all) if is_change_pending(facts) => Explanation::information(
             &format!(
@@ -281,6 +293,20 @@ mod tests {
             answers[0]
                 .next
                 .ends_with("get sriovnetworknodepolicy slow -o yaml")
+        );
+    }
+
+    #[test]
+    fn a_policy_that_gives_way_is_a_problem() {
+        let mut facts = facts();
+        let nic = json!({"pfNames": ["ens1f0"]});
+        let mut early = policy("early", 1, &nic);
+        early["metadata"]["annotations"] =
+            json!({"sriovnetwork.openshift.io/wait-for-nodes": "true"});
+        facts.policies = Readable::Read(vec![object(policy("fast", 10, &nic)), object(early)]);
+        problem(
+            &explain(&facts),
+            &["early waited for the node", "uses VFs 0-3"],
         );
     }
 
