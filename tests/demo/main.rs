@@ -3,6 +3,16 @@
 //! The demo fails if a step fails, and leaves nothing behind. `KEEP=1` waits before the end, so that you can try your own
 //! commands. `KUBECONFIG_DEMO` names a cluster to use instead of a new one.
 
+/// The messages of the harness, such as each moment in which the operator is not ready. They matter only if a step fails.
+static HARNESS_LOG: parking_lot::Mutex<Vec<String>> = parking_lot::Mutex::new(Vec::new());
+
+/// Replaces the macro of the standard library in the modules below, so that the harness does not print between the steps.
+macro_rules! eprintln {
+    ($($message:tt)*) => {
+        crate::HARNESS_LOG.lock().push(format!($($message)*))
+    };
+}
+
 #[allow(
     dead_code,
     reason = "the demo uses what it needs of the tests' harness"
@@ -12,6 +22,7 @@ mod support;
 
 mod endpoints;
 mod rollout;
+mod sequence;
 mod stage;
 mod story;
 mod transcript;
@@ -22,6 +33,7 @@ use anyhow::Result;
 use tokio::signal::unix::{SignalKind, signal};
 
 use stage::Stage;
+use support::config_daemons::ConfigDaemons;
 use transcript::Transcript;
 
 #[tokio::main(flavor = "current_thread")]
@@ -41,6 +53,8 @@ async fn run(transcript: &Transcript) -> Result<()> {
     let mut stage = Stage::prepare().await?;
     let result = run_steps(transcript, &mut stage).await;
     if result.is_err() {
+        let messages = HARNESS_LOG.lock().join("\n");
+        transcript.note("The messages of the harness:", &messages);
         transcript.note(
             "The last lines of the operator's log:",
             &stage.operator.log(30),
@@ -58,7 +72,9 @@ async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
         story::registration(transcript, stage).await?;
         story::admission(transcript, stage).await?;
         story::toggle_and_repair(transcript, stage).await?;
-        rollout::rollout(transcript, stage).await
+        let mut daemons = ConfigDaemons::default();
+        sequence::first_network(transcript, stage, &mut daemons).await?;
+        rollout::rollout(transcript, stage, &mut daemons).await
     })
     .await?;
     if std::env::var("KEEP").is_ok_and(|keep| !matches!(keep.as_str(), "" | "0")) {

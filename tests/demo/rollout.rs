@@ -11,31 +11,19 @@ use crate::support::{cli, manifests, world};
 use crate::transcript::Transcript;
 
 /// Changes a policy, and lets the change fail on the first node. Only nodes of a cluster that the demo booted are drained.
-pub(crate) async fn rollout(transcript: &Transcript, stage: &Stage) -> Result<()> {
+pub(crate) async fn rollout(
+    transcript: &Transcript,
+    stage: &Stage,
+    daemons: &mut ConfigDaemons,
+) -> Result<()> {
     let Some(cluster) = &stage.cluster else {
         return Ok(());
     };
     let admin = &stage.admin;
     let kubeconfig = cluster.admin_kubeconfig();
-    let mut daemons = ConfigDaemons::default();
-    transcript
-        .step("both nodes create the 8 VFs of the policy", async || {
-            eventually(PATIENCE, "the nodes to have 8 VFs", async || {
-                daemons.turn(admin).await?;
-                let reported = daemons.reported();
-                ensure!(reported == [8, 8], "they have {reported:?}");
-                Ok(())
-            })
-            .await?;
-            Ok(vec![
-                "the demo acts as their config daemons, because the nodes have no real NICs"
-                    .to_owned(),
-            ])
-        })
-        .await?;
     transcript
         .step(
-            "you want 16 VFs: `sriov-operator plan -f more-vfs.yaml` shows that both nodes will be drained",
+            "you want 16 VFs: `kubectl sriov plan -f more-vfs.yaml` shows that both nodes will be drained",
             async || {
                 let file = manifests::root().join("tests/demo/more-vfs.yaml");
                 let arguments = ["plan", "-f", &file.display().to_string()];
@@ -66,13 +54,13 @@ pub(crate) async fn rollout(transcript: &Transcript, stage: &Stage) -> Result<()
                     Ok(nodes)
                 })
                 .await?;
-                Ok(vec!["$ sriov-operator status".to_owned(), nodes])
+                Ok(vec!["$ kubectl sriov status".to_owned(), nodes])
             },
         )
         .await?;
     transcript
         .step(
-            "the canary fails, and worker-1 keeps its VFs: `sriov-operator explain` names the setting that the node lacks",
+            "the canary fails, and worker-1 keeps its VFs: `kubectl sriov explain` names the setting that the node lacks",
             async || {
                 eventually(PATIENCE, "worker-0 to fail", async || {
                     daemons.turn(admin).await?;
@@ -88,7 +76,7 @@ pub(crate) async fn rollout(transcript: &Transcript, stage: &Stage) -> Result<()
                     ("node/worker-1", "keeps its settings"),
                 ] {
                     let explained = cli::run(&kubeconfig, &["explain", node]).await?.out;
-                    lines.push(format!("$ sriov-operator explain {node}"));
+                    lines.push(format!("$ kubectl sriov explain {node}"));
                     lines.push(paragraph(&explained, said)?);
                 }
                 let state = admin.must_get(NODE_STATE, "worker-1").await?;

@@ -148,6 +148,8 @@ impl Stage {
              kubectl get sriovoperatorconfigs,sriovnetworknodestates,daemonsets,services\n\
              kubectl get sriovoperatorconfig default -o yaml\n\
              sriov-operator status\n\
+             sriov-operator nics\n\
+             sriov-operator vfs\n\
              sriov-operator explain node/worker-0\n\
              kubectl create --dry-run=server -f tests/demo/impossible-policy.yaml\n\
              kubectl create --dry-run=server -o yaml -f tests/demo/pod.yaml\n\

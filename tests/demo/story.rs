@@ -90,18 +90,25 @@ pub(crate) async fn registration(transcript: &Transcript, stage: &mut Stage) -> 
 /// Creates objects that the webhooks change, deny and complete.
 pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
     transcript
-        .step("you create a policy: it gets its defaults", async || {
-            let stored = stage.admin.create(&manifest("policy.yaml")?).await?;
-            let spec = &stored["spec"];
-            ensure!(
-                spec["priority"] == 99 && spec["deviceType"] == "netdevice",
-                "it is {spec}"
-            );
-            ensure!(spec["isRdma"] == false, "it is {spec}");
-            Ok(vec![
-                "priority: 99, deviceType: netdevice, isRdma: false".to_owned(),
-            ])
-        })
+        .step(
+            "you try a policy with a dry run: it gets its defaults",
+            async || {
+                let stored = stage
+                    .admin
+                    .ask_create(&manifest("policy.yaml")?)
+                    .await?
+                    .object()?;
+                let spec = &stored["spec"];
+                ensure!(
+                    spec["priority"] == 99 && spec["deviceType"] == "netdevice",
+                    "it is {spec}"
+                );
+                ensure!(spec["isRdma"] == false, "it is {spec}");
+                Ok(vec![
+                    "priority: 99, deviceType: netdevice, isRdma: false".to_owned(),
+                ])
+            },
+        )
         .await?;
     transcript
         .step(
