@@ -8,6 +8,8 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 
+use super::bundle::{self, CLUSTER_STATE, GZIP_MAGIC};
+
 const MIB: u64 = 1 << 20;
 
 /// The largest input.
@@ -17,7 +19,7 @@ pub(crate) enum FileLimit {
     Config,
     /// Objects that a user wrote.
     Objects,
-    /// A dump of a cluster. With 5,000 nodes, it has hundreds of megabytes.
+    /// A dump of a cluster, which can be in a support bundle. With 5,000 nodes, it has hundreds of megabytes.
     Dump,
 }
 
@@ -34,7 +36,7 @@ impl FileLimit {
 /// Returns the text of a file, or of the standard input for `-`.
 pub(crate) fn read(file: &Path, limit: FileLimit) -> Result<String> {
     if file.as_os_str() == "-" {
-        return read_text(stdin().lock(), "the standard input", limit);
+        return unpack(stdin().lock(), "the standard input", limit);
     }
     let name = file.display().to_string();
     let file = File::open(file).with_context(|| format!("failed to read {name}"))?;
@@ -42,7 +44,25 @@ pub(crate) fn read(file: &Path, limit: FileLimit) -> Result<String> {
     if file.metadata().is_ok_and(|file| file.len() > limit.bytes()) {
         return too_large(&name, limit);
     }
-    read_text(file, &name, limit)
+    unpack(file, &name, limit)
+}
+
+/// Returns the text of an input, or the dump in it if it is a support bundle.
+fn unpack(mut input: impl Read, name: &str, limit: FileLimit) -> Result<String> {
+    let mut start = Vec::new();
+    let read = input.by_ref().take(2).read_to_end(&mut start);
+    read.with_context(|| format!("failed to read {name}"))?;
+    let input = start.as_slice().chain(input);
+    if limit != FileLimit::Dump || start != GZIP_MAGIC {
+        return read_text(input, name, limit);
+    }
+    bundle::read_dump(input, name, |dump, size| {
+        let name = format!("{CLUSTER_STATE} in {name}");
+        if size > limit.bytes() {
+            return too_large(&name, limit);
+        }
+        read_text(dump, &name, limit)
+    })
 }
 
 /// Adds a file, or the manifests of a directory in the order of their names. Like kubectl, follows no link to an inner directory.
@@ -109,6 +129,10 @@ fn too_large(name: &str, limit: FileLimit) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
+    use flate2::{Compression, write::GzEncoder};
+
     use super::*;
 
     #[test]
@@ -134,5 +158,82 @@ mod tests {
         file.as_file().set_len(MIB + 1).unwrap();
         assert!(read(file.path(), FileLimit::Config).is_err());
         assert!(read_text(&vec![b' '; (1 << 20) + 1][..], "stdin", FileLimit::Config).is_err());
+    }
+
+    /// Returns an archive. Each entry has a path, a content, and the size that its header claims.
+    fn pack(entries: &[(&str, &str, Option<u64>)]) -> Vec<u8> {
+        let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+        for (path, text, size) in entries {
+            let mut header = tar::Header::new_gnu();
+            header.set_size(size.unwrap_or(text.len() as u64));
+            archive
+                .append_data(&mut header, path, text.as_bytes())
+                .unwrap();
+        }
+        archive.into_inner().unwrap().finish().unwrap()
+    }
+
+    fn read_bundle(bytes: &[u8]) -> Result<String, String> {
+        let mut bundle = tempfile::NamedTempFile::new().unwrap();
+        bundle.write_all(bytes).unwrap();
+        read(bundle.path(), FileLimit::Dump).map_err(|error| format!("{error:#}"))
+    }
+
+    #[test]
+    fn the_dump_is_found_among_other_entries() {
+        let long = format!("sriov-support/logs/{}.log", "x".repeat(200));
+        let bundle = pack(&[
+            (&long, "log", None),
+            (CLUSTER_STATE, "{}", None),
+            ("z", "z", None),
+        ]);
+        assert_eq!(read_bundle(&bundle).unwrap(), "{}");
+    }
+
+    #[test]
+    fn an_unusable_bundle_is_an_error_with_the_reason() {
+        let whole = pack(&[(CLUSTER_STATE, "{}", None)]);
+        for (bundle, said) in [
+            (pack(&[("other", "", None)]), "has no entry sriov-support/"),
+            (
+                pack(&[(CLUSTER_STATE, "", Some((1 << 30) + 1))]),
+                "larger than 1024 MiB",
+            ),
+            (
+                pack(&[("other", "", Some(4096 * MIB))]),
+                "more than 4096 MiB",
+            ),
+            (whole[..20].to_vec(), "failed to unpack"),
+        ] {
+            let error = read_bundle(&bundle).unwrap_err();
+            assert!(error.contains(said), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_directory_has_the_files_that_kubectl_reads() {
+        let root = tempfile::tempdir().unwrap();
+        std::fs::create_dir(root.path().join("inner")).unwrap();
+        for name in [
+            "b.yml",
+            "a.yaml",
+            "c.json",
+            "README.md",
+            "d.YAML",
+            "inner/e.yaml",
+        ] {
+            std::fs::write(root.path().join(name), "").unwrap();
+        }
+        let names = |recursive| -> Vec<PathBuf> {
+            let mut files = Vec::new();
+            find(root.path(), recursive, &mut files).unwrap();
+            let files = files.iter();
+            files
+                .map(|it| it.strip_prefix(root.path()).unwrap().into())
+                .collect()
+        };
+        let all = ["a.yaml", "b.yml", "c.json", "inner/e.yaml"].map(PathBuf::from);
+        assert_eq!(names(false), all[..3]);
+        assert_eq!(names(true), all);
     }
 }

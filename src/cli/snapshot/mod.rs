@@ -8,6 +8,7 @@
 //! A part that several commands need is a [`part::Part`]. A command reads its other objects with `lists` or `reader`. `readable` turns an
 //! error into a line of a report.
 
+pub(crate) mod bundle;
 pub(crate) mod checker;
 pub(crate) mod client;
 pub(crate) mod cluster_state;

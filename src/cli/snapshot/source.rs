@@ -17,8 +17,8 @@ use crate::settings::{GivenSettings, Settings};
 #[derive(Debug, clap::Args)]
 pub(crate) struct SourceArgs {
     /// Use a dump instead of a cluster: the output of `kubectl get -A -o yaml` for nodes, configmaps, sriovoperatorconfigs,
-    /// sriovnetworknodestates, sriovnetworknodepolicies, sriovnetworkpoolconfigs and network-attachment-definitions. You can repeat
-    /// the flag.
+    /// sriovnetworknodestates, sriovnetworknodepolicies, sriovnetworkpoolconfigs and network-attachment-definitions. A support bundle
+    /// also works. You can repeat the flag.
     #[arg(long, value_name = "FILE")]
     cluster_state: Vec<PathBuf>,
     /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the operator, or openshift.io.
