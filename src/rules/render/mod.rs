@@ -13,6 +13,7 @@ mod conditions;
 mod context;
 mod definition;
 mod error;
+mod former_variables;
 pub(crate) mod inventory;
 pub mod machine_config;
 pub mod objects;
@@ -71,6 +72,9 @@ impl Component {
         };
         let mut context = input.context()?;
         context.extend(own.values);
+        if let Some(read) = renderer.copied_variables(self.name()) {
+            former_variables::add(self, input, read, &mut context);
+        }
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
             objects::set_label_and_owner(object, owners);

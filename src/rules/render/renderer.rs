@@ -3,7 +3,7 @@
 //! Undefined variables are errors. Each expression is written as JSON, so that any text of a user is one YAML scalar. Templates therefore
 //! put no quotes around an expression, and join text with `~`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minijinja::{
     Environment, Output, State, UndefinedBehavior, Value as Variable, syntax::SyntaxConfig,
@@ -19,6 +19,8 @@ pub struct Renderer {
     environment: Environment<'static>,
     /// The templates by directory, sorted by file name.
     files: BTreeMap<String, Vec<String>>,
+    /// The paths of the variables that the templates of each directory read. Empty for the built-in templates.
+    copied_variables: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Renderer {
@@ -33,6 +35,7 @@ impl Renderer {
         Ok(Self {
             environment,
             files: by_directory(names),
+            copied_variables: BTreeMap::new(),
         })
     }
 
@@ -46,10 +49,29 @@ impl Renderer {
                 .map_err(|error| template_error(&name, &error))?;
             names.push(name);
         }
+        let files = by_directory(names);
+        let variables = |files: &[String]| {
+            let templates = files
+                .iter()
+                .filter_map(|file| environment.get_template(file).ok());
+            templates
+                .flat_map(|template| template.undeclared_variables(true))
+                .collect()
+        };
+        let copied_variables = files
+            .iter()
+            .map(|(directory, files)| (directory.clone(), variables(files)))
+            .collect();
         Ok(Self {
             environment,
-            files: by_directory(names),
+            files,
+            copied_variables,
         })
+    }
+
+    /// Returns the paths of the variables that the templates of a component read, unless they are the built-in ones.
+    pub(super) fn copied_variables(&self, directory: &str) -> Option<&BTreeSet<String>> {
+        self.copied_variables.get(directory)
     }
 
     /// Renders the templates of a component, without the label and the owner.

@@ -1,5 +1,6 @@
 //! Tests the objects that a config and its settings result in.
 
+mod copies;
 mod daemons;
 mod every_object;
 mod golden;
@@ -110,6 +111,13 @@ impl World {
     }
 
     fn all(&self) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
+        self.all_with(&Renderer::embedded().unwrap())
+    }
+
+    fn all_with(
+        &self,
+        renderer: &Renderer,
+    ) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
         let spec: SriovOperatorConfigSpec = serde_json::from_value(self.config.clone()).unwrap();
         let settings = Settings::from_variables(self.environment.clone()).unwrap();
         let input = RenderInput {
@@ -124,7 +132,7 @@ impl World {
             injector_registration: &self.injector,
             injector_condition: &match_condition(&ControlSwitches::default()),
         };
-        all(&Renderer::embedded().unwrap(), &input, &self.owners)
+        all(renderer, &input, &self.owners)
     }
 
     fn outcome(&self, component: Component) -> Result<DesiredComponent, ComponentError> {

@@ -1,0 +1,85 @@
+//! Copies of the templates of earlier versions, as users pass them with `--templates-dir`.
+
+use std::path::Path;
+
+use super::*;
+use crate::process::load_renderer;
+
+/// Returns the values of an object that come from variables, and that no version has changed.
+fn variable_parts(object: &Value) -> Value {
+    let containers = ["initContainers", "containers"].map(|list| {
+        let containers = pod(object)[list].as_array().into_iter().flatten();
+        let parts = containers.map(|container| {
+            let arguments = container["args"].as_array().into_iter().flatten();
+            let arguments = arguments.filter_map(Value::as_str).map(str::trim_end);
+            let arguments: Vec<&str> = arguments
+                .filter(|it| !it.starts_with("--allow-paths"))
+                .collect();
+            json!([container["image"], arguments])
+        });
+        parts.collect::<Value>()
+    });
+    let environment =
+        (object["metadata"]["name"] == CONFIG_DAEMON).then(|| &pod(object)["containers"][0]["env"]);
+    let pod = ["nodeSelector", "imagePullSecrets", "volumes"].map(|field| &pod(object)[field]);
+    let webhook = ["clientConfig", "failurePolicy", "timeoutSeconds"]
+        .map(|field| &object["webhooks"][0][field]);
+    json!([
+        object["metadata"]["annotations"],
+        object["spec"]["selector"],
+        object["spec"]["egress"],
+        containers,
+        environment,
+        pod,
+        webhook
+    ])
+}
+
+fn objects(
+    outcomes: Vec<(Component, Result<DesiredComponent, ComponentError>)>,
+) -> BTreeMap<String, Value> {
+    let objects = outcomes.into_iter().flat_map(|(_, outcome)| match outcome {
+        Ok(DesiredComponent::On(rendered)) => rendered.objects,
+        Err(ComponentError::Render(error)) => panic!("{error}"),
+        _ => Vec::new(),
+    });
+    let objects = objects.filter(|it| it["apiVersion"] != "rbac.authorization.k8s.io/v1");
+    objects
+        .map(|it| (format!("{} {}", it["kind"], it["metadata"]["name"]), it))
+        .collect()
+}
+
+fn copy(version: &str) -> Renderer {
+    let copies = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/templates");
+    load_renderer(Some(&copies.join(version))).unwrap()
+}
+
+#[test]
+fn a_copy_gets_the_values_of_the_built_in_templates() {
+    for version in ["early", "0.1.0"] {
+        let renderer = copy(version);
+        for (variant, world) in variants::all() {
+            let (copied, built_in) = (objects(world.all_with(&renderer)), objects(world.all()));
+            assert!(copied.len() >= 3, "{version} {variant}");
+            for (name, object) in &copied {
+                assert_eq!(
+                    variable_parts(object),
+                    variable_parts(&built_in[name]),
+                    "{version} {variant} {name}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn an_early_service_leads_to_the_port_of_its_server() {
+    for (serving, port) in [("in-process", 7443), ("dedicated", 6443)] {
+        let world = World::new()
+            .with("WEBHOOK_BIND_ADDRESS", ":7443")
+            .with("ADMISSION_SERVING", serving);
+        let objects = objects(world.all_with(&copy("early")));
+        let service = &objects[&format!("\"Service\" \"{OPERATOR_SERVICE}\"")];
+        assert_eq!(service["spec"]["ports"][0]["targetPort"], port);
+    }
+}

@@ -1,0 +1,17 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: network-resources-injector-service
+  namespace: {{ namespace }}
+  annotations: {{ service_annotations }}
+spec:
+  ports:
+    - port: 443
+      protocol: TCP
+      targetPort: webhook
+  selector:
+    {% if dedicated %}
+    app: network-resources-injector
+    {% else %}
+    app.kubernetes.io/name: sriov-operator
+    {% endif %}

@@ -1,0 +1,55 @@
+{% if settings.metrics_exporter.prometheus_operator %}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: sriov-operator-prometheus
+  namespace: {{ namespace }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: sriov-operator-prometheus
+subjects:
+  - kind: ServiceAccount
+    name: {{ settings.metrics_exporter.prometheus_service_account }}
+    namespace: {{ settings.metrics_exporter.prometheus_namespace }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: sriov-network-metrics-exporter
+  namespace: {{ namespace }}
+spec:
+  endpoints:
+    - port: sriov-network-metrics
+      interval: 30s
+      scheme: https
+      honorLabels: true
+      bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+      # Removes the labels of the exporter's own pod, so that the metrics keep the labels that the exporter sets.
+      relabelings:
+        - action: replace
+          sourceLabels: [__meta_kubernetes_endpoint_node_name]
+          targetLabel: node
+        - action: labeldrop
+          regex: pod
+        - action: labeldrop
+          regex: container
+        - action: labeldrop
+          regex: namespace
+      tlsConfig:
+        serverName: {{ "sriov-network-metrics-exporter-service." ~ namespace ~ ".svc" }}
+        {% if certificate_mode == "service-ca" %}
+        caFile: /etc/prometheus/configmaps/serving-certs-ca-bundle/service-ca.crt
+        {% else %}
+        ca:
+          secret:
+            name: {{ settings.metrics_exporter.secret_name }}
+            key: ca.crt
+        {% endif %}
+        insecureSkipVerify: false
+  namespaceSelector:
+    matchNames: [{{ namespace }}]
+  selector:
+    matchLabels:
+      name: sriov-network-metrics-exporter-service
+{% endif %}

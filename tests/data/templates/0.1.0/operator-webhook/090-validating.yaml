@@ -1,0 +1,34 @@
+# No rule contains DELETE, because the webhook never denies a deletion.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata:
+  name: sriov-operator-webhook-config
+  annotations: {{ configuration_annotations }}
+webhooks:
+  - name: operator-webhook.sriovnetwork.openshift.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ validating.ca_bundle }}
+      service:
+        name: operator-webhook-service
+        namespace: {{ namespace }}
+        path: /validating-custom-resource
+        port: 443
+    failurePolicy: {{ validating.failure_policy }}
+    matchConditions: {{ match_conditions }}
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    rules:
+      {% for resource in [
+        "sriovnetworknodepolicies", "sriovoperatorconfigs", "sriovnetworkpoolconfigs",
+        "sriovnetworks", "sriovibnetworks", "ovsnetworks",
+      ] %}
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [{{ resource }}]
+        scope: "*"
+      {% endfor %}
+    sideEffects: None
+    timeoutSeconds: 10

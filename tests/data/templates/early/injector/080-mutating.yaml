@@ -1,0 +1,36 @@
+# Rendered in full: a field that is not here is not ours, and would not be repaired.
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: network-resources-injector-config
+  annotations: {{ configuration_annotations or none }}
+webhooks:
+  - name: network-resources-injector-config.k8s.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ ca_bundle }}
+      service:
+        name: network-resources-injector-service
+        namespace: {{ namespace }}
+        path: /mutate
+        port: 443
+    failurePolicy: {{ failure_policy }}
+    matchConditions: {{ match_conditions }}
+    matchPolicy: Equivalent
+    # Pods of the operator and of the system start without the injector.
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: {{ exempt_namespaces }}
+    objectSelector: {}
+    # A webhook that comes later may add the annotation.
+    reinvocationPolicy: IfNeeded
+    rules:
+      - apiGroups: ["apps", ""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: "*"
+    sideEffects: None
+    timeoutSeconds: {{ timeout_seconds }}
