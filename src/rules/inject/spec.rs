@@ -31,17 +31,23 @@ impl<'a> PodSpecParts<'a> {
         }
         let (mut node_selector, mut volumes) = (None, None);
         let (mut containers, mut init_containers) = (None, None);
-        let mut field = "";
+        let (mut field, mut count) = ("", 0);
         let read = Scanner::new(text).members(|key, scanner| {
             field = key;
             match key {
                 "nodeSelector" => set_once(&mut node_selector, JsonObject::read(scanner)?),
                 "volumes" => set_once(&mut volumes, list(scanner, name)?),
-                "containers" => set_once(&mut containers, container_list(scanner)?),
-                "initContainers" => set_once(&mut init_containers, container_list(scanner)?),
+                "containers" => set_once(&mut containers, container_list(scanner, &mut count)?),
+                "initContainers" => {
+                    set_once(&mut init_containers, container_list(scanner, &mut count)?)
+                }
                 _ => scanner.value().map(drop),
             }
         });
+        if count > MAX_CONTAINERS {
+            let detail = format!("must have at most {MAX_CONTAINERS} containers");
+            return Err(FieldError::forbidden(format!("spec.{field}"), detail));
+        }
         if read.is_none() {
             let dot = if field.is_empty() { "" } else { "." };
             return Err(FieldError::malformed(format!("spec{dot}{field}")));
@@ -193,11 +199,15 @@ impl<'a> ResourceFields<'a> {
     }
 }
 
-/// Reads a list of at most [`MAX_CONTAINERS`] containers.
-fn container_list<'a>(scanner: &mut Scanner<'a>) -> Option<Option<Vec<ContainerParts<'a>>>> {
-    let mut left = MAX_CONTAINERS;
+/// Reads a list of at most [`MAX_CONTAINERS`] containers, and counts those that it has seen.
+fn container_list<'a>(
+    scanner: &mut Scanner<'a>,
+    count: &mut usize,
+) -> Option<Option<Vec<ContainerParts<'a>>>> {
+    *count = 0;
     list(scanner, |scanner| {
-        left = left.checked_sub(1)?;
+        *count += 1;
+        (*count <= MAX_CONTAINERS).then_some(())?;
         ContainerParts::read(scanner)
     })
 }

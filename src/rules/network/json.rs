@@ -5,11 +5,13 @@ use serde_json::{Map, Value};
 
 use crate::base::{
     field_error::FieldError,
-    json_scan::{MAX_VALUES, has_more_values},
+    json_scan::{MAX_VALUES, has_more_levels, has_more_values},
 };
 
 /// The maximum length of a configuration, in bytes. The API server stores no object that is much longer.
 pub(crate) const MAX_CONFIG_BYTES: usize = 1024 * 1024;
+/// The most levels that `serde_json` decodes.
+const MAX_LEVELS: usize = 127;
 
 /// The text of a JSON object. Its members keep their order, and the texts of users keep their spelling.
 #[derive(Default)]
@@ -72,6 +74,34 @@ pub(crate) fn plugins<'a>(field: &str, text: &'a str) -> Result<&'a str, FieldEr
         .map_err(|reason| FieldError::invalid(field, text, reason))
 }
 
+/// Returns the first key or text in JSON values that begins or ends with white space or an invisible character, as pasted texts do.
+/// With `anywhere`, such a character also counts in the middle.
+pub(super) fn find_blank(json: &str, anywhere: bool) -> Option<String> {
+    let is_blank = |c: char| {
+        c.is_whitespace() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
+    };
+    let mut left: Vec<Value> = parse(&format!("[{json}]"), 1).ok()?;
+    left.reverse();
+    while let Some(value) = left.pop() {
+        match value {
+            Value::String(text)
+                if text.trim_matches(is_blank) != text || (anywhere && text.contains(is_blank)) =>
+            {
+                return Some(text);
+            }
+            Value::Array(items) => left.extend(items.into_iter().rev()),
+            Value::Object(fields) => left.extend(
+                fields
+                    .into_iter()
+                    .rev()
+                    .flat_map(|(key, value)| [value, key.into()]),
+            ),
+            _ => {}
+        }
+    }
+    None
+}
+
 /// Parses a text that begins with `added` characters that the user did not write. An error says where the mistake is.
 fn parse<'a, T: Deserialize<'a>>(text: &'a str, added: usize) -> Result<T, String> {
     // The parsed values take much more memory than the text.
@@ -80,6 +110,9 @@ fn parse<'a, T: Deserialize<'a>>(text: &'a str, added: usize) -> Result<T, Strin
     }
     if has_more_values(text, MAX_VALUES) {
         return Err(format!("more than {MAX_VALUES} values"));
+    }
+    if has_more_levels(text, MAX_LEVELS) {
+        return Err(format!("more than {} levels", MAX_LEVELS - added));
     }
     serde_json::from_str(text).map_err(|error| {
         let added = if error.line() == 1 { added } else { 0 };
@@ -219,8 +252,8 @@ mod tests {
         assert_eq!(indented(&items), None);
         assert!(message(object("", &items)).ends_with("more than 50000 values"));
         let deep = format!("{}1{}", "{\"a\":".repeat(10_000), "}".repeat(10_000));
-        assert!(message(object("", &deep)).ends_with("recursion limit exceeded"));
-        assert!(message(plugins("", &deep)).ends_with("recursion limit exceeded"));
+        assert!(message(object("", &deep)).ends_with("more than 127 levels"));
+        assert!(message(plugins("", &deep)).ends_with("more than 126 levels"));
         assert_eq!(indented(&deep), None);
         let long = format!("{{}}{}", " ".repeat(MAX_CONFIG_BYTES));
         assert!(message(object("", &long)).ends_with("longer than 1024 KiB"));

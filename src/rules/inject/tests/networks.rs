@@ -50,7 +50,7 @@ fn a_pod_with_too_many_containers_is_denied() {
     let denied = world.denied(&pod_with("foo", &containers(1001)));
     assert_eq!(
         denied,
-        "spec.containers: Invalid value: the value is malformed"
+        "spec.containers: Forbidden: must have at most 1000 containers"
     );
 }
 

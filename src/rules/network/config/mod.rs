@@ -8,7 +8,10 @@ use serde_json::{Map, Value};
 use super::json::{self, ObjectText};
 use crate::{
     api::{OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec, ovs_network::Trunk},
-    base::{field_error::FieldError, text::non_empty},
+    base::{
+        field_error::FieldError,
+        text::{non_empty, quote},
+    },
     rules::node::cni,
 };
 
@@ -27,7 +30,7 @@ pub trait NetworkSpec {
 
     /// Returns a warning for each field that the CNI plugin ignores.
     fn warnings(&self) -> Vec<String> {
-        ipam_warning(&self.common()).into_iter().collect()
+        json_warnings(&self.common())
     }
 }
 
@@ -121,13 +124,31 @@ impl NetworkSpec for OVSNetworkSpec {
 
     fn warnings(&self) -> Vec<String> {
         let mut warnings = cni::ovs_warnings(self);
-        warnings.extend(ipam_warning(&self.common()));
+        warnings.extend(json_warnings(&self.common()));
         warnings
     }
 }
 
-fn ipam_warning(fields: &CommonFields<'_>) -> Option<String> {
-    cni::ipam_warning(&json::object("spec.ipam", fields.ipam?).ok()?)
+fn json_warnings(fields: &CommonFields<'_>) -> Vec<String> {
+    let ipam = fields
+        .ipam
+        .and_then(|text| json::object("spec.ipam", text).ok());
+    let mut warnings = Vec::from_iter(ipam.as_ref().and_then(cni::ipam_warning));
+    // The upstream operator removes all white space from `ipam`, also inside a text.
+    let texts = [
+        ("spec.ipam", fields.ipam, true),
+        ("spec.capabilities", fields.capabilities, false),
+        ("spec.metaPlugins", fields.meta_plugins, false),
+    ];
+    for (field, text, is_inside_wrong) in texts {
+        if let Some(pasted) = text.and_then(|text| json::find_blank(text, is_inside_wrong)) {
+            warnings.push(format!(
+                "{field}: the text {} contains white space or an invisible character, which the CNI plugin gets unchanged",
+                quote(&pasted)
+            ));
+        }
+    }
+    warnings
 }
 
 fn trunk_text(trunk: &[Trunk]) -> String {

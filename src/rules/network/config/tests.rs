@@ -170,7 +170,7 @@ fn a_text_that_the_api_server_would_not_store_is_an_error() {
     let spec = json!({"resourceName": "r", "ipam": deep});
     let error = &self::errors(NetworkKind::Sriov, "", &spec)[0];
     assert!(
-        error.contains("recursion limit exceeded"),
+        error.contains("more than 127 levels"),
         "{}",
         &error[error.len() - 100..]
     );

@@ -185,3 +185,42 @@ fn a_pool_warns_about_nodes_on_which_it_has_no_effect() {
         ["spec.rdmaMode: has no effect in a virtual machine: os-0"]
     );
 }
+
+#[test]
+fn pasted_json_works_or_the_user_is_told() {
+    for (field, text) in [
+        (
+            "ipam",
+            r#"{"type": "host-local", "subnet": "192.0.2.0/24 "}"#,
+        ),
+        (
+            "ipam",
+            r#"{"type": "host-local", "ranges": [[{"subnet": "192.0.2.0 /24"}]]}"#,
+        ),
+        ("ipam", "{\"type\": \"host-local\u{200b}\"}"),
+        ("capabilities", "{\"mac\u{a0}\": true}"),
+        ("metaPlugins", r#"{"type": "sbr"}, {"type": " tuning"}"#),
+    ] {
+        for kind in [Network, IbNetwork, OvsNetwork] {
+            assert_allowed(
+                &network(kind, json!({field: text})),
+                &[&format!("spec.{field}: the text")],
+            );
+        }
+    }
+    for (field, text) in [
+        ("ipam", "{\u{201c}type\u{201d}: \u{201c}dhcp\u{201d}}"),
+        ("ipam", "{\u{a0}\"type\": \"dhcp\"}"),
+        ("ipam", r#""ipam": {"type": "dhcp"}"#),
+        ("ipam", "{'type': 'dhcp'}"),
+        ("metaPlugins", r#"{"type": "sbr"},"#),
+    ] {
+        assert_denied(
+            &network(Network, json!({field: text})),
+            &[&format!("spec.{field}")],
+        );
+    }
+    let plugin = r#"{"type": "tuning", "sysctl": {"net.ipv4.ip_local_port_range": "1024 65000"}}"#;
+    let working = json!({"ipam": "\r\n{\r\n\t\"type\": \"dhcp\"\r\n}\r\n", "metaPlugins": plugin});
+    assert_no_warnings(&network(Network, working));
+}
