@@ -47,8 +47,10 @@ const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise
 #[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct ExplainCommand {
     /// node/NAME, pod/NAMESPACE/NAME, or pod/NAME for a pod in the namespace that --namespace or the kubeconfig names.
-    #[arg(value_name = "OBJECT", value_parser = ExplainTarget::parse)]
-    target: ExplainTarget,
+    #[arg(value_name = "OBJECT")]
+    target: String,
+    /// The name, if OBJECT is only node or pod.
+    name: Option<String>,
     /// Format of the report.
     #[arg(short, long, value_enum, default_value_t)]
     output: ReportFormat,
@@ -80,7 +82,8 @@ impl ExplainCommand {
     }
 
     async fn report(&self) -> Result<ExplainReport> {
-        let (cluster, target) = match &self.target {
+        let (cluster, target) = match ExplainTarget::from_words(&self.target, self.name.as_deref())?
+        {
             ExplainTarget::Pod {
                 namespace: None,
                 name,
@@ -91,11 +94,11 @@ impl ExplainCommand {
                 let namespace = given.unwrap_or(cluster.client.default_namespace());
                 let target = ExplainTarget::Pod {
                     namespace: Some(namespace.to_owned()),
-                    name: name.clone(),
+                    name,
                 };
                 (cluster, target)
             }
-            target => (self.cluster.connect().await?, target.clone()),
+            target => (self.cluster.connect().await?, target),
         };
         let reader = FactReader::new(&cluster);
         let explanations = match &target {

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use anyhow::{Result, anyhow, bail};
+
 use crate::base::{names::check_dns_subdomain, text::quote};
 
 /// The object that the user asks about.
@@ -16,8 +18,17 @@ pub(crate) enum ExplainTarget {
 }
 
 impl ExplainTarget {
+    /// Parses the arguments, in which a blank can replace the first slash, as with kubectl.
+    pub(crate) fn from_words(object: &str, name: Option<&str>) -> Result<Self> {
+        let text = name.map_or_else(|| object.to_owned(), |name| format!("{object}/{name}"));
+        if name.is_some() && object.contains('/') {
+            bail!("name only one object, such as node/NAME or node NAME");
+        }
+        Self::parse(&text).map_err(|error| anyhow!("invalid object {}: {error}", quote(&text)))
+    }
+
     /// Parses `node/NAME`, `pod/NAMESPACE/NAME` or `pod/NAME`.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, String> {
         let parts: Vec<&str> = text.split('/').collect();
         for name in parts.iter().skip(1) {
             check_dns_subdomain(name).map_err(|error| format!("{} {error}", quote(name)))?;
@@ -75,5 +86,14 @@ mod tests {
         ] {
             assert!(ExplainTarget::parse(text).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn the_name_can_be_a_second_word() {
+        let parse = |object, name| ExplainTarget::from_words(object, name).map(|it| it.to_string());
+        assert_eq!(parse("node", Some("a")).unwrap(), "node/a");
+        assert_eq!(parse("po", Some("a")).unwrap(), "pod/a");
+        assert_eq!(parse("pod/a/b", None).unwrap(), "pod/a/b");
+        assert!(parse("pod/a", Some("b")).is_err() && parse("node", None).is_err());
     }
 }
