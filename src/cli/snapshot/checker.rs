@@ -1,5 +1,7 @@
 //! Checks objects one after the other, as the API server and the webhooks do.
 
+use std::fmt;
+
 use anyhow::{Result, bail};
 use serde::Serialize;
 use serde_json::Value;
@@ -7,12 +9,14 @@ use serde_json::Value;
 use super::{
     cluster_state::{ANY_NODE, ClusterState},
     input::Document,
-    kubectl_apply, metadata,
+    kubectl_apply::ApplyArgs,
+    metadata,
     schema::Schema,
+    server_side,
 };
 use crate::{
     api,
-    base::{field_error::FieldError, names::check_dns_subdomain, text::quote},
+    base::{field_error::FieldError, text::quote},
     cli::output::print_to_stderr,
     rules::{
         inject::{self, Injection, KnownNads, PodReview},
@@ -29,6 +33,7 @@ use crate::{
 pub(crate) struct Checker {
     rules: ValidationSettings,
     networks: NetworkSettings,
+    apply: ApplyArgs,
     pub(crate) state: ClusterState,
 }
 
@@ -43,7 +48,7 @@ pub(crate) struct CheckedObject {
     pub(crate) name: String,
     pub(crate) allowed: bool,
     #[serde(flatten, serialize_with = "crate::cli::output::former_names::errors")]
-    pub(crate) errors: Vec<StatusCause>,
+    pub(crate) errors: Vec<ObjectError>,
     pub(crate) warnings: Vec<String>,
     /// The NICs and virtual functions that a policy uses.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -56,6 +61,43 @@ pub(crate) struct CheckedObject {
     pub(crate) patch: Option<Vec<Value>>,
 }
 
+/// A reason why an object is denied.
+#[derive(Debug, Serialize)]
+pub(crate) struct ObjectError {
+    pub(crate) field: String,
+    pub(crate) reason: &'static str,
+    pub(crate) message: String,
+    /// The line of the field in the file, or that of its nearest parent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) line: Option<usize>,
+}
+
+impl From<StatusCause> for ObjectError {
+    fn from(cause: StatusCause) -> Self {
+        Self {
+            field: cause.field,
+            reason: cause.reason,
+            message: cause.message,
+            line: None,
+        }
+    }
+}
+
+impl From<&FieldError> for ObjectError {
+    fn from(error: &FieldError) -> Self {
+        StatusCause::from(error).into()
+    }
+}
+
+impl fmt::Display for ObjectError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(line) = self.line {
+            write!(f, "line {line}: ")?;
+        }
+        write!(f, "{}: {}", self.field, self.message)
+    }
+}
+
 impl Checker {
     pub(crate) fn new(state: ClusterState) -> Self {
         Self {
@@ -64,7 +106,16 @@ impl Checker {
                 dev_mode: state.settings.admission.dev_mode.is_enabled(),
             },
             networks: NetworkSettings::new(&state.settings, &state.namespace),
+            apply: ApplyArgs::default(),
             state,
+        }
+    }
+
+    /// Applies the documents as kubectl does with these flags.
+    pub(crate) fn applying(self, apply: &ApplyArgs) -> Self {
+        Self {
+            apply: apply.clone(),
+            ..self
         }
     }
 
@@ -74,6 +125,8 @@ impl Checker {
             .iter()
             .partition(|document| is_reviewed(&document.object));
         for document in others {
+            // No report contains this object, and a repeated key can hide another object in it.
+            print_warnings(document);
             self.state.insert(&document.object);
         }
         // An unknown cluster may support any NIC.
@@ -102,22 +155,13 @@ impl Checker {
     pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
         let checked = self.check_all(documents);
         let Some(denied) = checked.iter().find(|object| !object.allowed) else {
-            for document in documents {
-                for warning in &document.warnings {
-                    print_to_stderr(format_args!(
-                        "warning: {}: {warning}",
-                        quote(&document.source)
-                    ));
-                }
-            }
+            let reviewed = documents.iter().filter(|it| is_reviewed(&it.object));
+            reviewed.for_each(print_warnings);
             return Ok(());
         };
-        let errors = denied.errors.iter();
-        let errors: Vec<String> = errors
-            .map(|error| format!("{}: {}", error.field, error.message))
-            .collect();
+        let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
         bail!(
-            "{}: the webhook would deny {} {}: {}",
+            "{}: the cluster would deny {} {}: {}",
             denied.source,
             denied.kind,
             denied.name,
@@ -125,64 +169,94 @@ impl Checker {
         );
     }
 
-    /// Checks the object that `kubectl apply` sends for a document.
+    /// Checks the object that results from a `kubectl apply` of a document.
     fn apply(&mut self, document: &Document) -> CheckedObject {
-        let mut document = document.clone();
-        let kind = document.object["kind"]
-            .as_str()
-            .and_then(ResourceKind::parse);
-        if let (Some(_), Some(Value::Object(metadata))) =
-            (kind, document.object.get_mut("metadata"))
-        {
-            // `kubectl apply` needs a name.
-            metadata.remove("generateName");
-            if metadata
-                .get("namespace")
-                .is_none_or(|it| it.is_null() || it == "")
-            {
-                metadata.insert("namespace".to_owned(), self.rules.namespace.as_str().into());
+        let file = self.with_namespace(&document.object);
+        let (object, errors) = match file["kind"].as_str().and_then(ResourceKind::parse) {
+            Some(kind) => {
+                let stored = self.state.stored(&file);
+                let (object, mut errors) = self.apply.apply(stored, &file);
+                if self.apply.server_side {
+                    errors.extend(self.server_side_errors(kind, &file));
+                }
+                (object, errors)
             }
+            None => (file, Vec::new()),
+        };
+        let mut checked = self.check(&document.source, object, &errors);
+        for error in &mut checked.errors {
+            error.line = document.line(&error.field);
         }
-        if let Some(stored) = self.state.stored(&document.object) {
-            document.object = kubectl_apply::merge(stored, &document.object);
-        }
-        let mut checked = self.check(&document);
-        checked.warnings.extend(document.warnings);
+        checked.warnings.extend_from_slice(&document.warnings);
         checked
     }
 
+    /// Returns the errors of a file that a client-side apply accepts.
+    fn server_side_errors(&self, kind: ResourceKind, file: &Value) -> Vec<FieldError> {
+        let stored = self.state.stored(file);
+        let mut completed = file.clone();
+        Schema::of(kind).complete(&mut completed);
+        let mut errors = server_side::null_errors("", file, &completed);
+        let uid = file["metadata"]["uid"]
+            .as_str()
+            .filter(|uid| !uid.is_empty());
+        if let Some(uid) = uid.filter(|_| stored.is_none() && self.state.is_complete) {
+            let detail = "the object does not exist; remove the field from the file";
+            errors.push(FieldError::invalid("metadata.uid", uid, detail));
+        }
+        errors
+    }
+
+    /// Returns an object with a namespace. The default for a custom resource is the namespace of the operator.
+    fn with_namespace(&self, object: &Value) -> Value {
+        let namespace = if object["kind"] == "Pod" {
+            "default"
+        } else {
+            &self.rules.namespace
+        };
+        let mut object = object.clone();
+        if let Some(Value::Object(metadata)) = object.get_mut("metadata")
+            && metadata
+                .get("namespace")
+                .is_none_or(|it| it.is_null() || it == "")
+        {
+            metadata.insert("namespace".to_owned(), namespace.into());
+        }
+        object
+    }
+
     /// Checks an object that replaces the stored one.
-    pub(crate) fn check(&mut self, document: &Document) -> CheckedObject {
-        let mut object = document.object.clone();
+    #[cfg(test)]
+    pub(crate) fn replace(&mut self, object: &Value) -> CheckedObject {
+        self.check("test", self.with_namespace(object), &[])
+    }
+
+    /// Checks an object as the API server would store it. `errors` are those of the apply.
+    fn check(&mut self, source: &str, mut object: Value, errors: &[FieldError]) -> CheckedObject {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let kind = text(&object["kind"]);
         let custom = ResourceKind::parse(&kind);
-        let mut namespace = text(&object["metadata"]["namespace"]);
-        if namespace.is_empty() {
-            namespace = match custom {
-                Some(_) => self.rules.namespace.clone(),
-                None => "default".to_owned(),
-            };
-            if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
-                metadata.insert("namespace".to_owned(), namespace.as_str().into());
-            }
-        }
+        let of_metadata = metadata::errors(&object);
         let mut checked = CheckedObject {
-            source: document.source.clone(),
+            source: source.to_owned(),
             kind,
-            namespace,
+            namespace: text(&object["metadata"]["namespace"]),
             name: text(&object["metadata"]["name"]),
-            errors: check_name(&object).err().into_iter().collect(),
+            errors: errors
+                .iter()
+                .chain(&of_metadata)
+                .map(ObjectError::from)
+                .collect(),
             ..CheckedObject::default()
         };
-        if checked.errors.is_empty() {
-            checked
-                .errors
-                .extend(metadata::errors(&object).iter().map(StatusCause::from));
-        }
         match custom {
             Some(kind) => self.check_custom_resource(kind, &mut object, &mut checked),
-            None => self.check_pod(&object, &mut checked),
+            None if checked.kind == "Pod" => self.check_pod(&object, &mut checked),
+            None => {
+                let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
+                let error = FieldError::not_supported("kind", &checked.kind, &kinds);
+                checked.errors.push((&error).into());
+            }
         }
         checked.allowed = checked.errors.is_empty();
         if checked.allowed && custom.is_some() {
@@ -208,7 +282,7 @@ impl Checker {
         let schema = Schema::of(kind);
         schema.complete(object);
         let errors = schema.errors(object);
-        checked.errors.extend(errors.iter().map(StatusCause::from));
+        checked.errors.extend(errors.iter().map(ObjectError::from));
         for field in schema.unknown_fields(object) {
             checked
                 .errors
@@ -233,7 +307,7 @@ impl Checker {
         let known: Vec<String> = checked.errors.iter().map(|it| it.field.clone()).collect();
         let causes = validation.causes().into_iter();
         let causes = causes.filter(|cause| !known.contains(&cause.field));
-        checked.errors.extend(causes);
+        checked.errors.extend(causes.map(ObjectError::from));
         let warnings = validation.warnings().into_iter();
         let is_known = |warning: &String| {
             (self.state.has_nodes || !warning.contains(ANY_NODE))
@@ -310,9 +384,10 @@ impl Checker {
             }
             Ok(Injection::Denied { errors, warnings }) => {
                 checked.warnings = warnings;
-                checked.errors.extend(errors.iter().map(StatusCause::from));
+                checked.errors.extend(errors.iter().map(ObjectError::from));
             }
-            Ok(Injection::Bug(message)) => checked.errors.push(StatusCause {
+            Ok(Injection::Bug(message)) => checked.errors.push(ObjectError {
+                line: None,
                 field: "object".into(),
                 reason: "InternalError",
                 message,
@@ -322,23 +397,16 @@ impl Checker {
     }
 }
 
-/// Returns whether the webhooks review objects of this kind.
+/// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of the operator.
 fn is_reviewed(object: &Value) -> bool {
     let kind = object["kind"].as_str().unwrap_or_default();
-    ResourceKind::parse(kind).is_some() || (kind == "Pod" && object["apiVersion"] == "v1")
+    ResourceKind::parse(kind).is_some()
+        || (object["apiVersion"] == "v1" && kind == "Pod")
+        || (object["apiVersion"] == api::API_VERSION && kind != "SriovNetworkNodeState")
 }
 
-/// Checks the name as the API server does for each object.
-fn check_name(object: &Value) -> Result<(), StatusCause> {
-    let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
-    let name = text("name");
-    let error = match check_dns_subdomain(name) {
-        Ok(()) => return Ok(()),
-        Err(_) if name.is_empty() && !text("generateName").is_empty() => return Ok(()),
-        Err(_) if name.is_empty() => {
-            FieldError::required("metadata.name", "kubectl apply needs a name")
-        }
-        Err(error) => FieldError::invalid("metadata.name", name, error),
-    };
-    Err((&error).into())
+fn print_warnings(document: &Document) {
+    for warning in &document.warnings {
+        print_to_stderr(format_args!("warning: {}: {warning}", document.source));
+    }
 }

@@ -129,8 +129,6 @@ fn too_large(name: &str, limit: FileLimit) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-
     use flate2::{Compression, write::GzEncoder};
 
     use super::*;
@@ -173,10 +171,8 @@ mod tests {
         archive.into_inner().unwrap().finish().unwrap()
     }
 
-    fn read_bundle(bytes: &[u8]) -> Result<String, String> {
-        let mut bundle = tempfile::NamedTempFile::new().unwrap();
-        bundle.write_all(bytes).unwrap();
-        read(bundle.path(), FileLimit::Dump).map_err(|error| format!("{error:#}"))
+    fn read_bundle(bytes: &[u8]) -> Result<String> {
+        unpack(bytes, "bundle", FileLimit::Dump)
     }
 
     #[test]
@@ -205,7 +201,7 @@ mod tests {
             ),
             (whole[..20].to_vec(), "failed to unpack"),
         ] {
-            let error = read_bundle(&bundle).unwrap_err();
+            let error = format!("{:#}", read_bundle(&bundle).unwrap_err());
             assert!(error.contains(said), "{error}");
         }
     }

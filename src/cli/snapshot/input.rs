@@ -2,14 +2,18 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 
 use super::{
     file::{self, FileLimit},
-    yaml::{self, YamlDocument},
+    lines::Lines,
+    yaml::{self, ParsedDocument},
 };
+use crate::base::json_scan::has_more_levels;
 
+/// The most levels that `serde_json` decodes.
+const MAX_JSON_DEPTH: usize = 127;
 /// The most bytes of the kind and the apiVersion of a List, which each item gets.
 const MAX_TYPE: usize = 400;
 
@@ -22,6 +26,24 @@ pub(crate) struct Document {
     pub(crate) object: Value,
     /// The probable mistakes in the text that kubectl accepts.
     pub(crate) warnings: Vec<String>,
+    lines: Lines,
+}
+
+impl Document {
+    /// Returns an object whose lines are unknown.
+    pub(crate) fn new(source: &str, object: Value) -> Self {
+        Self {
+            source: source.to_owned(),
+            object,
+            warnings: Vec::new(),
+            lines: Lines::default(),
+        }
+    }
+
+    /// Returns the line of a field in the file, or that of its nearest parent.
+    pub(super) fn line(&self, field: &str) -> Option<usize> {
+        self.lines.find(field)
+    }
 }
 
 /// The flag of kubectl for directories.
@@ -37,7 +59,18 @@ impl DirectoryArgs {
     pub(crate) fn read(&self, paths: &[PathBuf]) -> Result<Vec<Document>> {
         let mut files = Vec::new();
         for path in paths {
+            let found = files.len();
             file::find(path, self.recursive, &mut files)?;
+            let hint = if self.recursive {
+                ""
+            } else {
+                "; --recursive also reads its subdirectories"
+            };
+            ensure!(
+                files.len() > found,
+                "{} contains no .yaml, .yml or .json file{hint}",
+                path.display()
+            );
         }
         read(&files, FileLimit::Objects)
     }
@@ -48,13 +81,14 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
     let mut documents = Vec::new();
     for path in files {
         let source = path.display().to_string();
-        let values = parse_with_warnings(&file::read(path, limit)?)
+        // The lines of a dump would double its memory.
+        let parsed = parse_documents(&file::read(path, limit)?, limit != FileLimit::Dump)
             .with_context(|| format!("{source} must contain YAML or JSON"))?;
-        for (value, warnings) in values {
+        for parsed in parsed {
             let first = documents.len();
-            add_objects(value, &source, &mut documents)?;
+            add_objects(parsed.value, parsed.lines, &source, &mut documents)?;
             if let Some(document) = documents.get_mut(first) {
-                document.warnings = warnings;
+                document.warnings = parsed.warnings;
             }
         }
     }
@@ -63,48 +97,90 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
 
 /// Parses all documents. An error does not quote the text, because a symbolic link can lead to a file with secrets.
 pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
-    Ok(parse_with_warnings(text)?
-        .into_iter()
-        .map(|(value, _)| value)
-        .collect())
+    let documents = parse_documents(text, false)?.into_iter();
+    Ok(documents.map(|document| document.value).collect())
 }
 
-fn parse_with_warnings(text: &str) -> Result<Vec<YamlDocument>> {
+fn parse_documents(text: &str, keeps_lines: bool) -> Result<Vec<ParsedDocument>> {
     if text.trim_start().starts_with('{') {
-        let values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
-        let json: Result<Vec<YamlDocument>, _> = values
-            .map(|it| it.map(|value| (value, Vec::new())))
-            .collect();
-        if let Ok(values) = json {
-            return Ok(values);
+        if let Ok(documents) = parse_json(text, keeps_lines) {
+            return Ok(documents);
         }
+        ensure!(
+            !has_more_levels(text, MAX_JSON_DEPTH),
+            "the document has more than {MAX_JSON_DEPTH} levels, which is the limit"
+        );
     }
-    yaml::parse(text)
+    yaml::parse(text, 0, keeps_lines)
+}
+
+fn parse_json(text: &str, keeps_lines: bool) -> serde_json::Result<Vec<ParsedDocument>> {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+    let (mut documents, mut start, mut skipped) = (Vec::new(), 0, 0);
+    while let Some(value) = values.next() {
+        let (mut value, part) = (value?, &text[start..values.byte_offset()]);
+        // Nearly all JSON is also YAML, whose parser knows the lines and the repeated keys.
+        let as_yaml = keeps_lines.then(|| yaml::parse(part, skipped, true).ok()?.pop());
+        drop_fractions(&mut value);
+        documents.push(ParsedDocument {
+            value,
+            ..as_yaml.flatten().unwrap_or_default()
+        });
+        start += part.len();
+        skipped += part.matches('\n').count();
+    }
+    Ok(documents)
+}
+
+fn drop_fractions(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(drop_fractions),
+        Value::Object(fields) => fields.values_mut().for_each(drop_fractions),
+        Value::Number(number) if number.is_f64() => {
+            *value = yaml::as_sent(number.as_f64().unwrap_or_default());
+        }
+        _ => {}
+    }
 }
 
 /// Adds an object, or the items of a List. Ignores empty documents.
-fn add_objects(mut object: Value, source: &str, documents: &mut Vec<Document>) -> Result<()> {
+fn add_objects(
+    mut object: Value,
+    mut lines: Lines,
+    source: &str,
+    documents: &mut Vec<Document>,
+) -> Result<()> {
     if object.is_null() {
         return Ok(());
     }
+    let line = lines.line;
+    let place = || {
+        line.map_or_else(
+            || source.to_owned(),
+            |line| format!("{source}: line {line}"),
+        )
+    };
     let kind = object.get("kind").and_then(Value::as_str);
     let Some(kind) = kind.map(str::to_owned) else {
-        bail!("{source}: a document is not a Kubernetes object, because it has no kind");
+        bail!(
+            "{}: a document is not a Kubernetes object, because it has no kind",
+            place()
+        );
     };
-    let items = object.get_mut("items").map(Value::take);
-    if let (Some(item_kind), Some(items)) = (kind.strip_suffix("List"), items) {
-        let items = match items {
+    if let (Some(item_kind), Some(items)) = (kind.strip_suffix("List"), object.get_mut("items")) {
+        let items = match items.take() {
             Value::Array(items) => items,
             Value::Null => Vec::new(),
-            _ => bail!("{source}: the items of a {kind} must be an array"),
+            _ => bail!("{}: the items of a {kind} must be an array", place()),
         };
         let version = &object["apiVersion"];
-        if kind.len() + version.to_string().len() > MAX_TYPE {
-            bail!(
-                "{source}: the kind and the apiVersion of a List must have at most {MAX_TYPE} bytes"
-            );
-        }
-        for mut item in items {
+        ensure!(
+            kind.len() + version.to_string().len() <= MAX_TYPE,
+            "{}: the kind and the apiVersion of a List must have at most {MAX_TYPE} bytes",
+            place()
+        );
+        let mut lines = lines.take("items");
+        for (index, mut item) in items.into_iter().enumerate() {
             // The items of a typed List do not repeat its kind.
             if let Some(fields) = item.as_object_mut()
                 && !item_kind.is_empty()
@@ -114,14 +190,13 @@ fn add_objects(mut object: Value, source: &str, documents: &mut Vec<Document>) -
                     .entry("apiVersion")
                     .or_insert_with(|| version.clone());
             }
-            add_objects(item, source, documents)?;
+            add_objects(item, lines.take(&index.to_string()), source, documents)?;
         }
         return Ok(());
     }
     documents.push(Document {
-        source: source.to_owned(),
-        object,
-        warnings: Vec::new(),
+        lines,
+        ..Document::new(source, object)
     });
     Ok(())
 }
@@ -133,7 +208,7 @@ mod tests {
     fn kinds(text: &str) -> Vec<String> {
         let mut documents = Vec::new();
         for value in parse(text).unwrap() {
-            add_objects(value, "f", &mut documents).unwrap();
+            add_objects(value, Lines::default(), "f", &mut documents).unwrap();
         }
         let kinds = documents.iter().map(|document| &document.object["kind"]);
         kinds
@@ -175,7 +250,8 @@ mod tests {
         };
         assert!(of(100, 40_000).is_ok());
         assert!(of(1_000_000, 100).is_ok());
-        assert!(of(1_000_000, 1_000).is_err());
+        let error = of(1_000_000, 1_000).unwrap_err().to_string();
+        assert!(error.contains("more than 256 MiB"), "{error}");
         let policy = |n: usize| format!("- {{kind: A, name: p{n}, selector: *a}}\n");
         let policies: String = (0..4_000).map(policy).collect();
         let selectors = format!("kind: List\na: &a {{x: y, z: w}}\nitems:\n{policies}");
@@ -205,7 +281,8 @@ mod tests {
             "{kind: NodeList, items: no}",
         ] {
             let value = parse(text).unwrap().remove(0);
-            let error = add_objects(value, "f.yaml", &mut Vec::new()).unwrap_err();
+            let error =
+                add_objects(value, Lines::default(), "f.yaml", &mut Vec::new()).unwrap_err();
             assert!(error.to_string().contains("f.yaml"), "{text}: {error}");
         }
         assert!(parse("a: [").is_err());
@@ -213,10 +290,15 @@ mod tests {
 
     #[test]
     fn probable_mistakes_are_warnings_with_a_line() {
-        let (value, warnings) = parse_with_warnings("a: 1\na: 0100\nb: 05")
-            .unwrap()
-            .remove(0);
-        assert_eq!(value, serde_json::json!({"a": 64, "b": 5}));
+        let Document {
+            object: value,
+            warnings,
+            ..
+        } = documents("a: 1\na: 0100\nb: 05\nkind: A\nmode: 0644").remove(0);
+        assert_eq!(
+            value,
+            serde_json::json!({"a": 64, "b": 5, "kind": "A", "mode": 420})
+        );
         assert_eq!(warnings.len(), 2);
         assert!(warnings[0].starts_with("line 2: 0100 is an octal number and means 64"));
         assert!(warnings[1].starts_with("line 2: the key \"a\" is repeated"));
@@ -224,8 +306,74 @@ mod tests {
 
     #[test]
     fn too_many_levels_are_an_error_with_the_limit() {
-        let error = parse(&"- ".repeat(100)).unwrap_err().to_string();
-        assert!(error.contains("more than 64 levels"), "{error}");
+        let yaml = |levels| "- ".repeat(levels) + "a";
+        let json = |levels| format!("{}1{}", "{\"a\":".repeat(levels), "}".repeat(levels));
+        assert!(parse(&yaml(64)).is_ok() && parse(&json(127)).is_ok());
+        for (text, said) in [
+            (yaml(65), "more than 64 levels"),
+            (json(128), "more than 127 levels"),
+        ] {
+            let error = parse(&text).unwrap_err().to_string();
+            assert!(error.contains(said), "{error}");
+        }
+    }
+
+    fn documents(text: &str) -> Vec<Document> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), text).unwrap();
+        read(&[file.path().into()], FileLimit::Objects).unwrap()
+    }
+
+    #[test]
+    fn each_field_has_its_line() {
+        let text = "kind: A\r\n---\r\nkind: List
+items:
+- kind: B
+  base: &base
+    vlan: 1
+  spec:
+    <<: *base
+    names:
+    - a
+    - b
+    labels:
+      a: b
+      a.b/c: d
+    twice: 1
+    twice: 2
+";
+        let document = documents(text).remove(1);
+        for (field, line) in [
+            ("spec.vlan", 7),
+            ("spec.names", 10),
+            ("spec.names[1]", 12),
+            ("spec.labels[a]", 14),
+            ("spec.labels[a.b/c]", 15),
+            ("spec.labels.a.b/c", 15),
+            ("spec.twice", 17),
+            ("spec.missing.inner", 8),
+            ("metadata.name", 5),
+        ] {
+            assert_eq!(document.line(field), Some(line), "{field}");
+        }
+    }
+
+    #[test]
+    fn json_has_lines_warnings_and_the_numbers_of_kubectl() {
+        let text = "{\"kind\": \"A\"}\n{\n\t\"kind\": \"B\",\n\t\"a\": 1,\n\t\"a\": 8.0\n}\n";
+        let document = documents(text).remove(1);
+        assert!(document.object["a"].is_i64());
+        assert_eq!(document.line("a"), Some(5));
+        assert!(document.warnings[0].starts_with("line 5: the key \"a\""));
+    }
+
+    #[test]
+    fn a_document_that_kubectl_ignores_is_a_warning() {
+        for text in ["kind: A\r---\rkind: B\r", "kind: A\n...\nkind: B\n"] {
+            let documents = documents(text);
+            assert_eq!(documents.len(), 1);
+            assert!(documents[0].warnings[0].contains("kubectl ignores this document"));
+        }
     }
 
     #[test]
@@ -241,6 +389,7 @@ mod tests {
     fn the_type_of_a_list_is_limited() {
         let list =
             serde_json::json!({"kind": "PodList", "apiVersion": "v".repeat(1000), "items": [{}]});
-        assert!(add_objects(list, "f", &mut Vec::new()).is_err());
+        let error = add_objects(list, Lines::default(), "f", &mut Vec::new()).unwrap_err();
+        assert!(error.to_string().contains("at most 400 bytes"), "{error}");
     }
 }

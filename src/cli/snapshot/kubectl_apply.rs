@@ -1,38 +1,120 @@
-//! Computes the object that a client-side `kubectl apply` stores.
+//! Computes the object that `kubectl apply` stores.
 
 use serde_json::{Value, json};
 
-use super::{client::ConnectedCluster, input::Document};
-use crate::{base::text::quote, cli::output::print_to_stderr, rules::validate::ResourceKind};
+use super::{
+    client::ConnectedCluster,
+    input::Document,
+    metadata,
+    server_side::{self, DEFAULT_MANAGER, LAST_APPLIED, last_applied},
+};
+use crate::{
+    base::{field_error::FieldError, text::quote},
+    cli::output::print_to_stderr,
+    rules::validate::ResourceKind,
+};
 
-/// The annotation in which `kubectl apply` stores the last file.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The uid of an object that is not in the cluster yet.
+const NEW_UID: &str = "(set by the API server)";
 
-/// Merges the object of a file into the stored one. A stored field stays, unless the last applied file had it and this one does not.
-pub(super) fn merge(stored: &Value, file: &Value) -> Value {
-    let last = stored["metadata"]["annotations"][LAST_APPLIED].as_str();
-    let mut last: Value = serde_json::from_str(last.unwrap_or_default()).unwrap_or_default();
-    let mut file = file.clone();
+/// The flags of `kubectl apply` that change its result.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(crate) struct ApplyArgs {
+    /// Predict `kubectl apply --server-side`. The default is a client-side apply.
+    #[arg(long)]
+    pub(super) server_side: bool,
+    /// With --server-side, also change the fields of other field managers.
+    #[arg(long, requires = "server_side")]
+    force_conflicts: bool,
+    /// With --server-side, the field manager that applies the files, such as helm. The default is kubectl.
+    #[arg(long, value_name = "NAME", requires = "server_side")]
+    field_manager: Option<String>,
+}
+
+impl ApplyArgs {
+    /// Returns a custom resource after its file is applied, and the reasons why the apply fails before admission.
+    pub(super) fn apply(&self, stored: Option<&Value>, file: &Value) -> (Value, Vec<FieldError>) {
+        let mut errors = stored.map_or_else(Vec::new, |stored| outdated_fields(stored, file));
+        let given = &file["metadata"];
+        let is_empty = |text: &Value| text.is_null() || text == "";
+        if is_empty(&given["name"]) && !is_empty(&given["generateName"]) {
+            errors.push(metadata::missing_name());
+        }
+        let mut object = if self.server_side {
+            let manager = self.field_manager.as_deref().unwrap_or(DEFAULT_MANAGER);
+            server_side::merge(stored, file, manager, self.force_conflicts, &mut errors)
+        } else {
+            merge(stored.unwrap_or(&Value::Null), file)
+        };
+        if let Some(Value::Object(metadata)) = object.get_mut("metadata")
+            && metadata
+                .get("uid")
+                .is_none_or(|uid| uid.is_string() || uid.is_null())
+        {
+            let uid = stored.and_then(|stored| stored["metadata"].get("uid"));
+            metadata.insert(
+                "uid".to_owned(),
+                uid.cloned().unwrap_or_else(|| NEW_UID.into()),
+            );
+        }
+        (object, errors)
+    }
+}
+
+/// Returns an error for each field that ties a file to another version of the object. The output of `kubectl get` has these fields.
+fn outdated_fields(stored: &Value, file: &Value) -> Vec<FieldError> {
+    let outdated = ["resourceVersion", "uid"].into_iter().filter_map(|field| {
+        let given = file["metadata"][field]
+            .as_str()
+            .filter(|it| !it.is_empty())?;
+        let stored = stored["metadata"][field]
+            .as_str()
+            .filter(|it| *it != given)?;
+        let detail = format!(
+            "the stored object has {}; remove the field from the file",
+            quote(stored)
+        );
+        Some(FieldError::invalid(
+            format!("metadata.{field}"),
+            given,
+            detail,
+        ))
+    });
+    outdated.collect()
+}
+
+/// Merges like a client-side apply. A stored field stays, unless the last applied file had it and this one does not.
+fn merge(stored: &Value, file: &Value) -> Value {
+    let (mut last, mut file) = (last_applied(stored), file.clone());
     // kubectl adds its annotation to each file, so it never removes the annotations as a whole.
     for object in [&mut last, &mut file] {
         if object["metadata"].is_object() && object["metadata"]["annotations"].is_null() {
             object["metadata"]["annotations"] = json!({});
         }
     }
+    if let Some(Value::Object(annotations)) = file.pointer_mut("/metadata/annotations") {
+        annotations.remove(LAST_APPLIED);
+    }
+    let text = format!("{file}\n");
     let mut merged = stored.clone();
-    remove_dropped(&mut merged, &last, &file);
+    remove_dropped(&mut merged, &last, &mut file);
     json_patch::merge(&mut merged, &file);
+    if let Some(Value::Object(annotations)) = merged.pointer_mut("/metadata/annotations") {
+        annotations.insert(LAST_APPLIED.to_owned(), text.into());
+    }
     merged
 }
 
-fn remove_dropped(stored: &mut Value, last: &Value, file: &Value) {
+/// Removes the stored fields that only the last file has. Also removes each null that the last file had too, because kubectl sends it once.
+fn remove_dropped(stored: &mut Value, last: &Value, file: &mut Value) {
     let (Value::Object(stored), Value::Object(last), Value::Object(file)) = (stored, last, file)
     else {
         return;
     };
     stored.retain(|key, _| file.contains_key(key) || !last.contains_key(key));
+    file.retain(|key, value| !(value.is_null() && last.get(key).is_some_and(Value::is_null)));
     for (key, stored) in stored {
-        if let (Some(last), Some(file)) = (last.get(key), file.get(key)) {
+        if let (Some(last), Some(file)) = (last.get(key), file.get_mut(key)) {
             remove_dropped(stored, last, file);
         }
     }

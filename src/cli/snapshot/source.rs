@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use anyhow::Result;
+use serde_json::Value;
 
 use super::{
     client::{ClusterArgs, DEFAULT_NAMESPACE},
@@ -11,7 +12,12 @@ use super::{
     input::{self, Document},
     operator_settings,
 };
-use crate::settings::{GivenSettings, Settings};
+use crate::{
+    base::names::check_dns_label,
+    cli::output::print_to_stderr,
+    rules::validate::ResourceKind,
+    settings::{GivenSettings, Settings},
+};
 
 /// The cluster that objects are compared with.
 #[derive(Debug, clap::Args)]
@@ -40,17 +46,11 @@ impl SourceArgs {
         GivenSettings(prefix.chain(dev_mode).collect())
     }
 
-    /// Returns the settings of the operator if the command reads no cluster. A config in the files shows the namespace of the operator.
+    /// Returns the settings of the operator if the command reads no cluster. Without `--namespace`, the documents show its namespace.
     pub(crate) fn offline_settings(&self, documents: &[Document]) -> Result<Settings> {
-        let config = documents
-            .iter()
-            .find(|it| it.object["kind"] == "SriovOperatorConfig");
-        let of_config = config.and_then(|it| it.object["metadata"]["namespace"].as_str());
-        let namespace = self.cluster.namespace.as_deref().or(of_config);
-        operator_settings::assume(
-            namespace.unwrap_or(DEFAULT_NAMESPACE),
-            &self.given_settings(),
-        )
+        let namespace = self.cluster.namespace.as_deref();
+        let namespace = namespace.unwrap_or_else(|| guess_namespace(documents));
+        operator_settings::assume(namespace, &self.given_settings())
     }
 
     /// Returns the state of the cluster in the dump. `None` if no dump is given.
@@ -58,12 +58,45 @@ impl SourceArgs {
         if self.cluster_state.is_empty() {
             return Ok(None);
         }
-        let mut state = ClusterState::new(self.offline_settings(&[])?);
-        for document in input::read(&self.cluster_state, FileLimit::Dump)? {
+        let documents = input::read(&self.cluster_state, FileLimit::Dump)?;
+        let mut state = ClusterState::new(self.offline_settings(&documents)?);
+        for document in documents {
             state.insert(&document.object);
         }
         Ok(Some(state))
     }
+}
+
+/// Returns the namespace of the objects that work only in the namespace of the operator, so that a wrong default denies none of them.
+fn guess_namespace(documents: &[Document]) -> &str {
+    let find = |is_sign: fn(&Value) -> bool| {
+        let signs = documents
+            .iter()
+            .map(|it| &it.object)
+            .filter(|it| is_sign(it));
+        let namespaces = signs.filter_map(|object| object["metadata"]["namespace"].as_str());
+        let namespaces = namespaces.filter(|namespace| check_dns_label(namespace).is_ok());
+        namespaces.min_by_key(|namespace| *namespace != DEFAULT_NAMESPACE)
+    };
+    let certain = find(|it| it["kind"] == "SriovNetworkNodeState")
+        .or_else(|| find(|it| it["kind"] == ResourceKind::OperatorConfig.as_str()));
+    if let Some(namespace) = certain {
+        return namespace;
+    }
+    let probable = find(|object| {
+        let target = object["spec"]["networkNamespace"]
+            .as_str()
+            .unwrap_or_default();
+        object["metadata"]["namespace"] == DEFAULT_NAMESPACE
+            || (!target.is_empty() && object["metadata"]["namespace"] != target)
+    });
+    let namespace = probable.unwrap_or(DEFAULT_NAMESPACE);
+    if namespace != DEFAULT_NAMESPACE {
+        print_to_stderr(format_args!(
+            "warning: assuming that the operator runs in namespace {namespace}, because a network there has a networkNamespace. To name another one, use --namespace"
+        ));
+    }
+    namespace
 }
 
 /// Returns the kinds of these objects.

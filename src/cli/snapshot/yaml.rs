@@ -6,6 +6,9 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::{Map, Value};
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle};
 
+use super::lines::Lines;
+use crate::base::text::quote;
+
 /// The most bytes that anchors and aliases may add to a text.
 const MAX_REPEATED: usize = 256 << 20;
 /// The bytes that a value counts for, without its text.
@@ -15,61 +18,118 @@ const MAX_DEPTH: usize = 64;
 /// The most warnings about one document.
 const MAX_WARNINGS: usize = 20;
 
-/// A document, and the probable mistakes in it that kubectl accepts.
-pub(super) type YamlDocument = (Value, Vec<String>);
+/// A document of a file.
+#[derive(Debug, Default)]
+pub(super) struct ParsedDocument {
+    pub(super) value: Value,
+    pub(super) lines: Lines,
+    /// The probable mistakes that kubectl accepts.
+    pub(super) warnings: Vec<String>,
+}
 
 /// A value with the memory and the levels that a copy needs.
 #[derive(Clone, Default)]
 struct Node {
     value: Value,
+    lines: Lines,
     size: usize,
     levels: usize,
 }
 
 struct Reader<'a> {
     events: Box<dyn Iterator<Item = Result<(Event<'a>, usize)>> + 'a>,
+    keeps_lines: bool,
     anchors: HashMap<usize, Node>,
-    repeated: usize,
+    /// The bytes that anchors and aliases have added to the whole file.
+    repeated: &'a mut usize,
     warnings: Vec<String>,
 }
 
-/// Parses all documents. An error names the line, but does not quote it.
-pub(super) fn parse(text: &str) -> Result<Vec<YamlDocument>> {
-    let events = Parser::new_from_str(text).map(|event| match event {
-        Ok((event, span)) => Ok((event, span.start.line())),
-        Err(error) => Err(anyhow!("line {}: {}", error.marker().line(), error.info())),
-    });
-    let mut reader = Reader {
-        events: Box::new(events),
-        anchors: HashMap::new(),
-        repeated: 0,
-        warnings: Vec::new(),
-    };
-    let mut documents = Vec::new();
-    while let Some(event) = reader.events.next() {
-        if matches!(event?.0, Event::DocumentStart(..)) {
-            let value = reader.node(0)?.unwrap_or_default().0.value;
-            if !value.is_null() {
-                documents.push((value, std::mem::take(&mut reader.warnings)));
-            }
-        }
+/// Parses the documents of a text that follows `skipped` lines. An error names the line, but does not quote it.
+pub(super) fn parse(text: &str, skipped: usize, keeps_lines: bool) -> Result<Vec<ParsedDocument>> {
+    let (mut documents, mut repeated) = (Vec::new(), 0);
+    for (skipped, text) in split(text, skipped)? {
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let events = Parser::new_from_str(text).map(move |event| match event {
+            Ok((event, span)) => Ok((event, skipped + span.start.line())),
+            Err(error) => Err(anyhow!(
+                "line {}: {}",
+                skipped + error.marker().line(),
+                error.info()
+            )),
+        });
+        let reader = Reader {
+            events: Box::new(events),
+            keeps_lines,
+            anchors: HashMap::new(),
+            repeated: &mut repeated,
+            warnings: Vec::new(),
+        };
+        documents.extend(reader.document()?);
     }
     Ok(documents)
 }
 
+/// Returns the texts between the lines `---`, each with the number of lines before it. kubectl parses each of them alone.
+fn split(text: &str, skipped: usize) -> Result<Vec<(usize, &str)>> {
+    let (mut parts, mut before, mut start, mut end) = (Vec::new(), skipped, 0, 0);
+    let is_forbidden = |c: char| c.is_control() && !matches!(c, '\t' | '\n' | '\r' | '\u{85}');
+    for (number, line) in (skipped + 1..).zip(text.split_inclusive('\n')) {
+        ensure!(
+            !line.contains(is_forbidden),
+            "line {number}: control characters are not allowed; save the file as UTF-8 text"
+        );
+        if let Some(rest) = line.strip_prefix("---").map(str::trim) {
+            ensure!(
+                rest.is_empty() || rest.starts_with('#'),
+                "line {number}: only a comment can follow --- on the same line"
+            );
+            if start < end {
+                parts.push((before, &text[start..end]));
+                (before, start) = (number, end + line.len());
+            }
+        }
+        end += line.len();
+    }
+    parts.push((before, &text[start..]));
+    Ok(parts)
+}
+
 impl Reader<'_> {
+    /// Returns the first document, unless it is empty.
+    fn document(mut self) -> Result<Option<ParsedDocument>> {
+        let mut first = None;
+        while let Some(event) = self.events.next() {
+            let (Event::DocumentStart(..), line) = event? else {
+                continue;
+            };
+            if first.is_some() {
+                self.warn(format!(
+                    "line {line}: kubectl ignores this document; separate objects with --- on a line that ends with LF or CRLF"
+                ));
+                break;
+            }
+            first = Some(self.node(0)?.unwrap_or_default().0);
+        }
+        let first = first.filter(|node| !node.value.is_null());
+        Ok(first.map(|node| ParsedDocument {
+            value: node.value,
+            lines: node.lines,
+            warnings: self.warnings,
+        }))
+    }
+
     /// Returns the next value and its line. `None` at the end of a collection.
     fn node(&mut self, depth: usize) -> Result<Option<(Node, usize)>> {
         loop {
             let (event, line) = self.events.next().context("the text ends too early")??;
-            check_depth(depth, line)?;
-            let (node, anchor) = match event {
+            let (mut node, anchor) = match event {
                 Event::Scalar(text, style, anchor, tag) => {
                     let is_typed = tag.map_or(style == ScalarStyle::Plain, |tag| {
                         matches!(tag.core_suffix(), Some("int" | "float" | "bool" | "null"))
                     });
                     let value = if is_typed {
-                        self.scalar(&text, line)
+                        self.scalar(&text, line)?
                     } else {
                         Value::from(&*text)
                     };
@@ -78,13 +138,19 @@ impl Reader<'_> {
                         Node {
                             value,
                             size,
-                            levels: 0,
+                            ..Node::default()
                         },
                         anchor,
                     )
                 }
-                Event::SequenceStart(_, anchor, _) => (self.sequence(depth + 1)?, anchor),
-                Event::MappingStart(_, anchor, _) => (self.mapping(depth + 1)?, anchor),
+                Event::SequenceStart(_, anchor, _) => {
+                    check_depth(depth + 1, line)?;
+                    (self.sequence(depth + 1)?, anchor)
+                }
+                Event::MappingStart(_, anchor, _) => {
+                    check_depth(depth + 1, line)?;
+                    (self.mapping(depth + 1)?, anchor)
+                }
                 Event::Alias(anchor) => {
                     let node = self.anchors.get(&anchor).cloned();
                     let node =
@@ -96,6 +162,7 @@ impl Reader<'_> {
                 Event::SequenceEnd | Event::MappingEnd | Event::DocumentEnd => return Ok(None),
                 _ => continue,
             };
+            node.lines.line = Some(line);
             if anchor != 0 {
                 self.repeat(node.size, line)?;
                 self.anchors.insert(anchor, node.clone());
@@ -107,7 +174,11 @@ impl Reader<'_> {
     fn sequence(&mut self, depth: usize) -> Result<Node> {
         let (mut node, mut items) = (Node::collection(), Vec::new());
         while let Some((item, _)) = self.node(depth)? {
-            items.push(node.count(item));
+            let (item, lines) = node.count(item);
+            if self.keeps_lines {
+                node.lines.parts.insert(items.len().to_string(), lines);
+            }
+            items.push(item);
         }
         node.value = items.into();
         Ok(node)
@@ -116,23 +187,25 @@ impl Reader<'_> {
     fn mapping(&mut self, depth: usize) -> Result<Node> {
         let (mut node, mut fields, mut seen) = (Node::collection(), Map::new(), HashSet::new());
         while let Some((key, line)) = self.node(depth)? {
-            let key = match node.count(key) {
+            let key = match node.count(key).0 {
                 Value::String(key) => key,
                 key @ (Value::Bool(_) | Value::Number(_)) => key.to_string(),
                 _ => bail!("line {line}: a key must be a string"),
             };
-            let value = node.count(self.node(depth)?.unwrap_or_default().0);
+            let warned = self.warnings.len();
+            let (value, mut lines) = node.count(self.node(depth)?.unwrap_or_default().0);
+            // The permissions of a file are octal on purpose.
+            if value.is_number() && matches!(key.as_str(), "mode" | "defaultMode") {
+                self.warnings.truncate(warned);
+            }
             if key == "<<" {
-                let maps = match value {
-                    Value::Array(maps) => maps,
-                    map => vec![map],
-                };
                 // The first map wins, and a merge also replaces the keys before it.
-                for map in maps.into_iter().rev() {
+                for (map, lines) in merged_maps(value, lines).into_iter().rev() {
                     let Value::Object(map) = map else {
                         bail!("line {line}: the value of << must be a map or a list of maps");
                     };
                     fields.extend(map);
+                    node.lines.parts.extend(lines.parts);
                 }
                 continue;
             }
@@ -142,10 +215,14 @@ impl Reader<'_> {
                 } else {
                     ""
                 };
-                let key = crate::base::text::quote(&key);
+                let key = quote(&key);
                 self.warn(format!(
                     "line {line}: the key {key} is repeated, and only its last value counts{hint}"
                 ));
+            }
+            if self.keeps_lines {
+                lines.line = Some(line);
+                node.lines.parts.insert(key.clone(), lines);
             }
             fields.insert(key, value);
         }
@@ -153,8 +230,8 @@ impl Reader<'_> {
         Ok(node)
     }
 
-    fn scalar(&mut self, text: &str, line: usize) -> Value {
-        match text {
+    fn scalar(&mut self, text: &str, line: usize) -> Result<Value> {
+        Ok(match text {
             "" | "~" | "null" | "Null" | "NULL" => Value::Null,
             "y" | "Y" | "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => {
                 true.into()
@@ -162,15 +239,22 @@ impl Reader<'_> {
             "n" | "N" | "no" | "No" | "NO" | "false" | "False" | "FALSE" | "off" | "Off"
             | "OFF" => false.into(),
             _ => {
+                ensure!(
+                    !matches!(
+                        text.strip_prefix(['+', '-']).unwrap_or(text),
+                        ".inf" | ".Inf" | ".INF" | ".nan" | ".NaN" | ".NAN"
+                    ),
+                    "line {line}: a number must be finite; for a text, add quotes"
+                );
                 let Some(number) = number(text) else {
-                    return text.into();
+                    return Ok(text.into());
                 };
-                if text.parse().is_ok_and(|decimal: i64| number != decimal) {
+                if number.is_i64() && text.parse().is_ok_and(|decimal: i64| number != decimal) {
                     self.warn(format!("line {line}: {text} is an octal number and means {number}; remove the leading zero"));
                 }
                 number
             }
-        }
+        })
     }
 
     fn warn(&mut self, warning: String) {
@@ -180,9 +264,9 @@ impl Reader<'_> {
     }
 
     fn repeat(&mut self, size: usize, line: usize) -> Result<()> {
-        self.repeated += size;
+        *self.repeated += size;
         ensure!(
-            self.repeated <= MAX_REPEATED,
+            *self.repeated <= MAX_REPEATED,
             "line {line}: aliases add more than {} MiB, which is the limit",
             MAX_REPEATED >> 20
         );
@@ -193,17 +277,29 @@ impl Reader<'_> {
 impl Node {
     fn collection() -> Self {
         Self {
-            value: Value::Null,
             size: VALUE_SIZE,
             levels: 1,
+            ..Self::default()
         }
     }
 
-    /// Adds the size of a child, and returns its value.
-    fn count(&mut self, child: Self) -> Value {
+    /// Adds the size of a child, and returns its value and its lines.
+    fn count(&mut self, child: Self) -> (Value, Lines) {
         self.size += child.size;
         self.levels = self.levels.max(child.levels + 1);
-        child.value
+        (child.value, child.lines)
+    }
+}
+
+/// Returns the maps in the value of the key `<<`.
+fn merged_maps(value: Value, mut lines: Lines) -> Vec<(Value, Lines)> {
+    match value {
+        Value::Array(maps) => {
+            let maps = maps.into_iter().enumerate();
+            maps.map(|(index, map)| (map, lines.take(&index.to_string())))
+                .collect()
+        }
+        map => vec![(map, lines)],
     }
 }
 
@@ -238,12 +334,14 @@ fn number(text: &str) -> Option<Value> {
             .into(),
         );
     }
-    let number = text.parse().ok().filter(|it: &f64| it.is_finite())?;
-    // kubectl sends a whole number without a fraction.
-    Some(
-        number
-            .to_string()
-            .parse::<i64>()
-            .map_or_else(|_| number.into(), Value::from),
-    )
+    text.parse()
+        .ok()
+        .filter(|it: &f64| it.is_finite())
+        .map(as_sent)
+}
+
+/// Returns a number as kubectl sends it: a whole number has no fraction.
+pub(super) fn as_sent(number: f64) -> Value {
+    let whole = number.to_string().parse::<i64>();
+    whole.map_or_else(|_| number.into(), Value::from)
 }

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 pub(super) const ITSELF: &str = ".";
 
 /// Adds the fields of one set to another.
-pub(super) fn union(into: &mut Value, from: Option<Value>) {
+pub(crate) fn union(into: &mut Value, from: Option<Value>) {
     let Some(Value::Object(from)) = from else {
         return;
     };

@@ -18,12 +18,17 @@ pub(super) fn after_apply(
     adopted: AdoptedFields,
 ) -> Value {
     let (own, others) = field_owners(&live.metadata, adopted);
+    let mut object = serde_json::to_value(live).unwrap_or_default();
+    apply_fields(&mut object, rendering, &own, &others);
+    object
+}
+
+/// Changes an object like an apply by a field manager that owns the fields `own`. Other field managers own the fields `others`.
+pub(crate) fn apply_fields(object: &mut Value, applied: &Value, own: &Value, others: &Value) {
     let mut all = own.clone();
     union(&mut all, Some(others.clone()));
-    let mut object = serde_json::to_value(live).unwrap_or_default();
-    overlay(&mut object, rendering, &all);
-    remove_abandoned(&mut object, &own, Some(rendering), &others);
-    object
+    overlay(object, applied, &all);
+    remove_abandoned(object, own, Some(applied), others);
 }
 
 /// Lays rendered fields over a value. `owned` are the fields of the value that field managers own.

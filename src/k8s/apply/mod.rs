@@ -28,8 +28,10 @@ mod webhook_configuration;
 
 pub use applier::{Applier, ApplyOutcome, RepairReason};
 pub use error::Error;
+pub(crate) use field_set::union;
 pub use kinds::{Kind, KindWatch};
 pub use live::LiveObject;
+pub(crate) use merge::apply_fields;
 pub use object::{ObjectRef, UnmanagedKind};
 pub use ownership::{AdoptedFields, adoption, is_controlled_by, is_created, is_managed};
 pub use preview::Preview;

@@ -1,137 +1,286 @@
 //! The commands and the real kubectl get the same files.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::path::PathBuf;
+use std::process::Output;
 
 use anyhow::{Context, Result, ensure};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+use crate::support::cli::{self, Outcome};
+use crate::support::kinds::{CONFIG, Kind, NETWORK, NODE_STATE, POLICY};
+use crate::support::manifests::root;
 use crate::support::scene::Scene;
-use crate::support::{NAMESPACE, assets, cli};
+use crate::support::{NAMESPACE, assets, world};
 
-const NETWORK: &str = "apiVersion: sriovnetwork.openshift.io/v1\nkind: SriovNetwork\nmetadata:\n  name: net\n  \
-                       namespace: sriov-network-operator\nspec:\n  resourceName: fast\n";
-const VLANS: &str = "10|0100|05|08|0x10|0o17|0b11|1_0|+5|-1|8.0|8.5|1e2|1e|.5|5.|'10'|\"10\"|~|null||yes|4096|5000|1:30|[1]|{}|!!int '7'|\
-                     !!str 7|&a 7|*a|7 # seven|7#seven|0|00|1,000|99999999999999999999";
-const SPEC: &str = "trust: on|trust: 'on'|trust: \"off\"|trust: On|trust: maybe|Vlan: 1|driver: vfio-pci|vlan: 1\n  vlan: 2|<<: {vlan: 3}|\
-                    <<: [{vlan: 3}, {vlan: x}]|vlan: x\n  <<: {vlan: 3}|<<: {vlan: 3}\n  vlan: x|<<: 5|vlan:1|\tvlan: 1|ipam: {}|ipam: '{}'|\
-                    ipam: >\n    {}|linkState: auto|networkNamespace: 2024-01-01|networkNamespace: 123";
-const METADATA: &str = "label: {a: b}|labels: {a: b}|labels: {a: 1.0}|labels: {a: '1.0'}|labels: {a: 1.2.3}|labels: {a: network team}|\
-                        labels: {a b: c}|labels: {a: no}|labels: {1: a}|labels: {a: ''}|labels: [a]|labels:|annotations: {a: true}|\
-                        annotations: {a: 'true'}|annotations: {a/b/c: d}|annotations: {Example.com/a: b}|annotations: {}|\
-                        finalizers: [example.com/a]|finalizers: [a b]|finalizers: a|creationTimestamp: null|generation: x|Name: a";
-
-fn manifests() -> Vec<Vec<u8>> {
-    let mut texts: Vec<String> = VLANS
-        .split('|')
-        .map(|it| format!("{NETWORK}  vlan: {it}\n"))
-        .collect();
-    texts.extend(SPEC.split('|').map(|it| format!("{NETWORK}  {it}\n")));
-    texts.extend(
-        METADATA
-            .split('|')
-            .map(|it| NETWORK.replace("spec:", &format!("  {it}\nspec:"))),
-    );
-    texts.extend([
-        NETWORK.replace("name: net", "generateName: net"),
-        NETWORK.replace('\n', "\r\n"),
-        NETWORK.repeat(2),
-        format!("\u{feff}{NETWORK}"),
-        format!("---\n# a\n---\n{NETWORK}---\n"),
-        format!("{NETWORK}extra: 1\n"),
-    ]);
-    let mut files: Vec<Vec<u8>> = texts.into_iter().map(String::into_bytes).collect();
-    let marked = format!("\u{feff}{NETWORK}");
-    files.push(marked.encode_utf16().flat_map(u16::to_le_bytes).collect());
-    files.push(marked.encode_utf16().flat_map(u16::to_be_bytes).collect());
-    files.push([NETWORK.as_bytes(), b"# f\xfcr\n"].concat());
-    files
+/// A user with kubectl, the commands, and a file in the subdirectory of a directory.
+struct Desk<'a> {
+    scene: &'a Scene,
+    kubeconfig: PathBuf,
+    directory: tempfile::TempDir,
 }
 
-async fn kubectl(scene: &Scene, arguments: &[&str]) -> Result<std::process::Output> {
-    let mut command = Command::new(assets::binary("kubectl")?);
-    command.env_clear().env("HOME", scene.cluster.directory());
-    command.env("KUBECONFIG", scene.cluster.admin_kubeconfig());
-    Ok(command.args(arguments).output().await?)
+impl<'a> Desk<'a> {
+    fn new(scene: &'a Scene) -> Result<Self> {
+        let directory = tempfile::tempdir()?;
+        std::fs::create_dir(directory.path().join("inner"))?;
+        std::fs::write(directory.path().join("README.md"), "[not YAML")?;
+        Ok(Self {
+            scene,
+            kubeconfig: scene.cluster.admin_kubeconfig(),
+            directory,
+        })
+    }
+
+    fn write(&self, content: impl AsRef<[u8]>) -> Result<()> {
+        Ok(std::fs::write(
+            self.directory.path().join("inner/a.yml"),
+            content,
+        )?)
+    }
+
+    /// Runs kubectl for the file.
+    async fn kubectl(&self, arguments: &[&str], flags: &[&str]) -> Result<Output> {
+        let mut command = Command::new(assets::binary("kubectl")?);
+        command
+            .env_clear()
+            .env("HOME", self.scene.cluster.directory());
+        command.env("KUBECONFIG", &self.kubeconfig);
+        command.args(arguments).args(flags).args(["-R", "-f"]);
+        Ok(command.arg(self.directory.path()).output().await?)
+    }
+
+    /// Runs a command for the file.
+    async fn run(&self, arguments: &[&str], flags: &[&str]) -> Result<Outcome> {
+        let directory = self
+            .directory
+            .path()
+            .to_str()
+            .context("the path is not UTF-8")?;
+        cli::run(
+            &self.kubeconfig,
+            &[arguments, flags, &["-R", "-f", directory]].concat(),
+        )
+        .await
+    }
+
+    /// Applies the file, unless that fails. Returns the predictions of `plan` and `diff`, or `None` after a conflict.
+    async fn predict_and_apply(&self, flags: &[&str]) -> Result<Option<[Outcome; 2]>> {
+        let plan = self.run(&["plan", "-o=json"], flags).await?;
+        let diff = self.run(&["diff", "-o=json"], flags).await?;
+        let applied = self.kubectl(&["apply"], flags).await?;
+        if applied.status.success() {
+            return Ok(Some([plan, diff]));
+        }
+        let said = String::from_utf8_lossy(&applied.stderr);
+        for outcome in [plan, diff] {
+            let error = outcome.failed().with_context(|| said.to_string())?;
+            let conflicts = error.matches("conflict with").count();
+            ensure!(
+                said.contains(&format!("failed with {conflicts} conflict")),
+                "{error}{said}"
+            );
+        }
+        Ok(None)
+    }
+}
+
+fn read_data<T: serde::de::DeserializeOwned>(name: &str) -> Result<T> {
+    let text = std::fs::read_to_string(root().join("tests/data").join(name))?;
+    Ok(serde_saphyr::from_str(&text)?)
+}
+
+#[derive(Deserialize)]
+struct Manifests {
+    manifest: String,
+    variants: Vec<String>,
+    #[serde(default)]
+    flags: Vec<String>,
+    differs: Option<String>,
+}
+
+/// Returns a text as editors and Windows save it.
+fn encodings(text: &str) -> [Vec<u8>; 4] {
+    let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    [
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        marked.into_bytes(),
+        [text.as_bytes(), b"# f\xfcr\n"].concat(),
+    ]
 }
 
 #[tokio::test]
 async fn check_gives_the_verdict_of_kubectl() -> Result<()> {
+    let groups: Vec<Manifests> = read_data("manifests.yaml")?;
+    let page = std::fs::read_to_string(root().join("docs/differences.md"))?;
+    let mut files = Vec::new();
+    for group in &groups {
+        let texts = group
+            .variants
+            .iter()
+            .map(|it| group.manifest.replace('$', it));
+        files.extend(texts.map(|text| (text.into_bytes(), group)));
+        let reason = group.differs.as_deref().unwrap_or_default();
+        ensure!(
+            page.contains(reason),
+            "docs/differences.md lacks {reason:?}"
+        );
+    }
+    files.extend(encodings(&groups[0].manifest.replace('$', "")).map(|file| (file, &groups[0])));
+
     let scene = Scene::registered().await?;
-    let directory = tempfile::tempdir()?;
-    std::fs::create_dir(directory.path().join("inner"))?;
-    std::fs::write(directory.path().join("README.md"), "[not YAML")?;
-    let root = directory.path().to_str().context("the path is not UTF-8")?;
-    let (kubeconfig, mut wrong) = (scene.cluster.admin_kubeconfig(), String::new());
-    let manifests = manifests();
-    ensure!(manifests.len() >= 80);
-    for manifest in manifests {
-        std::fs::write(directory.path().join("inner/net.yml"), &manifest)?;
-        let theirs = kubectl(&scene, &["apply", "--dry-run=server", "-R", "-f", root]).await?;
-        let ours = cli::run(&kubeconfig, &["check", "--offline", "-R", "-f", root]).await?;
-        if ours.success != theirs.status.success() {
-            writeln!(
-                wrong,
-                "{}{ours:?}\n{theirs:?}\n",
-                String::from_utf8_lossy(&manifest)
-            )?;
+    let desk = Desk::new(&scene)?;
+    let (mut accepted, mut denied, mut wrong) = (0, 0, String::new());
+    for (file, group) in files {
+        desk.write(&file)?;
+        let flags: Vec<&str> = group.flags.iter().map(String::as_str).collect();
+        let theirs = desk.kubectl(&["apply", "--dry-run=server"], &flags).await?;
+        let ours = desk.run(&["check", "--offline"], &flags).await?;
+        ensure!(matches!(ours.code, Some(0..=2)), "{ours:?}");
+        if (ours.success != theirs.status.success()) != group.differs.is_some() {
+            let file = String::from_utf8_lossy(&file);
+            writeln!(wrong, "{file}{flags:?}\n{ours:?}\n{theirs:?}\n")?;
         }
+        *if ours.success {
+            &mut accepted
+        } else {
+            &mut denied
+        } += 1;
     }
     ensure!(wrong.is_empty(), "{wrong}");
+    ensure!(
+        accepted >= 50 && denied >= 50,
+        "{accepted} accepted, {denied} denied"
+    );
+    Ok(())
+}
+
+#[derive(Debug, Deserialize)]
+struct Update {
+    kind: String,
+    verb: Option<String>,
+    first: Value,
+    patch: Option<Value>,
+    update: Value,
+    stored: BTreeMap<String, Value>,
+}
+
+/// No operator runs. So the commands without a file show the result of all that kubectl has stored.
+#[tokio::test]
+async fn plan_and_diff_predict_the_result_of_kubectl_apply() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let (admin, desk) = (scene.admin(), Desk::new(&scene)?);
+    // Both nodes have VFs, so that a change drains them.
+    for node in ["worker-0", "worker-1"] {
+        let mut nics = admin.must_get(NODE_STATE, node).await?["status"]["interfaces"].take();
+        nics[0]["numVfs"] = 4.into();
+        admin
+            .merge_status(NODE_STATE, node, &json!({"interfaces": nics}))
+            .await?;
+    }
+    let (client, server) = (&[][..], &["--server-side"][..]);
+    let mut conflicts = 0;
+    for case in read_data::<Vec<Update>>("updates.yaml")? {
+        let kind = Kind::of(&json!({"apiVersion": CONFIG.api_version, "kind": case.kind}))?;
+        let name = if kind == CONFIG { "default" } else { "a" };
+        let file = |content: &Value| {
+            let mut object = world::custom(kind, name, &json!({}));
+            json_patch::merge(&mut object, content);
+            object
+        };
+        let first = file(&case.first);
+        let verb = case.verb.as_deref().unwrap_or("apply");
+        let modes = [(client, client), (client, server), (server, server)];
+        for (first_flags, flags) in modes.into_iter().take(if verb == "apply" { 3 } else { 2 }) {
+            let about = format!("{case:?}, {first_flags:?} and then {flags:?}");
+            desk.write(first.to_string())?;
+            let created = desk.kubectl(&[verb], first_flags).await?;
+            ensure!(created.status.success(), "{created:?}");
+            if let Some(patch) = &case.patch {
+                admin.merge(kind, name, patch).await?;
+            }
+            desk.write(file(&case.update).to_string())?;
+            let mut predicted = desk.predict_and_apply(flags).await.context(about.clone())?;
+            if predicted.is_none() {
+                conflicts += 1;
+                predicted = desk
+                    .predict_and_apply(&["--server-side", "--force-conflicts"])
+                    .await?;
+            }
+            let stored = admin.must_get(kind, name).await?;
+            for (pointer, value) in &case.stored {
+                ensure!(
+                    stored.pointer(pointer).unwrap_or(&Value::Null) == value,
+                    "{about}: {stored:#}"
+                );
+            }
+            for (command, predicted) in ["plan", "diff"]
+                .into_iter()
+                .zip(predicted.context("a conflict")?)
+            {
+                let result = cli::run(&desk.kubeconfig, &[command, "-o=json"]).await?;
+                ensure!(
+                    !result.out.is_empty() && predicted.out == result.out,
+                    "{about}: {command} predicted {}{} and now shows {}{}",
+                    predicted.out,
+                    predicted.err,
+                    result.out,
+                    result.err
+                );
+            }
+            admin.delete(kind, name).await?;
+        }
+        // The other kinds have no effect without a config.
+        if kind == CONFIG {
+            scene.configure(&json!({})).await?;
+        }
+    }
+    ensure!(conflicts >= 3, "{conflicts} conflicts");
     Ok(())
 }
 
 #[tokio::test]
-async fn an_update_is_merged_as_kubectl_merges_it() -> Result<()> {
+async fn a_warning_names_the_namespace_that_kubectl_would_use() -> Result<()> {
     let scene = Scene::installed().await?;
-    let temporary = tempfile::NamedTempFile::new()?;
-    let file = temporary.path().to_str().context("the path is not UTF-8")?;
-    let predict = async || -> Result<Value> {
-        let report = cli::run(
-            &scene.cluster.admin_kubeconfig(),
-            &["check", "-o", "json", file],
-        )
-        .await?;
-        Ok(serde_json::from_str::<Value>(&report.succeeded()?)?["objects"][0]["definition"].take())
-    };
-    let run = async |arguments: &[&str]| -> Result<Vec<u8>> {
-        let output = kubectl(&scene, arguments).await?;
-        ensure!(output.status.success(), "{output:?}");
-        Ok(output.stdout)
-    };
-    let labeled = NETWORK.replace("spec:", "  labels: {a: b}\nspec:") + "  trust: 'on'\n";
-    let patch = json!({"metadata": {"labels": {"c": "d"}, "annotations": {"e": "f"}}, "spec": {"vlan": 10}}).to_string();
-    for (verb, update) in [
-        ("apply", NETWORK.to_owned()),
-        (
-            "create",
-            NETWORK.replace("resourceName: fast", "vlanQoS: 1"),
-        ),
-        ("apply", format!("{NETWORK}  vlan: null\n")),
-        ("apply", format!("{NETWORK}  vlan: 0100\n")),
-        ("apply", NETWORK.replace("spec:", "  labels: {g: h}\nspec:")),
+    let mut desk = Desk::new(&scene)?;
+    let spec = json!({"resourceName": "fast", "numVfs": 4, "nicSelector": {"pfNames": ["ens1f0"]}, "nodeSelector": {}});
+    let mut policy = world::custom(POLICY, "fast", &spec);
+    json_patch::merge(&mut policy, &json!({"metadata": {"namespace": null}}));
+    let placed = world::custom(NETWORK, "net", &json!({"resourceName": "fast"}));
+    let mut kubeconfig: Value =
+        serde_saphyr::from_str(&std::fs::read_to_string(&desk.kubeconfig)?)?;
+    let copy = tempfile::NamedTempFile::new_in(scene.cluster.directory())?;
+    desk.kubeconfig = copy.path().to_owned();
+    for (context, object) in [
+        ("kube-public", &policy),
+        (NAMESPACE, &policy),
+        ("kube-public", &placed),
     ] {
-        std::fs::write(file, &labeled)?;
-        run(&[verb, "-f", file]).await?;
-        run(&[
-            "patch",
-            "sriovnetwork/net",
-            "-n",
-            NAMESPACE,
-            "--type=merge",
-            "-p",
-            &patch,
-        ])
-        .await?;
-        std::fs::write(file, &update)?;
-        let predicted = predict().await?;
-        std::fs::write(file, run(&["apply", "-o", "json", "-f", file]).await?)?;
-        let stored = predict().await?;
-        ensure!(
-            stored.is_object() && predicted == stored,
-            "{update}{predicted:#}\n{stored:#}"
-        );
-        run(&["delete", "-f", file]).await?;
+        kubeconfig["contexts"][0]["context"]["namespace"] = context.into();
+        std::fs::write(&desk.kubeconfig, kubeconfig.to_string())?;
+        desk.write(object.to_string())?;
+        let asked = [
+            "apply",
+            "--dry-run=server",
+            "-o=jsonpath={.metadata.namespace}",
+        ];
+        let used = String::from_utf8(desk.kubectl(&asked, &[]).await?.stdout)?;
+        for command in ["check", "plan", "diff"] {
+            let outcome = desk.run(&[command], &[]).await?;
+            let warns = outcome.err.contains(&format!("kubectl uses \"{used}\""));
+            ensure!(
+                warns == (used != NAMESPACE),
+                "{command}, {used}: {outcome:?}"
+            );
+            ensure!(
+                warns == outcome.err.contains("metadata.namespace"),
+                "{outcome:?}"
+            );
+        }
     }
     Ok(())
 }

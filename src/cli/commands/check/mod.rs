@@ -25,7 +25,7 @@ use crate::{
             checker::Checker,
             cluster_state::ClusterState,
             input::{DirectoryArgs, Document},
-            kubectl_apply::warn_about_namespace,
+            kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
             source::{SourceArgs, kinds},
         },
@@ -43,7 +43,8 @@ const UNUSABLE: u8 = 2;
 /// The command prints the errors and warnings of SR-IOV custom resources and pods. It also prints the virtual functions that a policy
 /// uses, the NetworkAttachmentDefinition of a network, what the injector adds to a pod, and the node states that change.
 ///
-/// Valid objects count for the objects after them. Nodes, node states, NetworkAttachmentDefinitions and ConfigMaps in the files
+/// The verdict is that of `kubectl apply`, which merges an object into the stored one. Valid objects count for the objects after them.
+/// Nodes, node states, NetworkAttachmentDefinitions and ConfigMaps in the files
 /// count as part of the cluster.
 ///
 /// The exit code is 0 if all objects are valid, 1 if an object is denied, and 2 if the input is not usable.
@@ -52,10 +53,10 @@ const UNUSABLE: u8 = 2;
   sriov-operator check policy.yaml
   sriov-operator check --offline policy.yaml")]
 pub(crate) struct CheckCommand {
-    /// YAML or JSON files with objects or Lists, at most 64 MiB each. - means standard input.
+    /// YAML or JSON files with objects or Lists, at most 64 MiB each, or directories with such files. - means standard input.
     #[arg(required_unless_present = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// A file to check, as with kubectl. You can repeat the flag.
+    /// A file or a directory to check, as with kubectl. You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Check only what needs no cluster. This is the default without a kubeconfig.
@@ -69,7 +70,9 @@ pub(crate) struct CheckCommand {
     #[command(flatten)]
     directories: DirectoryArgs,
     #[command(flatten)]
-    source: SourceArgs,
+    apply: ApplyArgs,
+    #[command(flatten)]
+    source: Box<SourceArgs>,
 }
 
 impl CheckCommand {
@@ -90,7 +93,7 @@ impl CheckCommand {
         let documents = self
             .directories
             .read(&[&*self.files, &self.filename].concat())?;
-        let mut checker = Checker::new(self.cluster_state(&documents)?);
+        let mut checker = Checker::new(self.cluster_state(&documents)?).applying(&self.apply);
         let report = CheckReport::new(&mut checker, &documents);
         if report.objects.is_empty() {
             bail!("the files contain no SR-IOV custom resource and no pod");

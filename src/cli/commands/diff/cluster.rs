@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use kube::Client;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::{
     api::SriovOperatorConfig,
@@ -15,6 +15,7 @@ use crate::{
         cluster_state::ClusterState,
         deletions::DeletionArgs,
         input::Document,
+        kubectl_apply::ApplyArgs,
         lists::{allow_unknown_kind, list},
         live::Snapshot,
         part::Part,
@@ -26,9 +27,6 @@ use crate::{
     },
     settings::{ClusterType, Settings},
 };
-
-/// The uid of an object that is not in the cluster yet.
-const NEW_UID: &str = "(set by the API server)";
 
 /// Kind, namespace and name of a live object.
 type LiveKey = (String, String, String);
@@ -49,11 +47,13 @@ pub(super) struct DiffCluster {
 }
 
 impl DiffCluster {
+    /// Reads the cluster, and applies the deletions and the files. Fails if the cluster would deny one of the objects.
     pub(super) async fn read(
         connected: &ConnectedCluster,
         settings: &Settings,
         deletions: &DeletionArgs,
-        documents: Vec<Document>,
+        apply: &ApplyArgs,
+        documents: &[Document],
     ) -> Result<Self> {
         let client = &connected.client;
         let snapshot = Snapshot::read(connected, &[Part::ConfigDaemon, Part::PluginConfig]).await;
@@ -76,7 +76,10 @@ impl DiffCluster {
             cluster.platform = read_platform(client).await?;
         }
         deletions.apply(&mut cluster.state)?;
-        cluster.with_documents(documents)
+        let mut checker = Checker::new(cluster.state).applying(apply);
+        checker.accept_all(documents)?;
+        cluster.state = checker.state;
+        Ok(cluster)
     }
 
     fn insert(&mut self, mut object: Value) {
@@ -94,31 +97,6 @@ impl DiffCluster {
         if ResourceKind::parse(&key.0).is_none() {
             self.live.insert(key, object);
         }
-    }
-
-    /// Adds the objects of the files. Fails if admission would deny one of them.
-    fn with_documents(mut self, mut documents: Vec<Document>) -> Result<Self> {
-        for document in &mut documents {
-            self.complete_metadata(&mut document.object);
-        }
-        let mut checker = Checker::new(self.state);
-        checker.accept_all(&documents)?;
-        self.state = checker.state;
-        Ok(self)
-    }
-
-    /// Adds the namespace to a custom resource of a file, and a uid if the object is new.
-    fn complete_metadata(&self, object: &mut Value) {
-        let kind = object["kind"].as_str().unwrap_or_default();
-        if ResourceKind::parse(kind).is_none() || !object["metadata"].is_object() {
-            return;
-        }
-        if object["metadata"]["namespace"].is_null() {
-            object["metadata"]["namespace"] = self.connected.namespace.as_str().into();
-        }
-        let stored = self.state.stored(object);
-        object["metadata"]["uid"] =
-            stored.map_or_else(|| json!(NEW_UID), |it| it["metadata"]["uid"].clone());
     }
 
     /// Returns a live object. Cluster-scoped objects have an empty namespace.

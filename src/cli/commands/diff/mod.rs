@@ -32,7 +32,7 @@ use crate::{
             client::ClusterArgs,
             deletions::DeletionArgs,
             input::{DirectoryArgs, Document},
-            kubectl_apply::warn_about_namespace,
+            kubectl_apply::{ApplyArgs, warn_about_namespace},
             operator_settings,
         },
     },
@@ -62,8 +62,9 @@ const FAILED: u8 = 2;
   sriov-operator diff --delete fast
   helm template sriov-network-operator deploy/chart --kube-version 1.30.0 | sriov-operator diff -f -")]
 pub(crate) struct DiffCommand {
-    /// YAML or JSON file with objects that you want to apply: the SriovOperatorConfig, policies, pools, networks, or the Deployment of the
-    /// operator with its settings. - means standard input. You can repeat the flag.
+    /// YAML or JSON file, or a directory of them, with objects that you want to apply: the SriovOperatorConfig, policies, pools, networks,
+    /// or the Deployment of the operator with its settings. Custom resources are merged into the stored ones, as by `kubectl apply`. -
+    /// means standard input. You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.
@@ -78,6 +79,8 @@ pub(crate) struct DiffCommand {
     color: ColorArgs,
     #[command(flatten)]
     directories: DirectoryArgs,
+    #[command(flatten)]
+    apply: ApplyArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -119,7 +122,8 @@ impl DiffCommand {
             &connected,
             &settings,
             &self.deletions,
-            documents,
+            &self.apply,
+            &documents,
         ))
         .await?;
         let mut report = DiffReport::default();

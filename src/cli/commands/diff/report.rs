@@ -35,6 +35,8 @@ pub(crate) enum DiffFormat {
     Name,
     /// JSON with each object before and after the change.
     Json,
+    /// The same as YAML.
+    Yaml,
 }
 
 /// The change of an object.
@@ -86,6 +88,7 @@ impl DiffReport {
             DiffFormat::Diff => changes.map(|change| change.diff(colors)).collect(),
             DiffFormat::Name => Ok(changes.map(ObjectChange::line).collect()),
             DiffFormat::Json => output::to_text(ReportFormat::Json, &self),
+            DiffFormat::Yaml => output::to_text(ReportFormat::Yaml, &self),
         }
     }
 }

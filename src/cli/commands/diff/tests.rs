@@ -58,3 +58,15 @@ fn each_line_has_its_own_color() {
         "{text}"
     );
 }
+
+#[test]
+fn yaml_has_the_content_of_json() {
+    let [json, yaml] =
+        [DiffFormat::Json, DiffFormat::Yaml].map(|it| report().print(it, false).unwrap());
+    assert!(yaml.starts_with("---\nchanges:"), "{yaml}");
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(
+        serde_saphyr::from_str::<serde_json::Value>(&yaml).unwrap(),
+        json
+    );
+}

@@ -12,7 +12,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::{io::stdout, path::PathBuf};
+use std::{io::stdout, path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result};
 
@@ -25,7 +25,7 @@ use crate::{
             cluster_state::ClusterState,
             deletions::DeletionArgs,
             input::{DirectoryArgs, Document},
-            kubectl_apply::warn_about_namespace,
+            kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
             source::{SourceArgs, kinds},
         },
@@ -34,20 +34,24 @@ use crate::{
     rules::validate::ResourceKind,
 };
 
+/// Exit code if a file is not usable.
+const UNUSABLE: u8 = 2;
+
 /// Show which nodes a change drains or reboots, and why.
 ///
-/// With files, the command shows what happens after a client-side `kubectl apply`, which merges their objects into the stored
-/// objects. Without a file or --delete, the command shows what is pending now. It reads the cluster
-/// with your permissions and changes nothing.
+/// With files, the command shows what happens after `kubectl apply`, which merges their objects into the stored objects. Without a file
+/// or --delete, the command shows what is pending now. It reads the cluster with your permissions and changes nothing.
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
+///
+/// The exit code is 0 with a plan, 2 if a file is not usable, and 1 after other errors, such as a denied object.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator plan
   sriov-operator plan -f policy.yaml
   sriov-operator plan --delete fast")]
 pub(crate) struct PlanCommand {
-    /// YAML or JSON file with policies, pools or the SriovOperatorConfig. - means standard input. You can repeat the flag.
+    /// YAML or JSON file, or a directory of them, with policies, pools or the SriovOperatorConfig. - means standard input. You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.
@@ -63,27 +67,34 @@ pub(crate) struct PlanCommand {
     #[command(flatten)]
     directories: DirectoryArgs,
     #[command(flatten)]
-    source: SourceArgs,
+    apply: ApplyArgs,
+    #[command(flatten)]
+    source: Box<SourceArgs>,
 }
 
 impl PlanCommand {
-    pub(crate) fn run(&self) -> std::process::ExitCode {
-        match self.execute() {
-            Ok(()) => std::process::ExitCode::SUCCESS,
-            Err(error) => {
-                output::print_error(&error);
-                std::process::ExitCode::FAILURE
-            }
-        }
+    /// Runs the command. Prints an error.
+    pub(crate) fn run(&self) -> ExitCode {
+        let (error, code) = match self.read_files() {
+            Ok((documents, dump)) => match self.print_plan(&documents, dump) {
+                Ok(()) => return ExitCode::SUCCESS,
+                Err(error) => (error, ExitCode::FAILURE),
+            },
+            Err(error) => (error, ExitCode::from(UNUSABLE)),
+        };
+        output::print_error(&error);
+        code
     }
 
-    fn execute(&self) -> Result<()> {
-        let documents = self
-            .directories
-            .read(&[&*self.filename, &self.files].concat())?;
-        let report = match self.source.read_dump()? {
-            Some(state) => plan_rollout(state, &self.deletions, &documents)?,
-            None => process::runtime()?.block_on(self.live_report(&documents))?,
+    fn read_files(&self) -> Result<(Vec<Document>, Option<ClusterState>)> {
+        let paths = [&*self.filename, &self.files].concat();
+        Ok((self.directories.read(&paths)?, self.source.read_dump()?))
+    }
+
+    fn print_plan(&self, documents: &[Document], dump: Option<ClusterState>) -> Result<()> {
+        let report = match dump {
+            Some(state) => self.plan(state, documents)?,
+            None => process::runtime()?.block_on(self.live_report(documents))?,
         };
         let text = || Ok(report.text(self.color.is_enabled())?);
         output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
@@ -98,7 +109,7 @@ impl PlanCommand {
         let state = live::read(&cluster, &self.source.given_settings(), &kinds).await;
         let state = state.context("failed to read the cluster")?;
         let resources = state.vf_resources();
-        let mut report = plan_rollout(state, &self.deletions, documents)?;
+        let mut report = self.plan(state, documents)?;
         let evictions = report.evictions();
         let pods = protected_pods::find(&cluster.client, &evictions, &resources).await;
         match pods {
@@ -113,17 +124,13 @@ impl PlanCommand {
         }
         Ok(report)
     }
-}
 
-/// Returns the plan for these deletions and objects. Fails if admission would deny one of the objects.
-fn plan_rollout(
-    mut state: ClusterState,
-    deletions: &DeletionArgs,
-    documents: &[Document],
-) -> Result<RolloutReport> {
-    let before = Baseline::new(&state);
-    deletions.apply(&mut state)?;
-    let mut checker = Checker::new(state);
-    checker.accept_all(documents)?;
-    Ok(RolloutReport::new(&checker.state, &before))
+    /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of the objects.
+    fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
+        let before = Baseline::new(&state);
+        self.deletions.apply(&mut state)?;
+        let mut checker = Checker::new(state).applying(&self.apply);
+        checker.accept_all(documents)?;
+        Ok(RolloutReport::new(&checker.state, &before))
+    }
 }

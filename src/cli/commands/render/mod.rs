@@ -43,7 +43,7 @@ use crate::{
   sriov-operator render --config config.yaml --platform openshift --component injector")]
 pub(crate) struct RenderCommand {
     /// YAML or JSON file with the SriovOperatorConfig. - means standard input.
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'f', long, visible_alias = "filename", value_name = "FILE")]
     config: PathBuf,
     /// Platform of the cluster. The default is kubernetes.
     #[arg(long, value_enum)]
@@ -361,5 +361,13 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
         }
         let error = render(CONFIG, &["--component=injecter"]).unwrap_err();
         assert!(error.to_string().contains("injector"), "{error}");
+    }
+
+    #[test]
+    fn the_flags_of_kubectl_name_the_config() {
+        for flag in ["-f", "--filename", "--config"] {
+            let line = Line::try_parse_from(["render", flag, "a.yaml"]).unwrap();
+            assert_eq!(line.render.config, PathBuf::from("a.yaml"));
+        }
     }
 }

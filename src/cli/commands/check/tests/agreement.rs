@@ -90,7 +90,9 @@ proptest! {
         });
         prop_assert_eq!(checked.allowed, validation.is_allowed());
         let served = validation.causes();
-        prop_assert_eq!(checked.errors, served);
+        let found: Vec<_> = checked.errors.iter().map(|it| (&it.field, it.reason, &it.message)).collect();
+        let served: Vec<_> = served.iter().map(|it| (&it.field, it.reason, &it.message)).collect();
+        prop_assert_eq!(found, served);
         prop_assert_eq!(checked.warnings, validation.warnings());
     }
 }

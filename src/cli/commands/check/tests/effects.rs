@@ -63,15 +63,16 @@ fn a_pool_needs_no_spec() {
 
 #[test]
 fn only_the_annotations_of_the_last_file_are_removed() {
-    for given in [Value::Null, json!(["invalid"]), json!({"applied": null})] {
+    for given in [Value::Null, json!({}), json!({"applied": null})] {
         let mut state = ClusterState::new(settings(&[]));
         state.insert(&pool(&json!({
             "applied": "a", "added": "b",
             "kubectl.kubernetes.io/last-applied-configuration": pool(&json!({"applied": "a"})).to_string(),
         })));
         let pool = pool(&given);
-        state.insert(&pool);
-        let annotations = &state.stored(&pool).unwrap()["metadata"]["annotations"];
+        let mut checker = Checker::new(state);
+        checker.accept_all(&[document(&pool)]).unwrap();
+        let annotations = &checker.state.stored(&pool).unwrap()["metadata"]["annotations"];
         assert_eq!(annotations.get("applied"), None);
         assert_eq!(annotations["added"], "b");
     }
@@ -84,7 +85,7 @@ fn a_network_that_the_operator_ignores_gets_a_warning() {
         "apiVersion": API_VERSION, "kind": "SriovNetwork",
         "metadata": {"name": "new", "namespace": "team"}, "spec": {"resourceName": "fast"},
     });
-    let checked = Checker::new(state).check(&document(&network));
+    let checked = Checker::new(state).replace(&network);
     assert!(
         checked.warnings.concat().contains("has no effect"),
         "{checked:?}"
@@ -109,7 +110,7 @@ fn a_pod_gets_the_devices_that_the_settings_of_the_injector_give_it() {
         "metadata": {"name": "app", "annotations": {"k8s.v1.cni.cncf.io/networks": "fast"}},
         "spec": {"containers": [{"name": "app", "resources": {"requests": one, "limits": one}}]},
     });
-    let checked = Checker::new(state).check(&document(&pod));
+    let checked = Checker::new(state).replace(&pod);
     let patch: json_patch::Patch = serde_json::from_value(json!(checked.patch.unwrap())).unwrap();
     json_patch::patch(&mut pod, &patch).unwrap();
     let limits = &pod["spec"]["containers"][0]["resources"]["limits"];

@@ -20,6 +20,7 @@ use crate::{
 };
 
 mod agreement;
+mod apply;
 mod effects;
 mod offline;
 mod shown;
@@ -54,15 +55,11 @@ fn checker() -> Checker {
 }
 
 fn check(checker: &mut Checker, object: &Value) -> CheckedObject {
-    checker.check(&document(object))
+    checker.replace(object)
 }
 
 fn document(object: &Value) -> Document {
-    Document {
-        source: "test".to_owned(),
-        object: object.clone(),
-        warnings: Vec::new(),
-    }
+    Document::new("test", object.clone())
 }
 
 fn policy(name: &str, pf_name: &str) -> Value {

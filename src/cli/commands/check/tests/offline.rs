@@ -1,6 +1,7 @@
 //! Tests the command without a cluster.
 
 use super::*;
+use crate::api::API_VERSION;
 
 fn offline(documents: &[Value]) -> CheckReport {
     let documents: Vec<Document> = documents.iter().map(document).collect();
@@ -63,9 +64,52 @@ fn a_pod_can_use_networks_that_are_not_in_the_files() {
 }
 
 #[test]
-fn a_config_in_the_files_shows_the_namespace_of_the_operator() {
-    let config = json!({"kind": "SriovOperatorConfig", "metadata": {"namespace": "vendor"}});
-    let source = command(&["check", "-"]).source;
-    let settings = source.offline_settings(&[document(&config)]).unwrap();
-    assert_eq!(settings.process.namespace, "vendor");
+fn a_guessed_namespace_causes_no_denial() {
+    let object = |kind: &str, name: &str, namespace: &str, spec: Value| {
+        let metadata = json!({"name": name, "namespace": namespace});
+        document(
+            &json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}),
+        )
+    };
+    let config = object(
+        "SriovOperatorConfig",
+        "default",
+        "vendor-network-operator",
+        json!({}),
+    );
+    let network = |namespace| {
+        object(
+            "SriovNetwork",
+            "net",
+            namespace,
+            json!({"resourceName": "fast", "networkNamespace": "apps"}),
+        )
+    };
+    let vendor = network("vendor-network-operator");
+    for (documents, flags, allowed) in [
+        (vec![config.clone(), vendor.clone()], &[][..], true),
+        (vec![vendor.clone()], &[], true),
+        (vec![vendor.clone()], &["-n", NAMESPACE], false),
+        (vec![vendor, network(NAMESPACE)], &[], false),
+        (vec![config, network("team")], &[], false),
+    ] {
+        let command = command(&[&["check", "--offline", "-"], flags].concat());
+        let mut checker = Checker::new(command.cluster_state(&documents).unwrap());
+        let report = CheckReport::new(&mut checker, &documents);
+        assert_eq!(report.allowed, allowed, "{report:?}");
+    }
+}
+
+#[test]
+fn a_dump_shows_the_namespace_of_the_operator() {
+    let dump = tempfile::NamedTempFile::new().unwrap();
+    let seed = std::fs::read_to_string(data("seed.yaml")).unwrap();
+    std::fs::write(dump.path(), seed.replace(NAMESPACE, "vendor")).unwrap();
+    let command = command(&[
+        "check",
+        "-",
+        "--cluster-state",
+        dump.path().to_str().unwrap(),
+    ]);
+    assert_eq!(command.cluster_state(&[]).unwrap().namespace, "vendor");
 }

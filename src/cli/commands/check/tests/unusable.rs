@@ -21,11 +21,7 @@ fn input_that_cannot_be_used_is_an_error() {
 
 #[test]
 fn a_report_does_not_control_the_terminal() {
-    let document = Document {
-        source: "a\rb.yaml".to_owned(),
-        object: policy("p\u{1b}[31m\nq", "ens1f0"),
-        warnings: Vec::new(),
-    };
+    let document = Document::new("a\rb.yaml", policy("p\u{1b}[31m\nq", "ens1f0"));
     let mut checker = checker();
     checker.state.ignored.push("node \u{9b}2J".to_owned());
     let report = CheckReport::new(&mut checker, &[document]);

@@ -39,13 +39,9 @@ fn plan_with(flags: &[&str], objects: &[Value]) -> Result<Value> {
 fn plan_of(state: ClusterState, command: &PlanCommand, objects: &[Value]) -> Result<Value> {
     let documents: Vec<Document> = objects
         .iter()
-        .map(|object| Document {
-            source: "test".to_owned(),
-            object: object.clone(),
-            warnings: Vec::new(),
-        })
+        .map(|object| Document::new("test", object.clone()))
         .collect();
-    let report = plan_rollout(state, &command.deletions, &documents)?;
+    let report = command.plan(state, &documents)?;
     assert!(report.text(false)?.contains("nodes: "));
     Ok(serde_json::to_value(&report)?)
 }
@@ -139,7 +135,7 @@ fn an_object_that_admission_denies_has_no_plan() {
     let error = plan(&[policy(&json!({"numVfs": 500}))]).unwrap_err();
     let error = error.to_string();
     assert!(
-        error.starts_with("test: the webhook would deny SriovNetworkNodePolicy fast: spec.numVfs"),
+        error.starts_with("test: the cluster would deny SriovNetworkNodePolicy fast: spec.numVfs"),
         "{error}"
     );
 }
@@ -352,4 +348,19 @@ fn a_policy_that_waits_for_nodes_gets_a_note() {
         json!({"sriovnetwork.openshift.io/wait-for-nodes": "true"});
     let notes = plan(&[waiting]).unwrap()["notes"].to_string();
     assert!(notes.contains("policy early waits for nodes"), "{notes}");
+}
+
+#[test]
+fn a_missing_file_has_its_own_exit_code() {
+    let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
+    let empty = tempfile::tempdir().unwrap();
+    for (flags, code) in [
+        (["-f", "/missing.yaml"], 2),
+        (["-f", empty.path().to_str().unwrap()], 2),
+        (["--cluster-state", "/missing.yaml"], 2),
+        (["--delete", "missing"], 1),
+    ] {
+        let command = command(&[&flags[..], &["--cluster-state", dump]].concat()).unwrap();
+        assert_eq!(command.run(), ExitCode::from(code), "{flags:?}");
+    }
 }

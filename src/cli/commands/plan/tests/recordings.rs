@@ -75,7 +75,12 @@ fn cluster(moment: &Value) -> ClusterState {
     }
     state.insert(&node_state);
     for (name, spec) in moment["policies"].as_object().unwrap() {
-        state.insert(&policy(name, spec));
+        // The recorded policies came from `kubectl apply`, so a later file removes the fields that it lacks.
+        let mut policy = policy(name, spec);
+        let applied =
+            json!({"kubectl.kubernetes.io/last-applied-configuration": policy.to_string()});
+        policy["metadata"]["annotations"] = applied;
+        state.insert(&policy);
     }
     assert_eq!(state.ignored, [""; 0]);
     state
