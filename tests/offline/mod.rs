@@ -6,6 +6,7 @@ pub(crate) mod docs;
 mod image;
 mod layers;
 mod release;
+pub(crate) mod released_names;
 mod released_paths;
 mod settings;
 mod stand_in;

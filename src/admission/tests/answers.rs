@@ -186,6 +186,8 @@ async fn after_a_bug_the_failure_policy_decides() {
     let text = strict.metrics.encode().unwrap();
     let counted = r#"sriov_operator_admission_errors_total{webhook="/mutate",error="handler"} 1"#;
     assert!(text.contains(counted), "{text}");
+    let former = r#"sriov_operator_admission_faults_total{webhook="/mutate",fault="handler"} 1"#;
+    assert!(text.contains(former), "{text}");
 
     let lenient = webhooks(ReviewLimits::default(), FailurePolicy::Ignore);
     let answer = lenient.ask("/mutate", &review_of("bug")).await;

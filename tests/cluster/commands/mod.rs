@@ -8,4 +8,5 @@ mod inventory;
 mod kubectl;
 mod operations;
 mod plan;
+mod released_fields;
 mod status;

@@ -181,3 +181,21 @@ fn find_shared_issuer(secret: &Secret) -> Option<String> {
     // External issuers have kinds such as `StepClusterIssuer`.
     (kind.ends_with("ClusterIssuer") && !is_own_ca).then(|| format!("{kind} {name}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_also_has_its_former_name() {
+        for error in [None, Some("expired".to_owned())] {
+            let details = CertificateDetails {
+                error: error.clone(),
+                ..CertificateDetails::default()
+            };
+            let json = serde_json::json!(details);
+            let expected = serde_json::json!(error);
+            assert_eq!([json.get("error"), json.get("fault")], [Some(&expected); 2]);
+        }
+    }
+}
