@@ -224,7 +224,7 @@ fn wrong_usage_is_answered_with_a_command_that_works() -> Result<()> {
         (
             "sriov-operator",
             &["plan", "none.yaml"],
-            1,
+            2,
             "failed to read none.yaml",
         ),
         (

@@ -64,11 +64,9 @@ impl Draft {
 
 /// Runs the checks of the command `check`.
 fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>) -> Result<()> {
-    let documents = objects.iter().map(|object| Document {
-        source: "-".to_owned(),
-        object: object.clone(),
-        warnings: Vec::new(),
-    });
+    let documents = objects
+        .iter()
+        .map(|object| Document::new("-", object.clone()));
     let documents: Vec<Document> = documents.collect();
     if !state.has_nodes {
         state = ClusterState::unknown(state.settings, &documents);
