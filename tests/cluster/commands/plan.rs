@@ -127,6 +127,27 @@ async fn check_uses_the_settings_in_the_deployment_of_the_operator() -> Result<(
     Ok(())
 }
 
+#[tokio::test]
+async fn a_support_bundle_gives_the_plan_of_its_cluster() -> Result<()> {
+    let scene = Scene::installed().await?;
+    scene.configure(&json!({})).await?;
+    let spec = json!({"resourceName": "mlx", "numVfs": 16, "nicSelector": {"pfNames": ["ens2f0"]}, "nodeSelector": {"rack": "a"}});
+    scene
+        .admin()
+        .create(&world::custom(POLICY, "mlx", &spec))
+        .await?;
+    let directory = tempfile::tempdir()?;
+    let bundle = directory.path().join("bundle").display().to_string();
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    cli::run(&kubeconfig, &["support-bundle", "--file", &bundle])
+        .await?
+        .succeeded()?;
+    let of_bundle = plan(&scene, &["--cluster-state", &bundle])?;
+    is_restarted(&of_bundle)?;
+    ensure!(of_bundle == plan(&scene, &[])?, "{of_bundle:#}");
+    Ok(())
+}
+
 fn is_restarted(plan: &Value) -> Result<()> {
     let node = &plan["nodes"][0];
     let is_restarted = node["name"] == "worker-0" && node["effect"] == "restart";
