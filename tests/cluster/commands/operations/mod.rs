@@ -2,6 +2,7 @@
 
 mod kubelet;
 mod rollout;
+mod support_bundle;
 mod verify;
 
 use anyhow::{Context, Result};
