@@ -1,6 +1,6 @@
 //! Checks objects one after the other, as the API server and the webhooks do.
 
-use std::fmt;
+use std::{collections::HashSet, fmt};
 
 use anyhow::{Result, bail};
 use serde::Serialize;
@@ -135,11 +135,16 @@ impl Checker {
         let check = |document| self.apply(document);
         let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
         // The policy of a network can come later in the files.
-        for policy in ClusterView::from(&self.state.cluster).policies_except("") {
-            let warning = format!("{MISSING_RESOURCE} {}", quote(&policy.spec().resource_name));
-            for object in &mut checked {
-                object.warnings.retain(|it| !it.starts_with(&warning));
-            }
+        let policies = ClusterView::from(&self.state.cluster).policies_except("");
+        let resources: HashSet<String> =
+            policies.map(|it| quote(&it.spec().resource_name)).collect();
+        let is_created = |warning: &str| {
+            let named = warning.strip_prefix(MISSING_RESOURCE);
+            let named = named.and_then(|rest| rest.trim_start().split(',').next());
+            named.is_some_and(|name| resources.contains(name))
+        };
+        for object in &mut checked {
+            object.warnings.retain(|warning| !is_created(warning));
         }
         // The same holds for the config. Without a cluster, its feature gates may be unknown.
         let is_unknown = !self.state.is_complete && self.state.stored_config().is_none();

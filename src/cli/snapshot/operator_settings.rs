@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// The variable that identifies the container of this operator or the upstream operator. Their other pods do not have it.
-const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
+pub(crate) const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 /// An API group that only OpenShift has.
 const OPENSHIFT: &str = "config.openshift.io";
 

@@ -158,7 +158,7 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
     let mut names = std::collections::BTreeSet::new();
     for (place, command) in documented()? {
         let name = command.get(1).cloned().unwrap_or_default();
-        if command[0] == "make" || ["run", "webhook"].contains(&name.as_str()) {
+        if command[0] == "make" || ["run", "webhook", "probe"].contains(&name.as_str()) {
             continue;
         }
         let output = Command::new(binary()?.with_file_name(&command[0]))
@@ -169,20 +169,30 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
             .stdin(File::open(home.join("policy.yaml"))?)
             .output()?;
         let error = String::from_utf8_lossy(&output.stderr);
-        let works = if ["status", "plan", "diff", "cleanup", "explain"].contains(&name.as_str()) {
-            // For `explain` and `diff`, 1 means that they have found something.
-            let has_findings = ["explain", "diff"].contains(&name.as_str());
-            let code = if has_findings { 2 } else { 1 };
-            output.status.code() == Some(code) && error.contains("--kubeconfig")
-        } else {
-            output.status.success() && !output.stdout.is_empty()
+        // Where a command can find something, 1 is the exit code for that.
+        let without_cluster = match name.as_str() {
+            "status"
+                if command
+                    .iter()
+                    .any(|it| ["--wait", "--exit-code"].contains(&&**it)) =>
+            {
+                Some(2)
+            }
+            "status" | "plan" | "cleanup" => Some(1),
+            "diff" | "explain" | "preflight" | "nics" | "vfs" | "generate" | "rollout"
+            | "verify" | "support-bundle" => Some(2),
+            _ => None,
+        };
+        let works = match without_cluster {
+            Some(code) => output.status.code() == Some(code) && error.contains("--kubeconfig"),
+            None => output.status.success() && !output.stdout.is_empty(),
         };
         ensure!(works, "{place}: {}\n{error}", output.status);
         names.insert(name);
     }
     for command in Cli::command().get_subcommands() {
         let name = command.get_name();
-        let is_server = ["run", "webhook"].contains(&name);
+        let is_server = ["run", "webhook", "probe"].contains(&name);
         ensure!(is_server || names.contains(name), "{name} has no example");
     }
     Ok(())

@@ -44,7 +44,7 @@ fn the_command_line() -> Result<()> {
     let for_administrators = plugin.get_subcommands().map(|it| ("kubectl sriov", it));
     let for_pods = program
         .get_subcommands()
-        .filter(|it| plugin.find_subcommand(it.get_name()).is_none())
+        .filter(|it| plugin.find_subcommand(it.get_name()).is_none() && !it.is_hide_set())
         .map(|it| ("sriov-operator", it));
     let mut text = String::new();
     let mut summary = String::from("| Command | Task |\n| --- | --- |\n");
@@ -53,17 +53,23 @@ fn the_command_line() -> Result<()> {
         let file = caller.replace(' ', "-");
         let about = command.get_about().unwrap_or_default();
         writeln!(summary, "| [`{caller} {name}`](#{file}-{name}) | {about} |")?;
-        // Runs the program, because it adapts the examples to the name by which it is called.
-        let output = Command::new(binary()?.with_file_name(file))
-            .args([name, "--help"])
-            .env_clear()
-            .output()?;
-        ensure!(output.status.success(), "{caller} {name}: {output:?}");
-        let help: String = String::from_utf8(output.stdout)?
-            .lines()
-            .flat_map(|line| [line.trim_end(), "\n"])
-            .collect();
-        write!(text, "\n## `{caller} {name}`\n\n```text\n{help}```\n")?;
+        let inner = command
+            .get_subcommands()
+            .map(|it| format!("{name} {}", it.get_name()));
+        for name in [name.to_owned()].into_iter().chain(inner) {
+            // Runs the program, because it adapts the examples to the name by which it is called.
+            let output = Command::new(binary()?.with_file_name(&file))
+                .args(name.split(' '))
+                .arg("--help")
+                .env_clear()
+                .output()?;
+            ensure!(output.status.success(), "{caller} {name}: {output:?}");
+            let help: String = String::from_utf8(output.stdout)?
+                .lines()
+                .flat_map(|line| [line.trim_end(), "\n"])
+                .collect();
+            write!(text, "\n## `{caller} {name}`\n\n```text\n{help}```\n")?;
+        }
     }
     let mut page = Page::read("docs/cli.md")?;
     page.settle("summary", &summary)?;

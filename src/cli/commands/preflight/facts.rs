@@ -14,15 +14,15 @@ use super::permissions;
 use crate::{
     certs::published::WebhookConfiguration,
     cli::snapshot::{
-        client::ConnectedCluster, live::api_groups, operator_settings::is_operator,
-        readable::Readable, reader::FactReader,
+        client::ConnectedCluster,
+        live::api_groups,
+        operator_settings::{OPERATOR_VARIABLE, is_operator},
+        readable::Readable,
+        reader::FactReader,
     },
     k8s::{call::call, collection::Collection},
     rules::model::Nodes,
 };
-
-/// The variable that the containers of this operator and of all builds of the upstream operator have.
-const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 
 #[derive(Clone, Debug)]
 pub(super) struct ClusterFacts {
