@@ -6,7 +6,7 @@ use clap::{Arg, Args, Command};
 
 use super::snapshot::client::ClusterArgs;
 
-/// Moves the flags that choose a cluster behind the name of the command. A command that lacks such a flag ignores it, so that an alias
+/// Moves the flags that choose a cluster behind the name of the command. A command that needs no cluster ignores them, so that an alias
 /// with `--context` works for all commands.
 pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> Vec<OsString> {
     let known = ClusterArgs::augment_args(Command::new("flags"));
@@ -25,11 +25,10 @@ pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> 
             break;
         }
     }
-    let has_flag = |flag: &Arg| {
-        let mut own = command.get_arguments();
-        own.any(|own| own.get_long() == flag.get_long())
-    };
-    for (flag, words) in flags.into_iter().filter(|(flag, _)| has_flag(flag)) {
+    let has_flag = |name| command.get_arguments().any(|own| own.get_long() == name);
+    // A command that connects must reject a flag that it lacks, or it would use another cluster.
+    flags.retain(|(flag, _)| has_flag(flag.get_long()) || has_flag(Some("kubeconfig")));
+    for (flag, words) in flags {
         // `run` has `--namespace`, but not `-n`.
         let long = format!("--{}", flag.get_long().unwrap_or_default());
         match words[..] {
@@ -61,6 +60,7 @@ mod tests {
         let program = Command::new("sriov").subcommands([
             leaf("status"),
             Command::new("crds"),
+            Command::new("run").arg(Arg::new("kubeconfig").long("kubeconfig")),
             Command::new("rollout").subcommand(leaf("pause")),
         ]);
         let words: Vec<_> = line.split(' ').map(OsString::from).collect();
@@ -82,6 +82,7 @@ mod tests {
                 "p rollout pause --as-group a --namespace x b",
             ),
             ("p --context a crds", "p crds"),
+            ("p --context a run", "p run --context a"),
             ("p --context a --help", "p --help"),
             ("p --contexts a status", "p --contexts a status"),
             ("p status -n x", "p status -n x"),

@@ -76,6 +76,9 @@ impl Target {
         let name = flags.context.as_ref().or(merged.current_context.as_ref());
         let name = name.filter(|name| !name.is_empty());
         let config = match (name, &flags.server) {
+            (None, Some(_)) if flags.user.is_some() || flags.cluster.is_some() => {
+                bail!("--user and --cluster need a context. Name one with --context")
+            }
             (None, Some(server)) => Config::new(server.clone()),
             (None, None) if paths.is_empty() && is_pod() => {
                 let config = Config::incluster();

@@ -82,6 +82,11 @@ impl Overrides {
             user.token = Some(token.as_str().into());
             (user.auth_provider, user.password) = (None, None);
         }
+        if self.server.as_ref().and_then(Uri::scheme_str) == Some("http") {
+            // Like kubectl, sends no credentials in clear text.
+            (user.token, user.token_file, user.password) = (None, None, None);
+            (user.exec, user.auth_provider) = (None, None);
+        }
         if let Some(name) = &self.as_user {
             user.impersonate = Some(name.clone());
         }
@@ -105,4 +110,23 @@ fn parse_timeout(text: &str) -> Result<Duration> {
     let seconds = text.parse().map(Duration::from_secs);
     let time = seconds.or_else(|_| humantime::parse_duration(text));
     time.context("expected seconds or a duration, such as 30 or 1m")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_server_with_tls_gets_the_token_of_the_kubeconfig() {
+        for (server, has_token) in [("b.test:6443", true), ("http://b.test:8001", false)] {
+            let mut config = Config::new("https://a.test".parse().unwrap());
+            config.auth_info.token = Some("secret".into());
+            let flags = Overrides {
+                server: Some(parse_server(server).unwrap()),
+                ..Overrides::default()
+            };
+            flags.apply(&mut config).unwrap();
+            assert_eq!(config.auth_info.token.is_some(), has_token, "{server}");
+        }
+    }
 }

@@ -5,6 +5,7 @@
 use std::{
     collections::HashMap,
     fs,
+    io::Write,
     path::{Path, PathBuf},
 };
 
@@ -78,7 +79,7 @@ impl OidcLogin {
         let unwritable = || format!("failed to write {}", self.file.display());
         // The provider must not replace a refresh token that the file then lacks.
         let writable = fs::OpenOptions::new().write(true).open(&self.file);
-        writable.with_context(unwritable)?;
+        let mut file = writable.with_context(unwritable)?;
         let answer = request_tokens(&provider).await?;
         let token = answer["id_token"].as_str();
         let token = token.context("the answer of the provider has no id_token")?;
@@ -90,7 +91,10 @@ impl OidcLogin {
         );
         let text = fs::read_to_string(&self.file).with_context(unwritable)?;
         let text = with_tokens(&text, &self.user, &tokens)?;
-        fs::write(&self.file, text).with_context(unwritable)?;
+        // In place, so that the owner and links stay. The file is never empty in between.
+        file.write_all(text.as_bytes()).with_context(unwritable)?;
+        file.set_len(text.len().try_into()?)
+            .with_context(unwritable)?;
         Ok(token.to_owned())
     }
 }
@@ -111,7 +115,7 @@ fn with_tokens(text: &str, user: &str, tokens: &[(&str, &str)]) -> Result<String
     let mut wanted = Kubeconfig::from_yaml(text)?;
     let provider = provider_of(&mut wanted, user)?;
     let mut edited = text.to_owned();
-    for (key, token) in tokens {
+    for (key, token) in tokens.iter().filter(|(_, token)| !token.is_empty()) {
         let old = provider.insert((*key).to_owned(), (*token).to_owned());
         if let Some(old) = old.filter(|old| !old.is_empty()) {
             edited = edited.replace(&old, token);
@@ -195,6 +199,8 @@ mod tests {
         let tokens = [(ID_TOKEN, "d.e.f"), (REFRESH_TOKEN, "second")];
         let expected = TEXT.replace("a.b.c", "d.e.f").replace("first", "second");
         assert_eq!(with_tokens(TEXT, "me", &tokens).unwrap(), expected);
+        let none = [(REFRESH_TOKEN, "")];
+        assert_eq!(with_tokens(TEXT, "me", &none).unwrap(), TEXT);
         // The first has no place for the ID token, and in the second the old token is also the name.
         for text in [
             TEXT.replace("        id-token: a.b.c\n", ""),
