@@ -75,7 +75,8 @@ pub(crate) fn check<'a>(
             continue;
         }
         reported.push((node, nics));
-        names.search(node.name(), nics, is_first);
+        // The first node of a group without NICs may not have reported.
+        names.search(node.name(), nics, is_first || nics.is_empty());
         if is_first || resource.has_finding() {
             resource.compare(node.name(), nics, others);
         }

@@ -157,3 +157,15 @@ fn the_cost_of_overlaps_is_limited() {
     });
     assert!(comparisons < 50_000, "{comparisons} comparisons");
 }
+
+#[test]
+fn a_node_without_a_report_does_not_hide_a_node_without_nics() {
+    let mut cluster = cluster(SELECTED);
+    for (node, status) in [("node-00001", ""), ("node-00002", "Succeeded")] {
+        let state = serde_json::from_value(json!({"syncStatus": status})).unwrap();
+        cluster.insert_state(node, state);
+    }
+    let validation = object(json!({}), "ens1f0#30-39").validation(&cluster, &rules());
+    let warnings = validation.warnings().concat();
+    assert!(warnings.contains("exists on 123 of 124"), "{warnings}");
+}
