@@ -1,8 +1,8 @@
 //! Chooses the IPAM plugin, and finds the addresses that would be used twice.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, net::IpAddr};
 
-use ipnet::IpNet;
+use ipnet::{IpAdd, IpNet};
 use serde_json::Value;
 
 use super::{
@@ -73,18 +73,22 @@ impl Ipam {
 
     /// Returns the configuration of the plugin as JSON.
     pub(super) fn config(&self) -> String {
-        let (plugin, key) = match self.plugin {
-            IpamPlugin::Whereabouts => ("whereabouts", "range"),
-            IpamPlugin::HostLocal => ("host-local", "subnet"),
+        let subnet = self.subnet;
+        if self.plugin == IpamPlugin::HostLocal {
+            return format!(r#"{{"type": "host-local", "subnet": "{subnet}"}}"#);
+        }
+        // Whereabouts would begin with the first address, which a router usually has.
+        let start = match subnet.network() {
+            IpAddr::V4(network) => IpAddr::from(network.saturating_add(2)),
+            IpAddr::V6(network) => IpAddr::from(network.saturating_add(2)),
         };
-        format!(r#"{{"type": "{plugin}", "{key}": "{}"}}"#, self.subnet)
+        format!(r#"{{"type": "whereabouts", "range": "{subnet}", "range_start": "{start}"}}"#)
     }
 
     fn warn_about_size(&self, vfs: usize, warnings: &mut Vec<String>) {
         let bits = self.subnet.max_prefix_len() - self.subnet.prefix_len();
-        // The first and the last address are not for hosts, and host-local keeps one for a gateway.
-        let reserved = 2 + usize::from(self.plugin == IpamPlugin::HostLocal);
-        let addresses = 2_usize.saturating_pow(bits.into()).saturating_sub(reserved);
+        // The first and the last address are not for hosts, and one is for a router.
+        let addresses = 2_usize.saturating_pow(bits.into()).saturating_sub(3);
         if addresses < vfs {
             warnings.push(format!(
                 "the subnet {} has addresses for only {addresses} of the {vfs} VFs",

@@ -87,11 +87,26 @@ impl<'a> Targets<'a> {
         difference: &str,
         property: impl Fn(&'a Nic) -> T,
     ) -> Result<Option<T>> {
+        self.common_of_targets(difference, |target| property(target.nic))
+    }
+
+    /// Returns whether other policies give all NICs a setting. One policy would give it to the other NICs too, so they must agree.
+    pub(super) fn has_setting(&self, field: &str, is_set: fn(&Interface) -> bool) -> Result<bool> {
+        let difference = format!("get different values of {field} from other policies");
+        let has_it = |target: &TargetNic<'a>| target.taken.as_ref().is_some_and(is_set);
+        Ok(self.common_of_targets(&difference, has_it)? == Some(true))
+    }
+
+    fn common_of_targets<T: PartialEq>(
+        &self,
+        difference: &str,
+        property: impl Fn(&TargetNic<'a>) -> T,
+    ) -> Result<Option<T>> {
         let Some(first) = self.nics.first() else {
             return Ok(None);
         };
-        let value = property(first.nic);
-        if let Some(other) = self.nics.iter().find(|other| property(other.nic) != value) {
+        let value = property(first);
+        if let Some(other) = self.nics.iter().find(|other| property(other) != value) {
             bail!(
                 "{} and {} {difference}. Generate a network for each, with --node or --selector",
                 first.place(),

@@ -481,3 +481,32 @@ proptest! {
         prop_assert_eq!(parsed, [json!({"key": text})]);
     }
 }
+
+#[test]
+fn the_first_address_is_for_the_router() {
+    for (subnet, start) in [("10.0.0.0/24", "10.0.0.2"), ("fd00::/64", "fd00::2")] {
+        let flags = format!("--nic enp1s0 --vfs 4 --subnet {subnet}");
+        let text = draft(&flags, KnownCluster::unknown(settings())).text;
+        assert!(
+            text.contains(&format!(r#""range_start": "{start}""#)),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_mode_of_one_nic_does_not_spread_to_other_nodes() {
+    for (field, value) in [
+        ("eSwitchMode", json!("switchdev")),
+        ("externallyManaged", json!(true)),
+    ] {
+        let spec = json!({
+            "resourceName": "other", "numVfs": 6, "nicSelector": {"pfNames": ["enp1s0#0-1"]},
+            "nodeSelector": {"kubernetes.io/hostname": "host-a"}, field: value,
+        });
+        let other = [custom("SriovNetworkNodePolicy", "other", &spec)];
+        let nics = json!([nic(&json!({"numVfs": 6, "eSwitchMode": "legacy"}))]);
+        let known = cluster(&[nics.clone(), nics], &other);
+        fails(FAST, known, &format!("different values of {field}"));
+    }
+}

@@ -88,8 +88,12 @@ impl VfSettings {
             num_vfs: taken().filter_map(|it| it.num_vfs).fold(needed, i64::max),
             device: device(request, targets, is_infiniband, warnings)?,
             is_infiniband,
-            is_switchdev: taken().any(|it| it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV)),
-            is_external: taken().any(|it| it.externally_managed == Some(true)),
+            is_switchdev: targets.has_setting("eSwitchMode", |it| {
+                it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV)
+            })?,
+            is_external: targets.has_setting("externallyManaged", |it| {
+                it.externally_managed == Some(true)
+            })?,
         })
     }
 }
