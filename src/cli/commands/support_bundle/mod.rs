@@ -39,7 +39,7 @@ const NOT_WRITTEN: u8 = 2;
 
 const TEMPLATE: &str = "\
 Wrote {{ file }} with {{ entries | length }} files.
-It contains no Secret, token or key. It does contain the names and addresses of your nodes and networks.
+It contains no Secret, token or key. It does contain the names and addresses of your nodes and networks, so read it before you publish it.
 {% for reason in notRead %}
 {% if loop.first %}
 

@@ -25,6 +25,8 @@ const SECRET_NAMES: [&str; 14] = [
 ];
 /// The shortest base64 text that counts as a key. A line of a PEM file has 64 characters.
 const MIN_KEY_LENGTH: usize = 60;
+/// The most bytes of an object or array that belong to a secret name. In a log, a bracket may never close.
+const MAX_NESTED: usize = 8192;
 const KEY_MARK: &str = "PRIVATE KEY-----";
 
 pub(super) fn is_secret_name(name: &str) -> bool {
@@ -56,8 +58,12 @@ pub(super) fn remove(text: &str) -> String {
             found.push(run.start + at..run.end);
         } else if run.start >= named_end {
             let value = find_named_value(text, &run);
-            named_end = value.as_ref().map_or(named_end, |value| value.end);
-            found.extend(value);
+            let values = match value {
+                Some(value) if value.is_empty() => find_nested_values(text, value.start),
+                value => value.into_iter().collect(),
+            };
+            named_end = values.last().map_or(named_end, |value| value.end);
+            found.extend(values);
         }
     }
     found.sort_unstable_by_key(|range| range.start);
@@ -137,7 +143,11 @@ fn find_named_value(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
         None if is_scheme || word.starts_with('-') => text[name.end..].strip_prefix(' ')?,
         None => return None,
     };
-    let value = value.trim_start_matches(' ');
+    // In JSON, the value can be on the next line.
+    let value = match value.trim_start() {
+        quoted if quoted.starts_with(['"', '{', '[']) => quoted,
+        _ => value.trim_start_matches([' ', '\t']),
+    };
     let mut schemes = ["Bearer ", "Basic "].into_iter();
     let value = schemes
         .find_map(|scheme| value.strip_prefix(scheme))
@@ -153,6 +163,30 @@ fn find_named_value(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
     let start = text.len() - value.len();
     let is_literal = ["true", "false", "null"].contains(&&value[..length]);
     (!is_literal).then_some(start..start + length)
+}
+
+/// Finds the strings, except for keys, in the JSON object or array that begins at `start`.
+fn find_nested_values(text: &str, start: usize) -> Vec<Range<usize>> {
+    let (mut found, mut depth, mut at) = (Vec::new(), 0_usize, start);
+    while let Some(byte) = text.as_bytes().get(at).filter(|_| at - start < MAX_NESTED) {
+        match byte {
+            b'{' | b'[' => depth += 1,
+            _ if depth == 0 => break,
+            b'}' | b']' => depth -= 1,
+            b'"' => {
+                let quote = &text[text[..at].trim_end_matches('\\').len()..=at];
+                let value = at + 1..at + 1 + quoted_length(&text[at + 1..], quote);
+                let after = text[value.end..].strip_prefix(quote).unwrap_or_default();
+                at = value.end + quote.len() - 1;
+                if !after.trim_start().starts_with(':') {
+                    found.push(value);
+                }
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    found
 }
 
 /// Returns the length of a value up to its closing quote, or up to the end of the line.
@@ -190,6 +224,15 @@ mod tests {
                 r#""{\"token\":\"x1\",\"a\":1}""#,
                 r#""{\"token\":\"*\",\"a\":1}""#,
             ),
+            (
+                r#"{"credentials": {"user": "a}", "pass": ["x1"]}, "b": "c"}"#,
+                r#"{"credentials": {"user": "*", "pass": ["*"]}, "b": "c"}"#,
+            ),
+            (
+                r#""{\"token\":[\"x1\"],\"a\":\"b\"}""#,
+                r#""{\"token\":[\"*\"],\"a\":\"b\"}""#,
+            ),
+            ("{\"password\":\n\t\"x1\"}", "{\"password\":\n\t\"*\"}"),
             ("run --api-key x1 --v 2", "run --api-key * --v 2"),
             (
                 "Authorization: Bearer x1\nnext",
@@ -230,7 +273,7 @@ mod tests {
     proptest! {
         #[test]
         fn no_text_causes_a_panic(
-            text in r#"(token|Bearer|://|eyJ|-----(BEGIN |END )?|PRIVATE KEY-----|[ :=@."'\\\nä1a-]){0,20}"#,
+            text in r#"(token|Bearer|://|eyJ|-----(BEGIN |END )?|PRIVATE KEY-----|[ :=@."'\\\nä1a{}\[-]){0,20}"#,
         ) {
             let is_plain = !["token", "Bearer", "://", "eyJ", KEY_MARK].iter().any(|it| text.contains(it));
             prop_assert!(remove(&text) == text || !is_plain);
