@@ -116,14 +116,21 @@ impl StatusCommand {
         Ok(shown.verdict)
     }
 
-    /// Returns the first healthy report, or the last one.
+    /// Returns the second healthy report in a row, or the last one. The first can be older than the reaction to a new label of a node.
     async fn wait_until_healthy(&self, cluster: &ConnectedCluster) -> StatusReport {
         let (mut polling, mut progress) = (Polling::start(self.timeout), ProgressLines::start());
+        let mut was_healthy = false;
         loop {
             let report = StatusReport::read(cluster, &self.secrets).await;
             let lacks_right = report.verdict == StatusVerdict::Unknown && !report.has_failed_read();
-            if report.verdict == StatusVerdict::Healthy || lacks_right {
+            let is_healthy = report.verdict == StatusVerdict::Healthy;
+            if is_healthy && was_healthy || lacks_right {
                 return report;
+            }
+            was_healthy = is_healthy;
+            if is_healthy {
+                tokio::time::sleep(WATCH_PERIOD).await;
+                continue;
             }
             progress.show(format!("waiting: {}", report.summary));
             if !polling.pause().await {

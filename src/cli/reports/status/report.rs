@@ -81,7 +81,7 @@ pub(crate) enum StatusVerdict {
     /// There is no problem, but a rollout has not ended.
     Progressing,
     Unhealthy,
-    /// No problem shows, but the config, the policies or the node states cannot be read.
+    /// No problem shows, but the config, the policies, the nodes or their states cannot be read.
     Unknown,
 }
 
@@ -138,7 +138,8 @@ impl StatusReport {
     /// Returns true if a request for a main part has failed, so that another attempt can succeed.
     pub(crate) fn has_failed_read(&self) -> bool {
         let failure = self.config.failure().or(self.policies.failure());
-        failure.or(self.nodes.failure()).is_some()
+        let nodes = self.nodes.failure().or(self.offered_resources.failure());
+        failure.or(nodes).is_some()
     }
 
     /// Returns the nodes whose config daemon has failed or has not finished.

@@ -30,6 +30,7 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         ("the config", gathered.config.as_ref().map(drop)),
         ("the policies", gathered.policies.as_ref().map(drop)),
         ("the node states", gathered.node_states.as_ref().map(drop)),
+        ("the nodes", gathered.nodes.as_ref().map(drop)),
     ];
     for (name, part) in parts {
         if let Readable::Unreadable { unreadable, .. } = part {

@@ -18,6 +18,8 @@ fn only_a_finished_installation_that_could_be_read_is_healthy() {
     assert_verdict(&world, "Progressing", "has not reconciled");
     world.policies = Readable::Read(Vec::new());
     assert_verdict(&world, "Healthy", "no problems");
+    world.nodes = denied();
+    assert_verdict(&world, "Unknown", "the nodes: you have no right");
     world.node_states = denied();
     assert_verdict(&world, "Unknown", "the node states: you have no right");
     world.lease = Readable::Read(None);
