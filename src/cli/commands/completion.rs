@@ -119,9 +119,13 @@ mod tests {
         for (words, expected) in [
             (&["st"][..], &["status", ":4"][..]),
             (&["status", "--out"], &["--output", ":4"]),
-            (&["status", "--output", ""], &["text", "json", "yaml", ":4"]),
+            (
+                &["status", "--output", ""],
+                &["text", "wide", "json", "yaml", ":4"],
+            ),
             (&["status", "-o", "j"], &["json", ":4"]),
             (&["status", "--output=y"], &["yaml", ":4"]),
+            (&["rollout", "status", "--time"], &["--timeout", ":4"]),
             (&["completion", "b"], &["bash", ":4"]),
             (&["check", "pol"], &[":0"]),
             (&["check", "--kubeconfig", ""], &[":0"]),

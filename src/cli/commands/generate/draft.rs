@@ -77,7 +77,7 @@ fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>)
     {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         warnings.push(format!(
-            "the {} {} exists, and these objects replace it. To keep it, choose another --name",
+            "the {} {} exists, and these objects change it. To keep it, choose another --name",
             text(&object["kind"]),
             text(&object["metadata"]["name"])
         ));
