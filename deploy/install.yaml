@@ -173,6 +173,10 @@ rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [network-attachment-definitions]
     verbs: [list, watch]
+  # The injector adds no VF that a claim of the pod requests.
+  - apiGroups: [resource.k8s.io]
+    resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
+    verbs: [get]
   # Multus may be installed later. Its CRD shows when.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
@@ -227,6 +231,10 @@ rules:
     verbs: [create]
   - apiGroups: [apps]
     resources: [daemonsets]
+    verbs: [get]
+  # Pods with claims: drains evict those that have VFs from a DRA driver, and the injector adds no VF that a claim requests.
+  - apiGroups: [resource.k8s.io]
+    resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
     verbs: [get]
   # Networks: they can be in any namespace and target any namespace, so the rights on NetworkAttachmentDefinitions have no names.
   # The injector also reads the NetworkAttachmentDefinitions.

@@ -152,6 +152,15 @@ impl Collection {
         client: &Client,
         name: &str,
     ) -> Result<Option<T>, CallError> {
+        found(self.get_existing(client, name).await)
+    }
+
+    /// Reads one object. A missing object is an error.
+    pub(crate) async fn get_existing<T: DeserializeOwned>(
+        &self,
+        client: &Client,
+        name: &str,
+    ) -> Result<T, CallError> {
         let (request, params) = (Request::new(&self.path), GetParams::default());
         let request = if self.has_metadata_only {
             request.get_metadata(name, &params)
@@ -163,7 +172,7 @@ impl Collection {
                 .request(request.map_err(kube::Error::BuildRequest)?)
                 .await
         };
-        found(call("read", format!("{}/{name}", self.name), answer).await)
+        call("read", format!("{}/{name}", self.name), answer).await
     }
 
     /// Lists the objects page by page, and returns the version of the list.

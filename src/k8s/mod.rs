@@ -4,6 +4,7 @@
 pub mod apply;
 pub mod cache;
 pub mod call;
+pub(crate) mod claims;
 pub mod client;
 pub mod collection;
 pub(crate) mod connect;

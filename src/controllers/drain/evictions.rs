@@ -4,7 +4,7 @@
 //! again and evicts those that are left.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, hash_map::Entry},
     sync::Arc,
     time::Duration,
 };
@@ -36,8 +36,8 @@ use crate::{
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
-/// The time in which one reconcile starts reads of DaemonSets. The pods of a user can name any number of them, and the time limit of the
-/// drain applies only between two reconciles.
+/// The time in which one reconcile starts reads of DaemonSets and claims. The pods of a user can name any number of them, and the time
+/// limit of the drain applies only between two reconciles.
 const READ_TIME: Duration = Duration::from_secs(1);
 /// The time in which one reconcile starts evictions. A user can create many pods that the API server needs seconds to evict.
 const EVICTION_TIME: Duration = Duration::from_secs(5);
@@ -75,6 +75,8 @@ pub(crate) struct Evictions {
     denials: BTreeMap<Box<str>, String>,
     /// True for an existing DaemonSet, by namespace and name.
     daemon_sets: HashMap<(Box<str>, Box<str>), bool>,
+    /// True for a claim with a VF, by the uid of the pod and the name of the claim. The devices of a claim stay while its pod runs.
+    claims: HashMap<(Box<str>, Box<str>), bool>,
     started: Instant,
     _watch: AbortOnDropHandle<()>,
 }
@@ -123,6 +125,7 @@ impl Evictions {
             attempts: HashMap::new(),
             denials: BTreeMap::new(),
             daemon_sets: HashMap::new(),
+            claims: HashMap::new(),
             started: Instant::now(),
             _watch: AbortOnDropHandle::new(watch),
         }
@@ -140,18 +143,17 @@ impl Evictions {
         }
         let (mut pods, mut unclear) = (Vec::new(), Vec::new());
         let read_until = Instant::now() + READ_TIME;
-        for pod in self.pods.list() {
-            if !should_evict(pod.view(false), request) {
-                continue;
-            }
-            match self.has_daemon_set(calls, &pod, read_until).await {
-                Ok(Some(has_daemon_set)) => {
-                    if has_daemon_set && !should_evict(pod.view(true), request) {
-                        continue;
-                    }
-                }
+        let mut listed = self.pods.list();
+        let uids: BTreeSet<&str> = listed.iter().map(|pod| &*pod.uid).collect();
+        self.claims.retain(|(uid, _), _| uids.contains(&**uid));
+        // A read that fails slowly would otherwise use up the time of the same pods in each reconcile.
+        listed.sort_by_key(|pod| self.denials.contains_key(&pod.uid));
+        for pod in listed {
+            match self.must_leave(calls, &pod, request, read_until).await {
+                Ok(Some(true)) => {}
+                Ok(Some(false)) => continue,
                 Ok(None) => unclear.push(pod.uid.clone()),
-                // Only this pod has to wait. The next attempt reads the DaemonSet again.
+                // Only this pod has to wait. The next attempt reads the object again.
                 Err(error) => {
                     unclear.push(pod.uid.clone());
                     self.denials.insert(pod.uid.clone(), error.to_string());
@@ -260,6 +262,49 @@ impl Evictions {
         }
     }
 
+    /// Returns if the drain evicts a pod, or `None` if that needs a read after `read_until`.
+    async fn must_leave(
+        &mut self,
+        calls: &PodCalls,
+        pod: &Cached<DrainedPod>,
+        request: DrainRequest,
+        read_until: Instant,
+    ) -> Result<Option<bool>, Error> {
+        if !should_evict(pod.view_with_claims(false), request) {
+            return Ok(Some(false));
+        }
+        let Some(has_daemon_set) = self.has_daemon_set(calls, pod, read_until).await? else {
+            return Ok(None);
+        };
+        let without_claims = should_evict(pod.view(has_daemon_set), request);
+        if without_claims == should_evict(pod.view_with_claims(has_daemon_set), request) {
+            return Ok(Some(without_claims));
+        }
+        self.has_claimed_vf(calls, pod, read_until).await
+    }
+
+    /// Returns if a claim of a pod has a VF, or `None` if that needs a read after `read_until`.
+    async fn has_claimed_vf(
+        &mut self,
+        calls: &PodCalls,
+        pod: &Cached<DrainedPod>,
+        read_until: Instant,
+    ) -> Result<Option<bool>, Error> {
+        for name in &pod.claims {
+            let has_vf = match self.claims.entry((pod.uid.clone(), name.clone())) {
+                Entry::Occupied(known) => *known.get(),
+                Entry::Vacant(_) if Instant::now() > read_until => return Ok(None),
+                Entry::Vacant(new) => {
+                    *new.insert(calls.has_claimed_vf(&pod.namespace, name).await?)
+                }
+            };
+            if has_vf {
+                return Ok(Some(true));
+            }
+        }
+        Ok(Some(false))
+    }
+
     /// Returns if the DaemonSet of a pod exists, or `None` if that needs a read after `read_until`.
     async fn has_daemon_set(
         &mut self,
@@ -289,7 +334,13 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::k8s::{apply::Kind, call::CallSlots, fake_api::FakeApi};
+    use crate::{
+        k8s::{apply::Kind, call::CallSlots, fake_api::FakeApi},
+        rules::node::dra::{
+            DRIVER,
+            testing::{GPU, allocated},
+        },
+    };
 
     /// Everybody who can create a pod can write an owner reference. One pod must not stop the drain of a node.
     #[tokio::test(start_paused = true)]
@@ -490,5 +541,77 @@ mod tests {
         api.delete("/api/v1/pods", "ns/held");
         sleep(Duration::from_secs(1)).await;
         assert_eq!(advance().await, EvictionProgress::Done);
+    }
+
+    /// Creates a pod and its claim, which has a device of this driver.
+    fn put_claiming_pod(api: &FakeApi, name: &str, driver: &str) {
+        let spec = json!({"resourceClaims": [{"name": "n", "resourceClaimName": name}]});
+        let metadata = json!({"name": name, "namespace": "ns", "uid": name});
+        api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+        let mut claim = allocated(name, driver, "a", "0000-18-02-0");
+        claim["metadata"] = json!({"name": name});
+        api.put(
+            "/apis/resource.k8s.io/v1/namespaces/ns/resourceclaims",
+            claim,
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_claim_is_read_once_and_delays_only_its_pod() {
+        let api = FakeApi::default();
+        for (name, driver) in [("denied", GPU), ("gpu", GPU), ("vf", DRIVER)] {
+            put_claiming_pod(&api, name, driver);
+        }
+        api.fail("resourceclaims/denied", Some(http::StatusCode::FORBIDDEN));
+        let (calls, mut evictions) = started(&api).await;
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
+        let EvictionProgress::Waiting { reason, .. } = progress.await else {
+            panic!("the node is not drained");
+        };
+        let expected = "pod ns/denied is not evicted: failed to read resourceclaims/denied";
+        assert!(reason.as_ref().unwrap().starts_with(expected), "{reason:?}");
+
+        api.fail("resourceclaims/denied", None);
+        api.delete("/api/v1/pods", "ns/vf");
+        sleep(RETRY_PAUSE).await;
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
+        assert_eq!(progress.await, EvictionProgress::Done);
+        let evicted = api.requests("eviction");
+        assert!(
+            evicted.len() == 1 && evicted[0].contains("/pods/vf/"),
+            "{evicted:?}"
+        );
+        assert_eq!(api.requests("resourceclaims/gpu").len(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_claim_that_fails_slowly_does_not_keep_other_claims_from_being_read() {
+        let api = FakeApi::default();
+        for name in ["a", "b"] {
+            put_claiming_pod(&api, name, DRIVER);
+        }
+        let (calls, mut evictions) = started(&api).await;
+        api.fail("resourceclaims", Some(http::StatusCode::FORBIDDEN));
+        api.set_delay(2 * READ_TIME);
+        for reads in 1..=2 {
+            evictions.advance(&calls, DrainRequest::Drain, None).await;
+            let read: BTreeSet<_> = api.requests("resourceclaims").into_iter().collect();
+            assert_eq!(read.len(), reads);
+        }
+        assert_eq!(api.requests("eviction"), [""; 0]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn claims_do_not_matter_for_a_reboot_or_without_their_api() {
+        let api = FakeApi::default();
+        put_claiming_pod(&api, "gpu", GPU);
+        api.set_unknown("resource.k8s.io", true);
+        let (calls, mut evictions) = started(&api).await;
+        let progress = evictions.advance(&calls, DrainRequest::Drain, None);
+        assert_eq!(progress.await, EvictionProgress::Done);
+        let (calls, mut evictions) = started(&api).await;
+        evictions.advance(&calls, DrainRequest::Reboot, None).await;
+        assert_eq!(api.requests("eviction").len(), 1);
+        assert_eq!(api.requests("resourceclaims").len(), 1);
     }
 }

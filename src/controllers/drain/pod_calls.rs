@@ -1,4 +1,4 @@
-//! The requests of a drain about single pods: evictions, deletions, annotations, and the check for a DaemonSet.
+//! The requests of a drain about single pods: evictions, deletions, annotations, and the reads of their DaemonSets and claims.
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
@@ -15,8 +15,9 @@ use crate::{
         apply::{Kind, patch_params},
         cache::Cached,
         call::{CallError, CallSlots, found, patch_as_text, with_uid},
+        claims,
     },
-    rules::drain::drained_pod::DrainedPod,
+    rules::{drain::drained_pod::DrainedPod, node::dra::ResourceClaim},
 };
 
 /// Sends the requests about pods.
@@ -111,6 +112,16 @@ impl PodCalls {
         let object = format!("DaemonSet {namespace}/{name}");
         let read = self.slots.call("read", object, read);
         Ok(found(read.await)?.is_some())
+    }
+
+    /// Returns true if a `ResourceClaim` exists and has a VF.
+    pub(super) async fn has_claimed_vf(&self, namespace: &str, name: &str) -> Result<bool, Error> {
+        let (all, _slot) = (claims::claims(Some(namespace)), self.slots.acquire().await);
+        match all.get::<ResourceClaim>(&self.client, name).await {
+            // The pod uses an earlier version of the API, with which the driver does not work.
+            Err(error) if error.is_unknown_kind() => Ok(false),
+            claim => Ok(claim?.is_some_and(|claim| !claim.vfs().is_empty())),
+        }
     }
 }
 

@@ -10,7 +10,10 @@ use serde::{Deserialize, de::IgnoredAny};
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::model::vf_use::is_finished,
+    rules::model::{
+        pod_claims::{MAX_POD_CLAIMS, PodClaim, claim_names},
+        vf_use::is_finished,
+    },
 };
 
 /// The annotation in which Multus lists the networks of a pod, with the devices that the device plugin has assigned.
@@ -25,6 +28,8 @@ pub(crate) struct DrainedPod {
     /// The name of the DaemonSet that controls the pod, as the creator of the pod says. The DaemonSet may not exist.
     pub(crate) daemon_set: Option<Box<str>>,
     pub(crate) deletion: PodDeletion,
+    /// The `ResourceClaim`s that decide if the pod has VFs. Empty if the pod alone shows this.
+    pub(crate) claims: Box<[Box<str>]>,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
@@ -69,6 +74,7 @@ struct PodSpecFields {
     node_name: Option<Box<str>>,
     containers: Vec<ContainerFields>,
     init_containers: Option<Vec<ContainerFields>>,
+    resource_claims: Option<Vec<PodClaim>>,
 }
 
 #[derive(Deserialize)]
@@ -76,9 +82,12 @@ struct ContainerFields {
     resources: Option<ResourceRequirements>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct PodStatusFields {
     phase: Option<String>,
+    resource_claim_statuses: Option<Vec<PodClaim>>,
+    extended_resource_claim_status: Option<PodClaim>,
 }
 
 impl PodFields {
@@ -113,8 +122,17 @@ impl DrainedPod {
                 // The API server does not check the name, which becomes a part of a path.
                 && check_dns_subdomain(&owner.name).is_ok()
         });
-        let phase = status.and_then(|status| status.phase);
-        let spec = spec.unwrap_or_default();
+        let (spec, status) = (spec.unwrap_or_default(), status.unwrap_or_default());
+        let is_finished = is_finished(status.phase.as_deref());
+        let entries = spec
+            .resource_claims
+            .iter()
+            .chain(&status.resource_claim_statuses);
+        let entries = entries
+            .flatten()
+            .chain(&status.extended_resource_claim_status);
+        // A finished pod has released its claims, and another pod can have them now.
+        let mut claims = claim_names(entries.filter(|_| !is_finished));
         let init_containers = spec.init_containers.into_iter().flatten();
         let containers = spec.containers.into_iter().chain(init_containers);
         let mut requests = containers
@@ -123,16 +141,21 @@ impl DrainedPod {
         let annotations = metadata.annotations.unwrap_or_default();
         let networks = annotations.get(NETWORK_STATUS);
         let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
-        let has_virtual_functions =
-            requests.any(|(resource, _)| resources.is_vf(&resource, has_pci_nic));
+        // A needless eviction does less harm than a pod that loses its VF.
+        let has_virtual_functions = claims.len() > MAX_POD_CLAIMS
+            || requests.any(|(resource, _)| resources.is_vf(&resource, has_pci_nic));
+        if has_virtual_functions {
+            claims.clear();
+        }
         Self {
             namespace: metadata.namespace.unwrap_or_default().into(),
             name: metadata.name.unwrap_or_default().into(),
             node: spec.node_name.unwrap_or_default(),
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
+            claims: claims.into_iter().map(Box::from).collect(),
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
-            is_finished: is_finished(phase.as_deref()),
+            is_finished,
             has_virtual_functions,
         }
     }
@@ -144,6 +167,14 @@ impl DrainedPod {
             is_finished: self.is_finished,
             has_daemon_set,
             has_virtual_functions: self.has_virtual_functions,
+        }
+    }
+
+    /// Returns the view for the case that each claim of the pod has a VF. The claims matter only if this view changes a decision.
+    pub(crate) fn view_with_claims(&self, has_daemon_set: bool) -> PodView {
+        PodView {
+            has_virtual_functions: self.has_virtual_functions || !self.claims.is_empty(),
+            ..self.view(has_daemon_set)
         }
     }
 }
@@ -253,5 +284,28 @@ mod tests {
         assert_eq!(deletion(0, &["example.com/hold"]), PodDeletion::Running);
         let created = pod(&json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}));
         assert_eq!(created.deletion, PodDeletion::Interrupted);
+    }
+
+    #[test]
+    fn a_pod_has_the_claims_of_its_spec_and_its_status() {
+        let named = |name: &str| json!({"name": "n", "resourceClaimName": name});
+        let mut pod = json!({
+            "metadata": {},
+            "spec": {"resourceClaims": [named("a"), named("../x"), {"name": "t", "resourceClaimTemplateName": "t"}]},
+            "status": {"resourceClaimStatuses": [named("b"), {"name": "u"}], "extendedResourceClaimStatus": named("c")},
+        });
+        let decoded = decode(pod.clone());
+        assert_eq!(decoded.claims.join(" "), "a b c");
+        assert!(!decoded.view(false).has_virtual_functions);
+        assert!(decoded.view_with_claims(false).has_virtual_functions);
+
+        pod["spec"]["resourceClaims"] = (0..MAX_POD_CLAIMS)
+            .map(|index| named(&format!("c{index}")))
+            .collect();
+        let decoded = decode(pod.clone());
+        assert!(decoded.claims.is_empty() && decoded.view(false).has_virtual_functions);
+
+        pod["status"]["phase"] = "Succeeded".into();
+        assert!(!decode(pod).view_with_claims(false).has_virtual_functions);
     }
 }

@@ -20,7 +20,7 @@ pub struct PodView {
     pub is_finished: bool,
     /// True if an existing DaemonSet controls the pod.
     pub has_daemon_set: bool,
-    /// True if a container or an init container requests a resource that a policy defines or defined.
+    /// True if a container or an init container requests a resource that a policy defines or defined, or if a claim has a VF.
     pub has_virtual_functions: bool,
 }
 

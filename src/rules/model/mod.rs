@@ -21,6 +21,7 @@ pub mod node_policy;
 mod node_summary;
 mod nodes;
 pub mod platform;
+pub(crate) mod pod_claims;
 mod policies;
 pub mod pool;
 pub mod rollout_settings;

@@ -11,6 +11,7 @@ use k8s_openapi::{
 };
 use serde::Deserialize;
 
+use super::pod_claims::{PodClaim, PodClaims};
 use crate::base::quantity::ParsedQuantity;
 
 /// The field selector of the pods that can hold devices.
@@ -46,6 +47,7 @@ struct DevicePodSpec {
     containers: Vec<DeviceContainer>,
     init_containers: Option<Vec<DeviceContainer>>,
     overhead: Option<BTreeMap<String, Quantity>>,
+    resource_claims: Option<Vec<PodClaim>>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -56,20 +58,36 @@ struct DeviceContainer {
 }
 
 #[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct DevicePodStatus {
     phase: Option<String>,
+    resource_claim_statuses: Option<Vec<PodClaim>>,
+    extended_resource_claim_status: Option<PodClaim>,
 }
 
 impl DevicePod {
     /// Returns the node of the pod and the devices that the pod holds there, or `None` if it holds none.
     pub(crate) fn held_devices(&self) -> Option<(&str, DeviceCounts)> {
-        let node = self.spec.node_name.as_deref();
-        let node = node.filter(|node| !node.is_empty())?;
-        if is_finished(self.status.phase.as_deref()) {
-            return None;
-        }
+        let node = self.holding_node()?;
         let requested = self.spec.requested();
         (!requested.is_empty()).then_some((node, requested))
+    }
+
+    /// Returns the node of the pod, unless the pod has finished.
+    pub(crate) fn holding_node(&self) -> Option<&str> {
+        let node = self.spec.node_name.as_deref();
+        node.filter(|node| !node.is_empty() && !is_finished(self.status.phase.as_deref()))
+    }
+
+    pub(crate) fn claims(&self) -> PodClaims {
+        PodClaims::new(
+            self.spec.resource_claims.as_deref().unwrap_or_default(),
+            self.status
+                .resource_claim_statuses
+                .as_deref()
+                .unwrap_or_default(),
+            self.status.extended_resource_claim_status.as_ref(),
+        )
     }
 }
 
@@ -127,6 +145,7 @@ pub(crate) fn requested_devices(pod: &Pod) -> DeviceCounts {
         containers: spec.containers.iter().map(container).collect(),
         init_containers: Some(init_containers.map(container).collect()),
         overhead: spec.overhead.clone(),
+        resource_claims: None,
     };
     spec.requested()
 }

@@ -1,9 +1,9 @@
-//! The number of devices that the device plugin should offer for each resource.
+//! The VFs that the device plugin should offer for each resource.
 
 use std::collections::BTreeMap;
 
 use crate::{
-    api::SriovNetworkNodeStateSpec,
+    api::{SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus},
     rules::model::{nic_selector::Nic, vf_range::VfRange},
 };
 
@@ -35,4 +35,26 @@ pub(crate) fn existing_vfs(
         .into_iter()
         .map(|(name, count)| (name.into(), count))
         .collect()
+}
+
+/// Returns the resource of each existing VF of a spec without its prefix, by the PCI address of the VF.
+pub(crate) fn resources_by_address(
+    spec: &SriovNetworkNodeStateSpec,
+    status: &SriovNetworkNodeStateStatus,
+) -> BTreeMap<String, String> {
+    let mut resources = BTreeMap::new();
+    for wanted in spec.interfaces.iter().flatten() {
+        let mut nics = status.interfaces.iter().flatten();
+        let nic = nics.find(|nic| nic.pci_address == wanted.pci_address);
+        let vfs = nic.and_then(|nic| nic.vfs.as_deref()).unwrap_or_default();
+        for group in wanted.vf_groups.iter().flatten() {
+            let range = group.vf_range.as_deref().and_then(VfRange::parse);
+            if let (Some(resource), Some(range)) = (&group.resource_name, range) {
+                let ids = i64::from(range.start())..=i64::from(range.end());
+                let own = vfs.iter().filter(|vf| ids.contains(&vf.vf_id));
+                resources.extend(own.map(|vf| (vf.pci_address.clone(), resource.clone())));
+            }
+        }
+    }
+    resources
 }

@@ -92,6 +92,10 @@ rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [network-attachment-definitions]
     verbs: [list, watch]
+  # The injector adds no VF that a claim of the pod requests.
+  - apiGroups: [resource.k8s.io]
+    resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
+    verbs: [get]
   # Multus may be installed later. Its CRD shows when.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]

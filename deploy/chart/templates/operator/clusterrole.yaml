@@ -23,6 +23,10 @@ rules:
   - apiGroups: [apps]
     resources: [daemonsets]
     verbs: [get]
+  # Pods with claims: drains evict those that have VFs from a DRA driver, and the injector adds no VF that a claim requests.
+  - apiGroups: [resource.k8s.io]
+    resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
+    verbs: [get]
   # Networks: they can be in any namespace and target any namespace, so the rights on NetworkAttachmentDefinitions have no names.
   # The injector also reads the NetworkAttachmentDefinitions.
   - apiGroups: [""]
