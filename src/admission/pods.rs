@@ -1,4 +1,4 @@
-//! The webhook for pods. It passes the pod and the known networks to [`inject`].
+//! The webhook for pods. It passes the pod, the known networks and the claims of the pod to [`inject`].
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,7 +17,7 @@ use crate::{
     },
     caches::PodStores,
     rules::{
-        inject::{self, Injection, KnownNads, Nads, PodReview},
+        inject::{self, Injection, KnownClaims, KnownNads, Nads, NeededClaims, PodReview},
         render::INJECTOR_PATH,
     },
     settings::FailurePolicy,
@@ -52,9 +52,13 @@ impl PodWebhook {
 
     async fn inject(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
         // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
-        let mut injection = self.inject_with(request, None)?;
+        let mut injection = match self.decide_with(request, None, KnownClaims::Unread)? {
+            Ok(injection) => injection,
+            // Boxed, so that the future of each other review stays small.
+            Err(needed) => Box::pin(self.inject_after_claims(request, None, needed)).await?,
+        };
         if injection == Injection::UnknownNetwork {
-            injection = self.inject_after_list(request).await?;
+            injection = Box::pin(self.inject_after_list(request)).await?;
         }
         Decision::from_injection(injection)
     }
@@ -72,10 +76,10 @@ impl PodWebhook {
         };
         let listed = self.stores.list_unwatched(limit);
         let error = match listed.instrument(debug_span!("list networks")).await {
-            Ok(listed) => return self.inject_with(request, Some(&listed)),
+            Ok(listed) => return self.inject_with(request, &listed).await,
             Err(error) => error,
         };
-        match self.inject_with(request, Some(&Nads::default()))? {
+        match self.inject_with(request, &Nads::default()).await? {
             // The network may exist, and another replica may know it.
             Injection::Denied { .. } if !self.stores.is_watching() => {
                 Err(DecisionError::Unavailable(error.to_string()))
@@ -84,20 +88,49 @@ impl PodWebhook {
         }
     }
 
-    /// Decides with the networks that the watch has shown, and with the `listed` ones.
-    fn inject_with(
+    /// Decides after a list of the networks.
+    async fn inject_with(
+        &self,
+        request: &AdmissionRequest<'_>,
+        listed: &Nads,
+    ) -> Result<Injection, DecisionError> {
+        match self.decide_with(request, Some(listed), KnownClaims::Unread)? {
+            Ok(injection) => Ok(injection),
+            Err(needed) => {
+                self.inject_after_claims(request, Some(listed), needed)
+                    .await
+            }
+        }
+    }
+
+    /// Reads the claims of the pod, and decides with them.
+    async fn inject_after_claims(
         &self,
         request: &AdmissionRequest<'_>,
         listed: Option<&Nads>,
+        needed: NeededClaims,
     ) -> Result<Injection, DecisionError> {
+        let claims = self.stores.read_claims(&needed);
+        let claims = claims.instrument(debug_span!("read claims")).await;
+        let injection = self.decide_with(request, listed, KnownClaims::Read(&claims))?;
+        Ok(injection.unwrap_or_else(Injection::from))
+    }
+
+    /// Decides with the networks that the watch has shown, and with the `listed` ones.
+    fn decide_with(
+        &self,
+        request: &AdmissionRequest<'_>,
+        listed: Option<&Nads>,
+        claims: KnownClaims<'_>,
+    ) -> Result<Result<Injection, NeededClaims>, DecisionError> {
         let warnings = Vec::new();
         let pod = match new_pod(request) {
             Some(Ok(pod)) => pod,
             Some(Err(error)) => {
                 let errors = vec![error];
-                return Ok(Injection::Denied { errors, warnings });
+                return Ok(Ok(Injection::Denied { errors, warnings }));
             }
-            None => return Ok(Injection::Unchanged { warnings }),
+            None => return Ok(Ok(Injection::Unchanged { warnings })),
         };
         let loaded = self.stores.control_switches();
         let injection = self.stores.read(|watched| {
@@ -105,7 +138,13 @@ impl PodWebhook {
                 None => KnownNads::watched(watched),
                 Some(listed) => KnownNads::listed(watched, listed),
             };
-            inject::decide(&pod, nads, &loaded.control_switches, &self.multus_namespace)
+            inject::decide_with_claims(
+                &pod,
+                nads,
+                claims,
+                &loaded.control_switches,
+                &self.multus_namespace,
+            )
         });
         injection.map_err(DecisionError::Unavailable)
     }

@@ -5,6 +5,7 @@
 //!
 //! To watch another kind: define the part of it that is used in `rules`, and add a function to [`Caches`].
 
+mod claims;
 mod cluster;
 mod index;
 mod nad_collection;
@@ -24,6 +25,7 @@ pub use crate::k8s::{
     cache::{Cache, CacheChange, CacheStatus, Cached},
     object::ObjectKey,
 };
+pub(crate) use claims::read_claims;
 pub use cluster::{ClusterStores, StoreUnavailable};
 pub(crate) use nad_collection::nad_collection;
 pub use nad_list::NadListError;

@@ -1,5 +1,5 @@
-//! The input of the injection of pods: the `NetworkAttachmentDefinition`s (NADs) and the `ConfigMap`
-//! `nri-control-switches`.
+//! The input of the injection of pods: the `NetworkAttachmentDefinition`s (NADs), the `ConfigMap`
+//! `nri-control-switches`, and the claims of a pod.
 
 use std::{sync::Arc, time::Duration};
 
@@ -7,6 +7,7 @@ use kube::Client;
 use tokio::{sync::watch, time::Instant};
 
 use super::{
+    claims::ClaimReader,
     index::SharedIndex,
     nad_list::{NadListError, NadLister},
     shared::Caches,
@@ -18,8 +19,9 @@ use crate::{
         cache::{Cache, Subscription},
     },
     rules::{
-        inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads},
+        inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads, NeededClaims},
         network::StoredNad,
+        node::dra::ClaimObjects,
     },
 };
 
@@ -30,6 +32,7 @@ pub struct PodStores {
     /// An index of the cache, because a review looks up each network of its pod.
     nads: SharedIndex<Nads>,
     lister: NadLister,
+    claims: ClaimReader,
     control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
     _subscriptions: [Subscription; 2],
 }
@@ -79,6 +82,7 @@ impl PodStores {
         });
         Arc::new(Self {
             lister: NadLister::new(review_client, caches, &nads),
+            claims: ClaimReader::new(review_client),
             cache,
             config_map,
             nads,
@@ -99,6 +103,11 @@ impl PodStores {
     /// The list failed or takes longer than `limit`, or too many reviews wait for one.
     pub async fn list_unwatched(&self, limit: Duration) -> Result<Arc<Nads>, NadListError> {
         self.lister.unwatched(limit).await
+    }
+
+    /// Reads the claims of a pod and their classes. The result lacks the objects that cannot be read in time.
+    pub(crate) async fn read_claims(&self, needed: &NeededClaims) -> ClaimObjects {
+        self.claims.read(&needed.namespace, &needed.sources).await
     }
 
     /// Returns true if the watch of the NADs works.

@@ -7,7 +7,10 @@
 //! ```text
 //! decide(pod, KnownNads::watched(..)) ── UnknownNetwork ──> list the NADs ──> decide(pod, KnownNads::listed(..))
 //! ```
+//!
+//! The webhook and `check` call `decide_with_claims`, which asks for the `ResourceClaim`s of a pod in the same way.
 
+mod claims;
 mod condition;
 mod control_switches;
 mod json_object;
@@ -31,6 +34,7 @@ use crate::base::{
     text::{ShortList, limit_warnings, quote},
 };
 
+pub(crate) use self::claims::{KnownClaims, NeededClaims};
 pub use self::{
     condition::match_condition,
     control_switches::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
@@ -43,6 +47,7 @@ use self::{
     networks::{Attachments, SelectedNetworks},
     patch::{NoPatch, Patch, PodPart},
     podnetinfo::VolumeContent,
+    resources::MissingDevices,
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
 
@@ -73,31 +78,68 @@ pub enum Injection {
     Bug(String),
 }
 
+/// For a caller that has passed the claims or ignores them, so that no claim can be needed.
+impl From<NeededClaims> for Injection {
+    fn from(_: NeededClaims) -> Self {
+        Self::Bug("the decision needs claims that were not read".to_owned())
+    }
+}
+
 /// Decides about a new pod. Multus searches a default network without a namespace in `multus_namespace`.
 ///
-/// The decision depends only on the arguments, and a patched pod needs no second patch.
+/// The decision depends only on the arguments, and a patched pod needs no second patch. The claims of the pod do not count.
 pub fn decide(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
     control_switches: &ControlSwitches,
     multus_namespace: &str,
 ) -> Injection {
+    decide_with_claims(
+        pod,
+        nads,
+        KnownClaims::Ignored,
+        control_switches,
+        multus_namespace,
+    )
+    .unwrap_or_else(Injection::from)
+}
+
+/// Decides like [`decide`], and adds no device that a claim of the pod requests. Fails only with [`KnownClaims::Unread`].
+pub(crate) fn decide_with_claims(
+    pod: &PodReview<'_>,
+    nads: KnownNads<'_>,
+    claims: KnownClaims<'_>,
+    control_switches: &ControlSwitches,
+    multus_namespace: &str,
+) -> Result<Injection, NeededClaims> {
     let mut warnings = Vec::new();
-    let result = inject(pod, nads, control_switches, multus_namespace, &mut warnings);
+    let result = inject(
+        pod,
+        nads,
+        claims,
+        control_switches,
+        multus_namespace,
+        &mut warnings,
+    );
     let warnings = limit_warnings(warnings);
-    match result {
+    Ok(match result {
         Ok(None) => Injection::Unchanged { warnings },
         Ok(Some(patch)) => Injection::Patched { patch, warnings },
         Err(NoPatch::Denied(errors)) => Injection::Denied { errors, warnings },
         Err(NoPatch::UnknownNetwork) => Injection::UnknownNetwork,
         Err(NoPatch::Bug(message)) => Injection::Bug(message),
-    }
+        Err(NoPatch::UnreadClaims(sources)) => {
+            let namespace = pod.namespace.to_string();
+            return Err(NeededClaims { namespace, sources });
+        }
+    })
 }
 
 /// Returns the text of the patch, if the pod needs one.
 fn inject(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
+    claims: KnownClaims<'_>,
     control_switches: &ControlSwitches,
     multus_namespace: &str,
     warnings: &mut Vec<String>,
@@ -123,9 +165,17 @@ fn inject(
     let needs_spec = !attachments.resources.is_empty() || !attachments.node_labels.is_empty();
     let spec = if needs_spec { pod.spec()? } else { None };
     if let Some(spec) = &spec {
-        if let Some(record) =
-            inject_resources(spec, &attachments, control_switches, annotation, &mut patch)?
-        {
+        let subtract_claims = |needed: &mut MissingDevices<'_>| {
+            claims.subtract(&pod.namespace, spec, needed, warnings)
+        };
+        if let Some(record) = inject_resources(
+            spec,
+            &attachments,
+            control_switches,
+            annotation,
+            subtract_claims,
+            &mut patch,
+        )? {
             annotations.insert(INJECTED_RESOURCES, record);
         }
         if !attachments.resources.is_empty() {
@@ -170,8 +220,9 @@ fn inject_resources<'p>(
     attachments: &Attachments<'_>,
     control_switches: &ControlSwitches,
     annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
+    subtract_claims: impl FnOnce(&mut MissingDevices<'_>) -> Result<(), NoPatch>,
     patch: &mut Patch,
-) -> Result<Option<String>, FieldError> {
+) -> Result<Option<String>, NoPatch> {
     if attachments.resources.is_empty() {
         return Ok(None);
     }
@@ -181,10 +232,13 @@ fn inject_resources<'p>(
     };
     let (additions, record) = if control_switches.honor_existing {
         let record = annotation(INJECTED_RESOURCES)?;
-        resources::missing_in_record(record.as_deref(), &attachments.resources)?
+        let mut needed = attachments.resources.clone();
+        subtract_claims(&mut needed)?;
+        resources::missing_in_record(record.as_deref(), &needed)?
     } else {
-        let additions = resources::missing(spec, &attachments.resources);
-        (additions?, None)
+        let mut additions = resources::missing(spec, &attachments.resources)?;
+        subtract_claims(&mut additions)?;
+        (additions, None)
     };
     resources::add(&additions, index, container, patch)?;
     Ok(record)

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{pod::PodReview, spec::ContainerIndex};
-use crate::base::field_error::FieldError;
+use crate::{base::field_error::FieldError, rules::model::pod_claims::ClaimSource};
 
 /// The size of a buffer that is large enough for most patches.
 const USUAL_BYTES: usize = 2048;
@@ -18,6 +18,7 @@ const USUAL_BYTES: usize = 2048;
 pub(super) enum NoPatch {
     Denied(Vec<FieldError>),
     UnknownNetwork,
+    UnreadClaims(Vec<ClaimSource>),
     Bug(String),
 }
 

@@ -3,9 +3,12 @@
 use std::{borrow::Cow, fmt};
 
 use super::json_object::{JsonObject, MAX_POD_VALUES};
-use crate::base::{
-    field_error::FieldError,
-    json_scan::{Scanner, has_more_values, set_once, string},
+use crate::{
+    base::{
+        field_error::FieldError,
+        json_scan::{Scanner, decode_collection, has_more_values, set_once, string},
+    },
+    rules::model::pod_claims::{ClaimSource, PodClaim},
 };
 
 /// The most entries of `containers` and of `initContainers`. No node can run more, and each container makes the patch longer.
@@ -21,6 +24,8 @@ pub(super) struct PodSpecParts<'a> {
     pub(super) volumes: Option<Vec<Cow<'a, str>>>,
     containers: Vec<ContainerParts<'a>>,
     init_containers: Vec<ContainerParts<'a>>,
+    /// The JSON text of `resourceClaims`. It is parsed later, because few pods need it.
+    claims: Option<&'a str>,
 }
 
 impl<'a> PodSpecParts<'a> {
@@ -31,7 +36,7 @@ impl<'a> PodSpecParts<'a> {
         }
         let (mut node_selector, mut volumes) = (None, None);
         let (mut containers, mut init_containers) = (None, None);
-        let (mut field, mut count) = ("", 0);
+        let (mut claims, mut field, mut count) = (None, "", 0);
         let read = Scanner::new(text).members(|key, scanner| {
             field = key;
             match key {
@@ -41,6 +46,7 @@ impl<'a> PodSpecParts<'a> {
                 "initContainers" => {
                     set_once(&mut init_containers, container_list(scanner, &mut count)?)
                 }
+                "resourceClaims" => set_once(&mut claims, scanner.value()?),
                 _ => scanner.value().map(drop),
             }
         });
@@ -57,6 +63,7 @@ impl<'a> PodSpecParts<'a> {
             volumes: volumes.flatten(),
             containers: containers.flatten().unwrap_or_default(),
             init_containers: init_containers.flatten().unwrap_or_default(),
+            claims: claims.filter(|claims| *claims != "null"),
         };
         if spec.count_amounts() > MAX_AMOUNTS {
             let detail = format!("must have at most {MAX_AMOUNTS} requests and limits together");
@@ -69,6 +76,16 @@ impl<'a> PodSpecParts<'a> {
         let resources = self.running().filter_map(|(_, it)| it.resources.as_ref());
         let amounts = resources.flat_map(|it| [&it.requests, &it.limits]);
         amounts.flatten().flat_map(JsonObject::iter).count()
+    }
+
+    /// Returns the claims and templates that the pod names.
+    pub(super) fn claim_sources(&self) -> Result<Vec<ClaimSource>, FieldError> {
+        let Some(claims) = self.claims else {
+            return Ok(Vec::new());
+        };
+        let claims: Vec<PodClaim> =
+            decode_collection(claims).map_err(|_| FieldError::malformed("spec.resourceClaims"))?;
+        Ok(claims.iter().filter_map(PodClaim::source).collect())
     }
 
     /// Returns the first container of `spec.containers`.

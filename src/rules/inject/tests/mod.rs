@@ -1,5 +1,6 @@
 //! Tests of the whole injection: the recorded cases, examples for each rule, and properties for all pods.
 
+mod claims;
 mod conformance;
 mod injections;
 mod model;
