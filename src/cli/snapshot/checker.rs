@@ -19,7 +19,7 @@ use crate::{
     base::{field_error::FieldError, text::quote},
     cli::output::print_to_stderr,
     rules::{
-        inject::{self, Injection, KnownNads, PodReview},
+        inject::{self, Injection, KnownClaims, KnownNads, PodReview},
         model::{ClusterView, ParsedPolicy},
         network::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
         validate::{
@@ -375,8 +375,11 @@ impl Checker {
         };
         let text = object.to_string();
         let multus_namespace = &self.state.settings.admission.injector.multus_namespace;
-        let injection = PodReview::new(&checked.namespace, &text)
-            .map(|pod| inject::decide(&pod, nads, control_switches, multus_namespace));
+        let claims = KnownClaims::Read(&self.state.claims);
+        let injection = PodReview::new(&checked.namespace, &text).map(|pod| {
+            inject::decide_with_claims(&pod, nads, claims, control_switches, multus_namespace)
+                .unwrap_or_else(Injection::from)
+        });
         match injection {
             Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
             Ok(Injection::Patched { patch, warnings }) => {

@@ -18,7 +18,7 @@ use crate::{
         drain::VfResources,
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
-        node::config_daemon::ReportedNode,
+        node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
         rollout::{
             stored::NodeStateSummary,
@@ -46,6 +46,7 @@ pub(crate) struct ClusterState {
     pub(crate) plugins: Option<ConfigMap>,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
+    pub(crate) claims: ClaimObjects,
     pub(crate) control_switches: ControlSwitches,
     stored: HashMap<ResourceId, Value>,
     node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
@@ -79,6 +80,7 @@ impl ClusterState {
             plugins: None,
             cluster,
             nads: Nads::default(),
+            claims: ClaimObjects::default(),
             // The content of the ConfigMap that the operator creates.
             control_switches: ControlSwitches {
                 hugepages: true,
@@ -131,6 +133,7 @@ impl ClusterState {
                 });
                 self.nads.insert(namespace, name, nad);
             }
+            "ResourceClaim" | "ResourceClaimTemplate" | "DeviceClass" => self.claims.insert(object),
             "Node" => {
                 if let Ok(node) = NodeSummary::deserialize(object) {
                     self.nodes.insert(name.to_owned(), node);

@@ -44,16 +44,20 @@ pub(super) async fn for_each_named<T: DeserializeOwned>(
     listed.await.map(drop)
 }
 
-/// Like [`for_each`], but skips the objects whose JSON lacks a text. The search is much faster than decoding an object.
+/// Like [`for_each`], but skips the objects whose JSON has none of the texts. The search is much faster than decoding an object.
 pub(super) async fn for_each_containing<T: DeserializeOwned>(
     client: &Client,
     collection: &Collection,
-    text: &str,
+    texts: &[&str],
     mut add: impl FnMut(T),
 ) -> Result<(), CallError> {
-    let finder = Finder::new(text);
+    let finders: Vec<Finder<'_>> = texts.iter().map(Finder::new).collect();
     let listed = collection.list(client, |mut page| {
-        page.retain(|object| finder.find(object.text.as_bytes()).is_some());
+        page.retain(|object| {
+            finders
+                .iter()
+                .any(|finder| finder.find(object.text.as_bytes()).is_some())
+        });
         decode_each(collection, &page, &mut add);
     });
     listed.await.map(drop)

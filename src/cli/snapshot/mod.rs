@@ -10,6 +10,7 @@
 
 pub(crate) mod bundle;
 pub(crate) mod checker;
+pub(crate) mod claims;
 pub(crate) mod client;
 pub(crate) mod cluster_state;
 pub(crate) mod daemon_log;

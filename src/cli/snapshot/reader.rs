@@ -100,15 +100,15 @@ impl<'a> FactReader<'a> {
         self.part(&all.right("list"), listed)
     }
 
-    /// Passes each object whose JSON contains a text to `add`. Only each page has a time limit, because the collection can contain
+    /// Passes each object whose JSON contains one of the texts to `add`. Only each page has a time limit, because the collection can contain
     /// all pods of a large cluster.
     pub(crate) async fn for_each_containing<T: DeserializeOwned>(
         &self,
         all: &Collection,
-        text: &str,
+        texts: &[&str],
         add: impl FnMut(T),
     ) -> Readable<()> {
-        let listed = lists::for_each_containing(&self.cluster.client, all, text, add).await;
+        let listed = lists::for_each_containing(&self.cluster.client, all, texts, add).await;
         self.part(&all.right("list"), listed)
     }
 

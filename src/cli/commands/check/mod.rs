@@ -23,6 +23,7 @@ use crate::{
         output::{self, ColorArgs, ReportFormat, print_error},
         snapshot::{
             checker::Checker,
+            claims,
             cluster_state::ClusterState,
             input::{DirectoryArgs, Document},
             kubectl_apply::{ApplyArgs, warn_about_namespace},
@@ -115,7 +116,10 @@ impl CheckCommand {
         let read = async {
             let cluster = cluster.connect().await?;
             warn_about_namespace(&cluster, documents);
-            live::read(&cluster, &self.source.given_settings(), &kinds(documents)).await
+            let mut state =
+                live::read(&cluster, &self.source.given_settings(), &kinds(documents)).await?;
+            state.claims = claims::read_for_documents(&cluster.client, documents).await;
+            anyhow::Ok(state)
         };
         process::runtime()?.block_on(read).context(
             "failed to read the cluster. Use --offline to check without a cluster, or --cluster-state to check against a dump",

@@ -9,7 +9,10 @@ use kube::Client;
 use serde::Serialize;
 
 use crate::{
-    cli::snapshot::lists::for_each,
+    cli::snapshot::{
+        claims::{claims_of, drop_pods_without_vfs},
+        lists::for_each,
+    },
     k8s::collection::Collection,
     rules::drain::{
         DrainRequest, VfResources,
@@ -32,11 +35,12 @@ pub(crate) struct DaemonSetPod {
     pub(crate) daemon_set: Option<String>,
 }
 
-/// Returns the pods on these nodes, sorted by node.
+/// Returns the pods on these nodes, sorted by node. Adds a note if their claims cannot be read.
 pub(crate) async fn find(
     client: &Client,
     nodes: &BTreeSet<&str>,
     resources: &BTreeMap<String, VfResources>,
+    notes: &mut Vec<String>,
 ) -> Result<Vec<DaemonSetPod>> {
     let all = || Collection::of::<Pod>(None);
     let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
@@ -45,25 +49,31 @@ pub(crate) async fn find(
     } else {
         vec![all()]
     };
-    let mut pods = BTreeSet::new();
+    let mut pods = Vec::new();
     for collection in &collections {
         let add = |pod: PodFields| {
             let Some(resources) = pod.node().and_then(|node| resources.get(node)) else {
                 return;
             };
             let pod = DrainedPod::new(pod, resources);
-            let view = pod.view(pod.daemon_set.is_some());
+            let view = pod.view_with_claims(pod.daemon_set.is_some());
             let stays = !view.is_finished && !should_evict(view, DrainRequest::Drain);
             if view.has_virtual_functions && stays && nodes.contains(&*pod.node) {
-                pods.insert(DaemonSetPod {
+                let claims = claims_of(&pod);
+                let pod = DaemonSetPod {
                     node: pod.node.into(),
                     namespace: pod.namespace.into(),
                     name: pod.name.into(),
                     daemon_set: pod.daemon_set.map(String::from),
-                });
+                };
+                pods.push((pod, claims));
             }
         };
         for_each(client, collection, add).await?;
     }
-    Ok(pods.into_iter().collect())
+    if let Err(error) = drop_pods_without_vfs(client, &mut pods).await {
+        notes.push(format!("pods of DaemonSets with ResourceClaims: {error}"));
+    }
+    pods.sort_unstable();
+    Ok(pods.into_iter().map(|(pod, _)| pod).collect())
 }

@@ -110,18 +110,26 @@ impl PlanCommand {
         let state = state.context("failed to read the cluster")?;
         let resources = state.vf_resources();
         let mut report = self.plan(state, documents)?;
-        let evictions = report.evictions();
-        let pods = protected_pods::find(&cluster.client, &evictions, &resources).await;
+        let (evictions, mut notes) = (report.evictions(), Vec::new());
+        let pods = protected_pods::find(&cluster.client, &evictions, &resources, &mut notes).await;
         match pods {
             Ok(pods) => report.protected_pods = pods,
             Err(error) => report
                 .notes
                 .push(format!("PodDisruptionBudgets: {error:#}")),
         }
-        match daemon_set_pods::find(&cluster.client, &report.disturbed_nodes(), &resources).await {
+        match daemon_set_pods::find(
+            &cluster.client,
+            &report.disturbed_nodes(),
+            &resources,
+            &mut notes,
+        )
+        .await
+        {
             Ok(pods) => report.daemon_set_pods = pods,
             Err(error) => report.notes.push(format!("pods of DaemonSets: {error:#}")),
         }
+        report.notes.append(&mut notes);
         Ok(report)
     }
 

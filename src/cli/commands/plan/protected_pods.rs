@@ -9,8 +9,14 @@ use kube::{Client, core::Selector};
 use serde::Serialize;
 
 use crate::{
-    cli::{output::print_to_stderr, snapshot::lists::for_each},
-    k8s::collection::Collection,
+    cli::{
+        output::print_to_stderr,
+        snapshot::{
+            claims::{claims_of, drop_pods_without_vfs},
+            lists::for_each,
+        },
+    },
+    k8s::{collection::Collection, object::ObjectKey},
     rules::drain::{
         DrainRequest, VfResources,
         drained_pod::{DrainedPod, PodFields},
@@ -36,16 +42,17 @@ pub(crate) struct ProtectedPod {
     pub(crate) allowed_evictions: i32,
 }
 
-/// Returns the protected pods on these nodes, sorted by node.
+/// Returns the protected pods on these nodes, sorted by node. Adds a note if their claims cannot be read.
 pub(crate) async fn find(
     client: &Client,
     evictions: &BTreeMap<&str, DrainRequest>,
     resources: &BTreeMap<String, VfResources>,
+    notes: &mut Vec<String>,
 ) -> Result<Vec<ProtectedPod>> {
-    let mut pods = Vec::new();
     if evictions.is_empty() {
-        return Ok(pods);
+        return Ok(Vec::new());
     }
+    let mut pods = Vec::new();
     let all = Collection::of::<PodDisruptionBudget>(None).in_small_pages();
     let mut budgets = Vec::new();
     for_each(client, &all, |budget| {
@@ -58,8 +65,11 @@ pub(crate) async fn find(
             .map(|budget| pods_of(client, budget, evictions, resources));
         pods.extend(try_join_all(found).await?.into_iter().flatten());
     }
+    if let Err(error) = drop_pods_without_vfs(client, &mut pods).await {
+        notes.push(format!("protected pods with ResourceClaims: {error}"));
+    }
     pods.sort_unstable();
-    Ok(pods)
+    Ok(pods.into_iter().map(|(pod, _)| pod).collect())
 }
 
 /// The parts of a `PodDisruptionBudget` that are needed. Users can create many large ones.
@@ -91,13 +101,13 @@ impl ListedBudget {
     }
 }
 
-/// Returns the pods of a budget that drains evict.
+/// Returns the pods of a budget that drains can evict, each with the claims on which its eviction depends.
 async fn pods_of(
     client: &Client,
     budget: &ListedBudget,
     evictions: &BTreeMap<&str, DrainRequest>,
     resources: &BTreeMap<String, VfResources>,
-) -> Result<Vec<ProtectedPod>> {
+) -> Result<Vec<(ProtectedPod, Vec<ObjectKey>)>> {
     let mut pods = Vec::new();
     let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
     let add = |pod: PodFields| {
@@ -106,15 +116,22 @@ async fn pods_of(
         };
         let pod = DrainedPod::new(pod, resources);
         let request = evictions.get(&*pod.node);
-        if request.is_some_and(|request| should_evict(pod.view(pod.daemon_set.is_some()), *request))
-        {
-            pods.push(ProtectedPod {
+        let is_evicted = |view| request.is_some_and(|request| should_evict(view, *request));
+        let has_daemon_set = pod.daemon_set.is_some();
+        if is_evicted(pod.view_with_claims(has_daemon_set)) {
+            let claims = if is_evicted(pod.view(has_daemon_set)) {
+                Vec::new()
+            } else {
+                claims_of(&pod)
+            };
+            let pod = ProtectedPod {
                 node: pod.node.into(),
                 namespace: pod.namespace.into(),
                 name: pod.name.into(),
                 budget: budget.name.clone(),
                 allowed_evictions: budget.allowed_evictions,
-            });
+            };
+            pods.push((pod, claims));
         }
     };
     for_each(client, &all.selected_by(budget.selector.clone()), add).await?;

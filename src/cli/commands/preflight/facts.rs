@@ -93,9 +93,13 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
             &mut nodes, &node
         )),
         reader.for_each(&all_daemon_sets, |found: DaemonSet| daemon_sets.add(&found)),
-        reader.for_each_containing(&all_deployments, OPERATOR_VARIABLE, |found: Deployment| {
-            operators.extend(FoundOperator::new(&found));
-        }),
+        reader.for_each_containing(
+            &all_deployments,
+            &[OPERATOR_VARIABLE],
+            |found: Deployment| {
+                operators.extend(FoundOperator::new(&found));
+            }
+        ),
         read_webhooks(&reader),
         permissions::find_missing(cluster, has_namespace),
     );

@@ -1,7 +1,8 @@
 //! `sriov-operator vfs`: lists the VFs that nodes offer and pods use.
 //!
-//! The command reads its lists at the same time, page by page, and keeps only the pods that have devices.
+//! The command reads its lists at the same time, page by page, and keeps only the pods that have devices or claims.
 
+mod claims;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -106,6 +107,7 @@ impl VfQuery {
         );
         let policies = cluster.collection::<SriovNetworkNodePolicy>();
         let (all_pods, mention) = (self.pods(), format!("\"{prefix}"));
+        let mentions = [mention.as_str(), "\"resourceClaimName\""];
         let (listed_nodes, listed_states, _, listed_pods) = tokio::join!(
             reader.for_each_named(&all_nodes, |name, node: NodeSummary| {
                 if filter.has_name(name) {
@@ -118,13 +120,15 @@ impl VfQuery {
             reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {
                 defined.extend(policy.spec.map(|spec| spec.resource_name));
             }),
-            reader.for_each_containing(&all_pods, &mention, |pod: DevicePod| {
+            reader.for_each_containing(&all_pods, &mentions, |pod: DevicePod| {
                 pods.extend(report::HoldingPod::new(&pod));
             }),
         );
         required(listed_states)?;
         required(listed_nodes)?;
         filter.check_names(|node| nodes.contains_key(node))?;
+        pods.retain(|pod| nodes.contains_key(&pod.node));
+        claims::add_claimed_vfs(&reader, &states, &prefix, &mut pods).await;
         let tally = VfTally {
             prefix,
             defined,

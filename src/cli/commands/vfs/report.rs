@@ -11,6 +11,7 @@ use crate::{
     cli::output,
     rules::model::{
         NodeSummary,
+        pod_claims::PodClaims,
         vf_range::VfRange,
         vf_use::{DeviceCounts, DevicePod},
     },
@@ -29,12 +30,13 @@ pub(super) struct VfTally {
     pub(super) pods: Option<Vec<HoldingPod>>,
 }
 
-/// A pod that holds devices.
+/// A pod that holds devices or claims.
 pub(super) struct HoldingPod {
-    node: String,
-    namespace: String,
+    pub(super) node: String,
+    pub(super) namespace: String,
     name: String,
-    devices: DeviceCounts,
+    pub(super) devices: DeviceCounts,
+    pub(super) claims: PodClaims,
 }
 
 #[derive(Debug, Serialize)]
@@ -95,12 +97,17 @@ struct NodeEntry {
 
 impl HoldingPod {
     pub(super) fn new(pod: &DevicePod) -> Option<Self> {
-        let (node, devices) = pod.held_devices()?;
+        let (node, claims) = (pod.holding_node()?, pod.claims());
+        let devices = pod.held_devices().map(|(_, devices)| devices);
+        if devices.is_none() && claims.all().next().is_none() {
+            return None;
+        }
         Some(Self {
             node: node.to_owned(),
             namespace: pod.metadata.namespace.clone(),
             name: pod.metadata.name.clone(),
-            devices,
+            devices: devices.unwrap_or_default(),
+            claims,
         })
     }
 }

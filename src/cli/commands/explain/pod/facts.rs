@@ -13,7 +13,11 @@ use crate::{
     cli::snapshot::readable::Readable,
     rules::{
         inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
-        model::vf_use::{DeviceCounts, devices},
+        model::{
+            pod_claims::PodClaims,
+            vf_use::{DeviceCounts, devices},
+        },
+        node::dra::{ClaimObjects, ClaimedVf, DeviceClass, ResourceClaim},
     },
 };
 
@@ -39,7 +43,12 @@ pub(crate) struct PodFacts {
     /// The networks that the pod selects.
     pub(super) networks: Vec<PodNetwork>,
     pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
-    /// The node state of the node of a pod with devices.
+    pub(super) claims: PodClaims,
+    /// The claims and their classes, as far as they could be read.
+    pub(super) claim_objects: ClaimObjects,
+    /// The classes that offer an extended resource. Empty if the pod has a node.
+    pub(super) extended_classes: Vec<DeviceClass>,
+    /// The node state of the node of a pod with devices or claims.
     pub(super) node_state: Option<SriovNetworkNodeState>,
     /// The nodes that offer a device that the pod requests. Empty if the pod has a node.
     pub(super) nodes: Readable<Vec<OfferingNode>>,
@@ -79,6 +88,15 @@ impl PodFacts {
     /// Returns a command of kubectl in the namespace of the operator.
     pub(super) fn operator_kubectl(&self, arguments: &str) -> String {
         format!("kubectl -n {} {arguments}", self.operator_namespace)
+    }
+
+    /// Returns the VFs of all claims of the pod.
+    pub(super) fn claimed_vfs(&self) -> impl Iterator<Item = &ClaimedVf> {
+        let claims = self
+            .claims
+            .all()
+            .filter_map(|source| self.claim_objects.claim(&self.namespace, source).ok());
+        claims.flat_map(ResourceClaim::vfs)
     }
 
     pub(super) fn phase(&self) -> &str {

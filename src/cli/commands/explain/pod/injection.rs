@@ -20,18 +20,24 @@ type InjectionCause = (String, Evidence, String);
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let requested = requested_devices(&facts.pod);
-    let missing = needed_devices(facts).into_iter().filter(|(name, needed)| {
+    let needed = needed_devices(facts);
+    let missing = needed.iter().filter_map(|(name, needed)| {
         let requested = requested.get(name).copied().unwrap_or_default();
-        requested < *needed
+        Some((name.as_str(), u64::try_from(needed - requested).ok()?))
     });
-    let missing: BTreeMap<String, i64> = missing.collect();
-    if missing.is_empty() {
+    let mut missing: BTreeMap<&str, u64> = missing.collect();
+    let claimed = facts
+        .claim_objects
+        .devices(&facts.namespace, &facts.claims.own());
+    claimed.subtract_from(&mut missing);
+    // An unknown claim can have the missing devices.
+    if missing.is_empty() || !claimed.gaps.is_empty() {
         return Vec::new();
     }
     let Some((reason, field, next)) = cause(facts) else {
         return Vec::new();
     };
-    let names: Vec<&str> = missing.keys().map(String::as_str).collect();
+    let names: Vec<&str> = missing.into_keys().collect();
     let names = names.join(", ");
     let text = format!("The pod does not request {names}, which its networks need. {reason}");
     let requests = "spec.containers[0].resources.requests";

@@ -32,6 +32,10 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 
 /// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows this.
 fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatus) -> bool {
+    let is_own = |address: &str| nic.vfs.iter().flatten().any(|vf| vf.pci_address == address);
+    if facts.claimed_vfs().any(|vf| is_own(&vf.pci_address)) {
+        return true;
+    }
     let attached = annotation(&facts.pod, NETWORK_STATUS);
     if attached.contains("pci-address") {
         return nic

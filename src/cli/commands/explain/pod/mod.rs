@@ -1,5 +1,6 @@
 //! Explains a pod. Each file answers one question from [`PodFacts`].
 
+mod claims;
 mod facts;
 mod injection;
 mod interfaces;
@@ -19,6 +20,7 @@ use super::explanation::Explanation;
 const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
     networks::explain,
     injection::explain,
+    claims::explain,
     waiting::explain,
     starting::explain,
     rejected::explain,

@@ -20,7 +20,11 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
             show(value),
             facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
         )],
-        Ok(selected) if selected.is_empty() && requested_devices(&facts.pod).is_empty() => {
+        Ok(selected)
+            if selected.is_empty()
+                && requested_devices(&facts.pod).is_empty()
+                && facts.claims.all().next().is_none() =>
+        {
             vec![Explanation::information(
                 "The pod selects no network, so it gets no virtual function.",
                 show("missing"),

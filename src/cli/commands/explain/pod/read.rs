@@ -2,23 +2,30 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
 use kube::api::PartialObjectMeta;
+use serde::Deserialize;
+use serde_json::Value;
 
 use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
+    caches::read_claims,
     certs::published::WebhookConfiguration,
     cli::{
         commands::explain::events::read_events,
-        snapshot::{operator_settings, readable::Readable, reader::FactReader},
+        snapshot::{lists, operator_settings, readable::Readable, reader::FactReader},
     },
-    k8s::{apply::Kind, collection::Collection},
+    k8s::{apply::Kind, claims, collection::Collection},
     rules::{
         inject::Nad,
-        model::vf_use::{self, DeviceCounts, DevicePod, HOLDING_PODS, requested_devices},
+        model::{
+            pod_claims::{ClaimSource, PodClaims},
+            vf_use::{self, DeviceCounts, DevicePod, HOLDING_PODS, requested_devices},
+        },
+        node::dra::{ClaimObjects, DeviceClass},
     },
     settings::{GivenSettings, InjectorSettings},
 };
@@ -32,11 +39,18 @@ impl PodFacts {
     /// Reads the facts. Fails if the pod does not exist, or if the user may not read it.
     pub(crate) async fn read(reader: &FactReader<'_>, namespace: &str, name: &str) -> Result<Self> {
         let pods = Collection::of::<Pod>(Some(namespace));
-        let pod: Pod = match reader.get(&pods, name).await {
+        let object: Value = match reader.get(&pods, name).await {
             Readable::Read(Some(pod)) => pod,
             Readable::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
             Readable::Unreadable { unreadable, .. } => bail!("{unreadable}"),
         };
+        let malformed = || format!("failed to decode the pod {namespace}/{name}");
+        let pod = Pod::deserialize(&object).with_context(malformed)?;
+        let claims = DevicePod::deserialize(&object)
+            .with_context(malformed)?
+            .claims();
+        let claim_objects = read_claim_objects(reader, namespace, &claims).await;
+        let extended_classes = read_extended_classes(reader, &pod).await;
         let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
         let settings = settings.admission.injector;
         let injector = WebhookConfiguration::Injector;
@@ -50,7 +64,7 @@ impl PodFacts {
             reader.list(reader.cluster.collection::<SriovNetworkNodePolicy>()),
             read_networks(reader, &pod, &settings),
             read_nodes(reader, &pod),
-            read_node_state(reader, &pod),
+            read_node_state(reader, &pod, &claims),
         );
         Ok(Self {
             operator_namespace: reader.cluster.namespace.clone(),
@@ -64,6 +78,9 @@ impl PodFacts {
             injector,
             networks,
             policies,
+            claims,
+            claim_objects,
+            extended_classes,
             nodes,
             node_state,
         })
@@ -137,10 +154,45 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<Offering
     listed.map(|()| found)
 }
 
-/// Reads the node state of the node on which a pod with devices runs.
-async fn read_node_state(reader: &FactReader<'_>, pod: &Pod) -> Option<SriovNetworkNodeState> {
+async fn read_claim_objects(
+    reader: &FactReader<'_>,
+    namespace: &str,
+    claims: &PodClaims,
+) -> ClaimObjects {
+    let sources: Vec<ClaimSource> = claims.all().cloned().collect();
+    let mut objects = ClaimObjects::default();
+    if let Err(error) = read_claims(&reader.cluster.client, namespace, &sources, &mut objects).await
+    {
+        reader.record(error.to_string());
+    }
+    objects
+}
+
+/// Reads the classes that offer an extended resource, if a pod with devices waits for a node. An error is not reported, because most
+/// clusters have no such class, and few users may list the classes.
+async fn read_extended_classes(reader: &FactReader<'_>, pod: &Pod) -> Vec<DeviceClass> {
+    let has_node = pod
+        .spec
+        .as_ref()
+        .is_some_and(|spec| spec.node_name.is_some());
+    if has_node || requested_devices(pod).is_empty() {
+        return Vec::new();
+    }
+    let classes = lists::list(&reader.cluster.client, &claims::classes()).await;
+    let mut classes: Vec<DeviceClass> = classes.unwrap_or_default();
+    classes.retain(|class| class.extended_resource.is_some());
+    classes
+}
+
+/// Reads the node state of the node on which a pod with devices or claims runs.
+async fn read_node_state(
+    reader: &FactReader<'_>,
+    pod: &Pod,
+    claims: &PodClaims,
+) -> Option<SriovNetworkNodeState> {
     let node = pod.spec.as_ref()?.node_name.as_deref();
-    let node = node.filter(|_| !requested_devices(pod).is_empty())?;
+    let node =
+        node.filter(|_| !requested_devices(pod).is_empty() || claims.all().next().is_some())?;
     reader.get_own(node).await.read().cloned()?
 }
 

@@ -6,7 +6,14 @@ use serde_json::{Value, json};
 use super::{facts::PodNetwork, *};
 use crate::{
     cli::snapshot::readable::Readable,
-    rules::inject::{NETWORKS, Nad},
+    rules::{
+        inject::{NETWORKS, Nad},
+        model::pod_claims::{ClaimSource, PodClaims},
+        node::dra::{
+            ClaimObjects,
+            testing::{claim, objects, request},
+        },
+    },
 };
 
 pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
@@ -52,7 +59,21 @@ pub(super) fn facts() -> PodFacts {
         policies: Readable::Read(Vec::new()),
         nodes: Readable::Read(Vec::new()),
         node_state: None,
+        claims: PodClaims::default(),
+        claim_objects: ClaimObjects::default(),
+        extended_classes: Vec::new(),
     }
+}
+
+/// Returns facts about a pod that requests no resource, and has this claim `c` from a template.
+pub(super) fn claiming(claim: Value) -> PodFacts {
+    let mut facts = facts();
+    change_pod(&mut facts, |pod| {
+        pod["spec"]["containers"] = json!([{"name": "a"}]);
+    });
+    facts.claims.generated = vec![ClaimSource::Claim("c".to_owned())];
+    facts.claim_objects = objects(&[claim]);
+    facts
 }
 
 pub(super) fn change_pod(facts: &mut PodFacts, change: impl FnOnce(&mut Value)) {
@@ -75,4 +96,14 @@ pub(super) fn problem(explanations: &[Explanation], said: &[&str]) {
 #[test]
 fn a_pod_that_works_needs_no_explanation() {
     assert_eq!(explain(&facts()), []);
+}
+
+#[test]
+fn a_pod_needs_no_resource_for_a_claimed_vf() {
+    let facts = claiming(claim("c", &[request("openshift.io/fast", 1)]));
+    assert_eq!(injection::explain(&facts), []);
+    let mut facts = claiming(claim("c", &[request("openshift.io/other", 1)]));
+    problem(&injection::explain(&facts), &["does not request"]);
+    facts.claim_objects.claims.clear();
+    assert_eq!(injection::explain(&facts), [], "the claim is not read");
 }

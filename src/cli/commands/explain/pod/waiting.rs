@@ -46,6 +46,23 @@ fn explain_resource(
     resource: &str,
     count: i64,
 ) -> Option<(String, Vec<Evidence>, String)> {
+    let mut classes = facts.extended_classes.iter();
+    // The devices of a DRA driver are not in `status.allocatable`.
+    if let Some(class) = classes.find(|class| class.extended_resource.as_deref() == Some(resource))
+    {
+        let object = format!("DeviceClass {}", class.name);
+        return Some((
+            format!(
+                "The pod waits for a node. A DRA driver can offer {resource} through the {object}, so check its devices too."
+            ),
+            vec![Evidence::new(
+                &object,
+                "spec.extendedResourceName",
+                resource,
+            )],
+            "kubectl get resourceslices".to_owned(),
+        ));
+    }
     let offering = nodes
         .iter()
         .filter(|node| node.offered.contains_key(resource));
@@ -227,5 +244,17 @@ mod tests {
             &explain(&facts),
             &["The policy p creates it", "sriov-operator status"],
         );
+    }
+
+    #[test]
+    fn a_resource_of_a_dra_driver_is_not_judged_by_the_nodes() {
+        let mut facts = pending(0);
+        facts.nodes = Readable::Read(Vec::new());
+        let class =
+            json!({"metadata": {"name": "fast"}, "spec": {"extendedResourceName": RESOURCE}});
+        facts.extended_classes = vec![object(class)];
+        let answers = explain(&facts);
+        problem(&answers, &["DeviceClass fast", "0/3 nodes"]);
+        assert!(!format!("{answers:?}").contains("allocatable"));
     }
 }

@@ -181,7 +181,7 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         )
     });
     let resources = BTreeMap::from(resources);
-    let found = protected_pods::find(&api.client(), &evictions, &resources).await;
+    let found = protected_pods::find(&api.client(), &evictions, &resources, &mut Vec::new()).await;
     let found = found.unwrap();
     let names: Vec<&str> = found.iter().map(|pod| &*pod.name).collect();
     assert_eq!(names, ["uses-a-vf", "anything"]);
@@ -189,7 +189,8 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
     let lists = api.requests("/pods?");
     assert!(lists[0].contains("labelSelector=app"), "{lists:?}");
 
-    let none = protected_pods::find(&api.client(), &BTreeMap::new(), &resources).await;
+    let none =
+        protected_pods::find(&api.client(), &BTreeMap::new(), &resources, &mut Vec::new()).await;
     assert_eq!(none.unwrap(), []);
     assert_eq!(
         api.requests("").len(),
@@ -325,7 +326,7 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
             .map(String::as_str)
             .chain(["drained"])
             .collect();
-        let found = daemon_set_pods::find(&api.client(), &nodes, &resources)
+        let found = daemon_set_pods::find(&api.client(), &nodes, &resources, &mut Vec::new())
             .await
             .unwrap();
         let found: Vec<_> = found

@@ -1,0 +1,123 @@
+//! Counts the VFs that pods have from `ResourceClaim`s. The node state shows the resource of each VF.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::report::HoldingPod;
+use crate::{
+    api::SriovNetworkNodeState,
+    cli::snapshot::{
+        claims::{ClaimedVfs, read_vfs},
+        reader::FactReader,
+    },
+    k8s::{collection::Collection, object::ObjectKey},
+    rules::{model::pod_claims::ClaimSource, node::resources::resources_by_address},
+};
+
+/// The resource of each VF without the prefix, by node and PCI address.
+type VfResourceNames = BTreeMap<String, BTreeMap<String, String>>;
+
+/// Adds the claimed VFs to the devices of the pods. Sends no request if no pod has a claim.
+pub(super) async fn add_claimed_vfs(
+    reader: &FactReader<'_>,
+    states: &Collection,
+    prefix: &str,
+    pods: &mut [HoldingPod],
+) {
+    let wanted = pods.iter().flat_map(|pod| {
+        pod.claims
+            .all()
+            .filter_map(|source| key(&pod.namespace, source))
+    });
+    let wanted: BTreeSet<ObjectKey> = wanted.collect();
+    let vfs = match read_vfs(&reader.cluster.client, &wanted).await {
+        Ok(vfs) if vfs.is_empty() => return,
+        Ok(vfs) => vfs,
+        Err(error) => return reader.record(format!("the VFs of ResourceClaims: {error}")),
+    };
+    let nodes: BTreeSet<&str> = vfs.values().flatten().map(|vf| vf.node.as_str()).collect();
+    let mut resources = VfResourceNames::new();
+    let add = |node: &str, state: SriovNetworkNodeState| {
+        if let Some(status) = state.status.as_ref().filter(|_| nodes.contains(node)) {
+            resources.insert(node.to_owned(), resources_by_address(&state.spec, status));
+        }
+    };
+    reader.for_each_named(states, add).await;
+    count(&vfs, &resources, prefix, pods);
+}
+
+/// A VF that pods share counts for the first of them. The other pods are listed without a VF.
+fn count(vfs: &ClaimedVfs, resources: &VfResourceNames, prefix: &str, pods: &mut [HoldingPod]) {
+    let mut counted = BTreeSet::new();
+    for pod in pods {
+        let requested = pod.devices.clone();
+        for source in pod.claims.all() {
+            let claimed = key(&pod.namespace, source).and_then(|key| vfs.get(&key));
+            for vf in claimed.into_iter().flatten() {
+                let Some(name) = resources
+                    .get(&vf.node)
+                    .and_then(|all| all.get(&vf.pci_address))
+                else {
+                    continue;
+                };
+                let resource = format!("{prefix}{name}");
+                let is_requested = pod.claims.extended.as_ref() == Some(source)
+                    && requested.contains_key(&resource);
+                let is_new = !vf.is_admin_access
+                    && !is_requested
+                    && counted.insert((&vf.node, &vf.pci_address));
+                *pod.devices.entry(resource).or_default() += i64::from(is_new);
+            }
+        }
+    }
+}
+
+fn key(namespace: &str, source: &ClaimSource) -> Option<ObjectKey> {
+    matches!(source, ClaimSource::Claim(_)).then(|| ObjectKey::new(namespace, source.name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::rules::node::dra::ClaimedVf;
+
+    #[test]
+    fn each_claimed_vf_of_a_policy_counts_once() {
+        let named =
+            |claim: &str| json!({"spec": {"resourceClaims": [{"resourceClaimName": claim}]}});
+        let extended = json!({
+            "spec": {"containers": [{"resources": {"requests": {"a.io/fast": "1"}}}]},
+            "status": {"extendedResourceClaimStatus": {"resourceClaimName": "extended"}},
+        });
+        let mut pods = [
+            named("monitor"),
+            named("shared"),
+            named("shared"),
+            named("foreign"),
+            extended,
+        ]
+        .map(|mut pod| {
+            pod["spec"]["nodeName"] = "a".into();
+            HoldingPod::new(&serde_json::from_value(pod).unwrap()).unwrap()
+        });
+        let vfs = [
+            ("monitor", "0"),
+            ("shared", "0"),
+            ("extended", "1"),
+            ("foreign", "2"),
+        ]
+        .map(|(claim, address)| {
+            let vf = ClaimedVf {
+                node: "a".to_owned(),
+                pci_address: address.to_owned(),
+                is_admin_access: claim == "monitor",
+            };
+            (ObjectKey::new("", claim), vec![vf])
+        });
+        let resources = serde_json::from_value(json!({"a": {"0": "fast", "1": "fast"}})).unwrap();
+        count(&vfs.into(), &resources, "a.io/", &mut pods);
+        let counts = pods.map(|pod| pod.devices.get("a.io/fast").copied());
+        assert_eq!(counts, [Some(0), Some(1), Some(0), None, Some(1)]);
+    }
+}
