@@ -24,8 +24,8 @@ demo: tools ## show the operator on a real API server; KEEP=1 waits before the e
 test: tools ## run the tests; TIER=unit, offline, cluster or timed for one tier, SUBJECT=drain for the tests with this text in their name
 	@exec tests/run.sh
 
-# Older API servers accept fewer CEL expressions, so the default is the tests of the admission policies.
-TESTS ?= install::installation install::rights install::service_addresses networks::rights
+# Older API servers accept fewer CEL expressions, and lack ResourceClaims, so the default is the tests of both.
+TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims
 test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
 	@KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
 	$(control_plane); tests/helm/build.sh >/dev/null; \

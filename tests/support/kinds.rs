@@ -63,6 +63,9 @@ kinds! {
     CRD = "apiextensions.k8s.io/v1" "CustomResourceDefinition" "customresourcedefinitions" false;
     MUTATING = "admissionregistration.k8s.io/v1" "MutatingWebhookConfiguration" "mutatingwebhookconfigurations" false;
     VALIDATING = "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "validatingwebhookconfigurations" false;
+    CLAIM = "resource.k8s.io/v1" "ResourceClaim" "resourceclaims" true;
+    CLAIM_TEMPLATE = "resource.k8s.io/v1" "ResourceClaimTemplate" "resourceclaimtemplates" true;
+    DEVICE_CLASS = "resource.k8s.io/v1" "DeviceClass" "deviceclasses" false;
     NAD = "k8s.cni.cncf.io/v1" "NetworkAttachmentDefinition" "network-attachment-definitions" true;
     MACHINE_CONFIG_POOL = "machineconfiguration.openshift.io/v1" "MachineConfigPool" "machineconfigpools" false;
     CONFIG = "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" "sriovoperatorconfigs" true;

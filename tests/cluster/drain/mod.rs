@@ -2,6 +2,7 @@
 //! drain if the config daemon no longer needs it.
 
 mod away;
+mod claims;
 mod configured;
 mod daemons;
 mod device_plugin;
