@@ -179,8 +179,8 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
                 Some(2)
             }
             "status" | "plan" | "cleanup" => Some(1),
-            "diff" | "explain" | "preflight" | "nics" | "vfs" | "rollout"
-            | "verify" | "support-bundle" => Some(2),
+            "diff" | "explain" | "preflight" | "nics" | "vfs" | "rollout" | "verify"
+            | "support-bundle" => Some(2),
             _ => None,
         };
         let works = match without_cluster {
