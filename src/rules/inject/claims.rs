@@ -61,8 +61,8 @@ impl KnownClaims<'_> {
         let is_clear = claimed.subtract_from(needed);
         if !is_clear {
             warnings.push(
-                "the pod can get its VFs twice, because its networks need several resources; \
-                 select the attribute k8s.cni.cncf.io/resourceName in each request of its claims"
+                "the pod can get its VFs twice, because its claims fit several resources; \
+                 compare the attribute k8s.cni.cncf.io/resourceName with == in each request"
                     .to_owned(),
             );
         }

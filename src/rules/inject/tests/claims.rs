@@ -26,7 +26,16 @@ fn claiming(networks: &str, names: &[&str]) -> Value {
 }
 
 fn cluster() -> ClaimObjects {
+    let mut others = request("x", 1);
+    let expression = &mut others["exactly"]["selectors"][0]["cel"]["expression"];
+    *expression = expression.as_str().unwrap().replace("==", "!=").into();
+    let options = [FOO, "x"].map(|resource| request(resource, 1)["exactly"].take());
     let mut all = objects(&[
+        template("others", &[others]),
+        template(
+            "either",
+            &[json!({"name": "vf", "firstAvailable": options})],
+        ),
         template("foo", &[request(FOO, 1)]),
         template("any", &[request("", 1)]),
         template("gpu", &[request_of(GPU)]),
@@ -88,6 +97,8 @@ fn a_pod_gets_only_the_devices_that_its_claims_lack() {
             ("foo", &["gpu", "claim-gpu"], Some("1"), ""),
             ("foo,foo", &["claim-foo"; 2], Some("1"), "Multus may not"),
             ("foo,bar", &["any"], Some("1"), "several resources"),
+            ("foo", &["others"], Some("1"), "several resources"),
+            ("foo", &["either"], Some("1"), "several resources"),
             ("foo", &["missing"], Some("1"), "missing does not exist"),
             ("foo", &["classless"], Some("1"), "a DeviceClass of"),
             ("foo", &["unread"], Some("1"), "could not be read"),

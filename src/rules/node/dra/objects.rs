@@ -35,6 +35,8 @@ pub(crate) enum ClaimGap {
 pub(crate) struct ClaimedDevices {
     /// The number of devices by resource. `None` stands for any VF of the driver.
     counts: BTreeMap<Option<String>, u64>,
+    /// True if a request can get VFs of several resources, but not of all.
+    is_ambiguous: bool,
     pub(crate) gaps: BTreeSet<(ClaimSource, ClaimGap)>,
 }
 
@@ -119,6 +121,9 @@ impl ClaimObjects {
                 let sum = devices.counts.entry(resource.map(str::to_owned));
                 let sum = sum.or_default();
                 *sum = sum.saturating_add(count.unwrap_or_default());
+            } else {
+                let is_vf = |it| self.resource(it).is_some() || self.names_attribute(it);
+                devices.is_ambiguous |= request.options.iter().any(is_vf);
             }
         }
         // The selectors of a request or the name of the driver's class can tell enough.
@@ -130,7 +135,8 @@ impl ClaimObjects {
         })
     }
 
-    /// Returns the resource of the devices of an option, `Some(None)` for any VF, and `None` if the devices are not for Multus.
+    /// Returns the resource of the devices of an option, `Some(None)` for any VF, and `None` if the devices are not for Multus or if the
+    /// resource is unclear.
     fn resource<'a>(&'a self, option: &'a RequestOption) -> Option<Option<&'a str>> {
         let class = self.class(option);
         let of_class = class.and_then(|class| {
@@ -144,7 +150,12 @@ impl ClaimObjects {
             || option.selected.is_of_driver
             || class.is_some_and(|class| class.selected.is_of_driver);
         let has_network = option.has_network || class.is_some_and(|class| class.has_network);
-        (is_vf && !has_network).then_some(None)
+        (is_vf && !has_network && !self.names_attribute(option)).then_some(None)
+    }
+
+    fn names_attribute(&self, option: &RequestOption) -> bool {
+        let of_class = self.class(option).map(|class| &class.selected);
+        option.selected.names_attribute || of_class.is_some_and(|it| it.names_attribute)
     }
 
     fn class(&self, option: &RequestOption) -> Option<&DeviceClass> {
@@ -170,7 +181,7 @@ impl ClaimedDevices {
             *needed = needed.saturating_sub(any);
             *needed > 0
         });
-        true
+        needed.is_empty() || !self.is_ambiguous
     }
 
     /// Returns true if the claims request a device that can be for this resource.

@@ -30,6 +30,8 @@ pub(super) struct SelectedDevices {
     pub(super) is_of_driver: bool,
     /// The resource for which Multus uses the device.
     pub(super) resource: Option<String>,
+    /// True if a selector names the attribute of the resource, in any way.
+    pub(super) names_attribute: bool,
 }
 
 impl SelectedDevices {
@@ -38,6 +40,7 @@ impl SelectedDevices {
         let mut selected = Self::default();
         for cel in selectors.iter().filter_map(|it| it.cel.as_ref()) {
             let compact: String = cel.expression.split_whitespace().collect();
+            selected.names_attribute |= compact.contains("resourceName");
             selected.add(&compact.replace('\'', "\""), MAX_DEPTH);
         }
         selected
@@ -129,6 +132,7 @@ mod tests {
             let expected = SelectedDevices {
                 is_of_driver,
                 resource: resource.map(str::to_owned),
+                names_attribute: expression.contains("NAME") || expression.contains("resourceName"),
             };
             let selected = SelectedDevices::new(&[DeviceSelector { cel }]);
             assert_eq!(selected, expected, "{expression}");
