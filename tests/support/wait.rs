@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 const PAUSE: Duration = Duration::from_millis(25);
+/// A long wait asks less often. Otherwise, the waiting tests of a busy machine take the CPU from what they wait for.
+const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 /// The time limit for a reconcile on a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -22,7 +24,7 @@ pub(crate) async fn eventually<T>(
                 return Err(error)
                     .with_context(|| format!("waited {} s for {what}", within.as_secs_f32()));
             }
-            Err(_) => tokio::time::sleep(PAUSE).await,
+            Err(_) => tokio::time::sleep((start.elapsed() / 10).clamp(PAUSE, LONGEST_PAUSE)).await,
         }
     }
 }
