@@ -152,6 +152,10 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
 ";
     std::fs::write(home.join("config.yaml"), config)?;
     std::fs::write(home.join("policy.yaml"), policy)?;
+    std::fs::write(home.join("fast.yaml"), policy)?;
+    // `--cluster-state` takes a dump in the place of a support bundle.
+    let bundle = home.join("sriov-support-20270115-080000.tar.gz");
+    symlink(root().join("tests/data/seed.yaml"), bundle)?;
     std::fs::create_dir(home.join("tests"))?;
     symlink(root().join("tests/data"), home.join("tests/data"))?;
     symlink(root().join("examples"), home.join("examples"))?;
@@ -170,14 +174,10 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
             .output()?;
         let error = String::from_utf8_lossy(&output.stderr);
         // Where a command can find something, 1 is the exit code for that.
+        let has = |flag: &str| command.iter().any(|word| word == flag);
         let without_cluster = match name.as_str() {
-            "status"
-                if command
-                    .iter()
-                    .any(|it| ["--wait", "--exit-code"].contains(&&**it)) =>
-            {
-                Some(2)
-            }
+            "plan" if has("--cluster-state") => None,
+            "status" if has("--wait") || has("--exit-code") => Some(2),
             "status" | "plan" | "cleanup" => Some(1),
             "diff" | "explain" | "preflight" | "nics" | "vfs" | "rollout" | "verify"
             | "support-bundle" => Some(2),
