@@ -77,7 +77,8 @@ async fn a_webhook_that_only_the_operator_cannot_reach_is_registered_after_30_se
         .configure(&json!({ "enableOperatorWebhook": true, "enableInjector": false }))
         .await?;
     scene.operator.start()?;
-    eventually(CALL_LIMIT, "the webhooks", async || {
+    // The start of the operator comes before the 30 seconds, and a reconcile after them.
+    eventually(2 * CALL_LIMIT, "the webhooks", async || {
         let webhooks = scene.webhooks().await?;
         ensure!(webhooks == OPERATOR_WEBHOOKS, "registered are {webhooks:?}");
         Ok(())

@@ -660,7 +660,8 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
         }
     }
     let expected = (to != Mode::SelfSigned).then_some(bundle);
-    eventually(PATIENCE, &format!("{to:?} alone"), async || {
+    // Several reconciles follow each other, with the waits of a real cluster between them.
+    eventually(4 * PATIENCE, &format!("{to:?} alone"), async || {
         other_modes_left_nothing(scene, to, expected.as_deref()).await
     })
     .await?;
