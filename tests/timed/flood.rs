@@ -7,6 +7,7 @@ use crate::support::scene::Scene;
 use crate::support::wait::eventually;
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use std::io::ErrorKind;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpSocket;
@@ -49,7 +50,11 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
         // A pod has another address than the API server.
         let socket = TcpSocket::new_v4()?;
         socket.bind(([127, 0, 0, 2], 0).into())?;
-        let mut stream = socket.connect(address).await?;
+        let mut stream = match socket.connect(address).await {
+            // The server can close the connection before this task learns that it was open.
+            Err(error) if error.kind() == ErrorKind::ConnectionReset => continue,
+            connected => connected?,
+        };
         if number % 20 != 0 {
             silent.push(stream);
             continue;

@@ -286,11 +286,21 @@ async fn a_client_with_a_valid_certificate_counts_as_served() {
     assert_eq!(client.post("/echo", "x").await.unwrap(), ok("x"));
 }
 
+/// Returns `None` if the server has closed the connection before the client learned that it was open.
+fn unless_reset<T>(connected: std::io::Result<T>) -> Option<T> {
+    match connected {
+        Err(error) if error.kind() == std::io::ErrorKind::ConnectionReset => None,
+        connected => Some(connected.unwrap()),
+    }
+}
+
 /// Opens connections from one address, and sends a request on every second one.
 async fn idle_crowd(server: std::net::SocketAddr, size: usize) -> Vec<Client<TcpStream>> {
     let mut crowd = Vec::new();
     for number in 0..size {
-        let mut client = connect_from(2, server).await.unwrap();
+        let Some(mut client) = unless_reset(connect_from(2, server).await) else {
+            continue;
+        };
         if number % 2 == 0 {
             let _ = client.post("/echo", "x").await;
         }
@@ -308,7 +318,7 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
         let mut probe = connect_from(1, server).await.unwrap();
         let answer = timeout(PROBE_TIMEOUT, probe.post("/echo", "x")).await;
         assert_eq!(answer.unwrap().unwrap(), ok_and_closes("x"));
-        crowd.push(connect_from(2, server).await.unwrap());
+        crowd.extend(unless_reset(connect_from(2, server).await));
     }
     // The crowd has 1520 silent connections, and one address can keep 150.
     has_ended(&metrics, "evicted", 1350).await;
@@ -335,7 +345,7 @@ async fn thousands_of_idle_connections_do_not_block_an_api_server() {
     assert_eq!(kept.post("/echo", "x").await.unwrap(), ok("x"));
     let mut crowd = Vec::new();
     for _ in 0..4000 {
-        crowd.push(connect_from(2, server.address).await.unwrap());
+        crowd.extend(unless_reset(connect_from(2, server.address).await));
     }
     for _ in 0..20 {
         let mut new = server.connect().await;
@@ -353,9 +363,10 @@ fn start_flood(server: std::net::SocketAddr, connections: usize) -> JoinSet<()> 
     for _ in 0..connections {
         flood.spawn(async move {
             loop {
-                let mut stream = TcpStream::connect(server).await.unwrap();
-                // The result is the end of the stream or a reset.
-                let _ = stream.read_u8().await;
+                if let Some(mut stream) = unless_reset(TcpStream::connect(server).await) {
+                    // The result is the end of the stream or a reset.
+                    let _ = stream.read_u8().await;
+                }
             }
         });
     }
