@@ -26,6 +26,10 @@ use tower::{BoxError, ServiceExt, util::BoxCloneSyncService};
 use super::{identity::tls_settings, proxy::port_of};
 use crate::base::text::error_chain;
 
+/// The largest buffer of a connection, and so the largest head of a response. A connection keeps its buffer after a large response, and
+/// the default would cost 10 MiB in a large cluster.
+const MAX_BUFFER: usize = 32 * 1024;
+
 /// Opens a stream to the server. The stream has TLS only if the proxy has.
 type Route = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
 
@@ -48,7 +52,9 @@ pub(crate) fn http_client(config: &Config) -> Result<HttpClient> {
     connector.set_read_timeout(config.read_timeout);
     connector.set_write_timeout(config.write_timeout);
     connector.set_reset_reader_on_write(config.reset_reader_on_write);
-    Ok(Client::builder(TokioExecutor::new()).build(connector))
+    Ok(Client::builder(TokioExecutor::new())
+        .http1_max_buf_size(MAX_BUFFER)
+        .build(connector))
 }
 
 fn route(proxy: Option<&Uri>, tls: &ClientConfig) -> Result<Route> {
