@@ -32,6 +32,7 @@ pub(crate) mod vf_use;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Bound::{Excluded, Included, Unbounded},
     sync::Arc,
 };
 
@@ -119,7 +120,12 @@ impl Cluster {
     pub fn insert_state(&mut self, name: &str, mut state: ReportedState) {
         nics::retain_usable(&mut state.interfaces);
         let is_in_progress = state.is_in_progress();
-        self.set_nics(name, &nics::sorted(state.interfaces), is_in_progress);
+        let nics = nics::sorted(state.interfaces);
+        // Nodes with similar names usually have the same NICs, and a shared list is cheap to compare.
+        let neighbor = self.states.range::<str, _>((Unbounded, Excluded(name)));
+        let equal = neighbor.map(|(_, known)| known).next_back();
+        let nics = equal.filter(|it| **it == nics).cloned().unwrap_or(nics);
+        self.set_nics(name, &nics, is_in_progress);
         self.set_succeeded(name, &*state.sync_status == SUCCEEDED);
     }
 
@@ -235,6 +241,24 @@ impl Cluster {
     /// first report of the config daemon.
     pub fn nics(&self, node: &str) -> Option<&[Nic]> {
         self.states.get(node).map(AsRef::as_ref)
+    }
+
+    /// Returns each node with its [`Self::nics`]. A node that follows its predecessor by name needs no search.
+    pub(crate) fn with_nics<'a>(
+        &'a self,
+        nodes: &[&'a Node],
+    ) -> impl Iterator<Item = (&'a Node, Option<&'a [Nic]>)> {
+        let mut following = self.states.range::<str, _>(..);
+        nodes.iter().map(move |&node| {
+            let is_own = |(name, _): &(&Box<str>, _)| ***name == *node.name();
+            let found = following.next().filter(is_own).or_else(|| {
+                following = self
+                    .states
+                    .range::<str, _>((Included(node.name()), Unbounded));
+                following.next().filter(is_own)
+            });
+            (node, found.map(|(_, nics)| &**nics))
+        })
     }
 
     /// Returns the NICs of a node as a shared list, which does not borrow the cluster.

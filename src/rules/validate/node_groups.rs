@@ -43,8 +43,7 @@ impl<'a> NodeGroups<'a> {
         let mut positions: BTreeMap<Vec<usize>, usize> = BTreeMap::new();
         let (mut groups, mut key) = (Vec::new(), Vec::new());
         let mut members = Vec::with_capacity(nodes.len());
-        for &node in nodes {
-            let nics = view.cluster.nics(node.name());
+        for (node, nics) in view.cluster.with_nics(nodes) {
             selections.find(node, &mut key);
             let selecting = key.len();
             key.push(nics.map_or(usize::MAX, |nics| lists.number(nics)));
