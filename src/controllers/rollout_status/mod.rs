@@ -48,6 +48,8 @@ use crate::{
 
 /// The time for which the controller collects the changes of an object before it writes the status.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
+/// The interval at which a node checks if the backlog of specs has ended. Thousands of nodes can wait, so each check counts.
+const BACKLOG_CHECK: Duration = Duration::from_secs(3);
 /// A new leader changes no conditions for this time after `--leader-settle-time`, because it does not know yet which nodes are held
 /// and which drains are blocked.
 const SETTLE_MARGIN: Duration = Duration::from_secs(2);
@@ -224,7 +226,7 @@ impl RolloutStatusController {
         if !stored.is_equal_to(&conditions) && pause.is_none() {
             // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
             if self.delays.read(RolloutTracker::has_backlog) {
-                return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
+                return Ok(ReconcileOutcome::RequeueAfter(BACKLOG_CHECK));
             }
             // In a large rollout, one write follows the answer of the config daemon. Until then, the conditions have the old generation.
             let now = Instant::now().into_std();
