@@ -8,12 +8,14 @@ use std::{
 
 use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
+use kube::{Api, api::Patch};
 use serde_json::{Value, json};
+use sriov_operator::{api::SriovNetworkNodeState, k8s::apply::patch_params};
 
 use crate::{
     fill::create,
     load::count,
-    operator::memory,
+    operator::{cpu, memory},
     report::{Limit, Report},
     support::{
         NAMESPACE,
@@ -95,7 +97,10 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
         anyhow::Ok((took, most_of(&written.statuses)))
     };
     let what = "a policy of every node";
+    let before = cpu(process)?;
     let (took, statuses) = change(report, what, EVERYWHERE, &mtu, nodes).await?;
+    let used = (cpu(process)? - before) / count(nodes);
+    report.add_without_limit(format!("{what}: processor time for a node"), used, "us");
     let name = format!("{what}: most status writes of a node");
     report.figure(name, statuses, "writes", Limit::AtMost(1.0));
     change(report, "a policy of one rack", "p00", &mtu, in_one_rack).await?;
@@ -104,27 +109,32 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     report.figure("memory afterwards", resident, "MiB", Limit::AtMost(64.0));
     report.add_without_limit("highest memory", most, "MiB");
     scene.operator.stop().await?;
-    let plain = time_plain_writes(&scene.operator.account().await?, nodes).await?;
+    let plain = time_plain_writes(&scene.operator.account().await?).await?;
     report.add_without_limit("a plain client writes every spec", plain, "s");
     let name = format!("{what}: time compared to the plain client");
     report.figure(name, took / plain, "times", Limit::AtMost(1.1));
     scene.was_allowed_everything()
 }
 
-/// Returns the seconds in which a client without any logic changes all node states. The API server determines this time. The client
-/// has the account of the operator, so that authentication and the audit log cost the same.
-async fn time_plain_writes(account: &User, nodes: usize) -> Result<f64> {
-    let patch = json!({ "spec": { "system": { "rdmaMode": "shared" } } });
-    let began = Instant::now();
-    stream::iter(0..nodes)
-        .map(async |node| {
-            account
-                .merge(NODE_STATE, &world::node_name(node), &patch)
-                .await
-                .map(drop)
-        })
+/// Returns the seconds in which a client without any logic changes the MTU in all node states, with the same writes as the operator. The
+/// client has the account of the operator, so that authentication and the audit log cost the same.
+async fn time_plain_writes(account: &User) -> Result<f64> {
+    let mut patches = Vec::new();
+    for mut state in account.list(NODE_STATE).await? {
+        let mut interfaces = state["spec"]["interfaces"].take();
+        for interface in interfaces.as_array_mut().into_iter().flatten() {
+            interface["mtu"] = 8000.into();
+        }
+        let name = state["metadata"]["name"].as_str().unwrap_or_default();
+        let patch = json!({ "spec": { "interfaces": interfaces } });
+        patches.push((name.to_owned(), Patch::Merge(patch)));
+    }
+    let states: Api<SriovNetworkNodeState> = Api::namespaced(account.client(), NAMESPACE);
+    let (params, began) = (patch_params(), Instant::now());
+    stream::iter(&patches)
+        .map(|(name, patch)| states.patch_metadata(name, &params, patch))
         .buffer_unordered(PLAIN_WRITERS)
-        .try_collect::<()>()
+        .try_for_each(async |_| Ok(()))
         .await?;
     Ok(began.elapsed().as_secs_f64())
 }
