@@ -225,6 +225,15 @@ images:
   # -- The proxy in front of the metrics exporter.
   metricsExporterKubeRbacProxy: quay.io/brancz/kube-rbac-proxy:v0.21.2
 
+dra:
+  # -- Experimental: let pools choose Dynamic Resource Allocation. Grants the rights for the DRA driver, and sets the feature gate
+  # `draPools` unless `sriovOperatorConfig.featureGates` has it. Move all nodes back before you turn this off.
+  enabled: false
+  # -- The DRA driver. It has no default, because the driver has no release.
+  driverImage: ""
+  # -- Create the two CRDs of the driver. Turn this off if the cluster has them.
+  installCrds: true
+
 monitoring:
   serviceMonitor:
     # -- Create a ServiceMonitor and a Service for the metrics of the operator.

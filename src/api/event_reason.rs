@@ -85,4 +85,10 @@ reasons! {
     RolloutHeld: Normal Rollout,
     /// The held nodes may change.
     RolloutContinued: Normal Rollout,
+    /// A node has made a step between the device plugin and the DRA driver.
+    NodeMoving: Normal ConfigureNode,
+    /// A node does not get the device allocation of its pool.
+    NodeNotMoved: Warning ConfigureNode,
+    /// The operator cannot write the DRA driver or its objects.
+    DraDriverFailed: Warning Configure,
 }

@@ -58,6 +58,8 @@ features! {
     MellanoxFirmwareReset: "mellanoxFirmwareReset", true;
     /// The leader watches all pods, and exports how many VFs of each resource they hold.
     ResourceUseMetrics: "resourceUseMetrics", false;
+    /// Experimental: an annotation of a pool moves its nodes from the device plugin to the DRA driver.
+    DraPools: "draPools", false;
 }
 
 /// The feature gates of a config.

@@ -51,6 +51,8 @@ pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift
 pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that starts the device plugin.
 pub const PLUGIN_ENABLED: &str = "Enabled";
+/// The value of [`DEVICE_PLUGIN_LABEL`] that starts the DRA driver instead.
+pub(crate) const PLUGIN_DRA: &str = "DRA";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that stops the device plugin.
 pub const PLUGIN_DISABLED: &str = "Disabled";
 /// The annotation with which the config daemon keeps a device plugin from starting.

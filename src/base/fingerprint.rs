@@ -12,3 +12,10 @@ static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 pub fn fingerprint(value: impl Hash) -> u64 {
     HASHER.hash_one(value)
 }
+
+/// Returns a hash that is the same in each process and release (FNV-1a), for names of stored objects.
+pub(crate) fn stable_hash(text: &str) -> u32 {
+    text.bytes().fold(0x811c_9dc5, |hash, byte| {
+        (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
+    })
+}

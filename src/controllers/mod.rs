@@ -19,6 +19,7 @@
 mod calls;
 pub mod config;
 mod controller;
+mod dra;
 pub mod drain;
 mod drift;
 mod inputs;
@@ -66,7 +67,7 @@ pub fn tasks(
         );
         (C::NAME, run.boxed())
     }
-    vec![
+    let mut tasks = vec![
         task::<config::ConfigController>(context, leadership, shutdown),
         task::<policies::PolicyController>(context, leadership, shutdown),
         task::<networks::NetworkController>(context, leadership, shutdown),
@@ -74,5 +75,9 @@ pub fn tasks(
         task::<drain::DrainController>(context, leadership, shutdown),
         task::<rollout_status::RolloutStatusController>(context, leadership, shutdown),
         task::<resource_metrics::ResourceMetricsController>(context, leadership, shutdown),
-    ]
+    ];
+    if !context.settings.components.dra_driver_image.is_empty() {
+        tasks.push(task::<dra::DraController>(context, leadership, shutdown));
+    }
+    tasks
 }

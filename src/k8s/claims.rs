@@ -4,11 +4,15 @@ use kube::Client;
 use serde::de::DeserializeOwned;
 
 use super::{
+    apply::Kind,
     call::{CallError, found},
     collection::Collection,
 };
 
 const API: &str = "/apis/resource.k8s.io/v1";
+
+pub(crate) const DEVICE_CLASS: Kind =
+    Kind::in_cluster("resource.k8s.io", "DeviceClass", "deviceclasses");
 
 /// Returns the `ResourceClaim`s of a namespace, or of all namespaces.
 pub(crate) fn claims(namespace: Option<&str>) -> Collection {
@@ -26,6 +30,11 @@ pub(crate) fn templates(namespace: &str) -> Collection {
 
 pub(crate) fn classes() -> Collection {
     Collection::new(format!("{API}/deviceclasses"))
+}
+
+/// Returns the `ResourceSlice`s of a driver.
+pub(crate) fn slices(driver: &str) -> Collection {
+    Collection::new(format!("{API}/resourceslices")).with_field("spec.driver", driver)
 }
 
 /// Reads an object of these collections. Returns `None` if it does not exist, and fails if the API does not exist.

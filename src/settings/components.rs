@@ -84,6 +84,12 @@ pub struct ComponentSettings {
     #[arg(long, env, value_name = "DURATION", default_value = "30m", value_parser = positive_duration)]
     #[serde(skip)]
     pub node_progress_timeout: Duration,
+    /// Image of the DRA driver, for the feature gate draPools. With an image, the operator needs the rights of the chart value dra.enabled.
+    #[arg(long = "sriov-dra-driver-image", env = "SRIOV_DRA_DRIVER_IMAGE")]
+    #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
+    #[serde(skip)]
+    pub(crate) dra_driver_image: String,
+
     /// Port of the API server in the NetworkPolicy of the operator webhook, if a DaemonSet serves the webhook.
     #[arg(long = "operator-webhook-network-policy-port")]
     #[arg(env = "OPERATOR_WEBHOOK_NETWORK_POLICY_PORT")]

@@ -66,6 +66,9 @@ kinds! {
     CLAIM = "resource.k8s.io/v1" "ResourceClaim" "resourceclaims" true;
     CLAIM_TEMPLATE = "resource.k8s.io/v1" "ResourceClaimTemplate" "resourceclaimtemplates" true;
     DEVICE_CLASS = "resource.k8s.io/v1" "DeviceClass" "deviceclasses" false;
+    SLICE = "resource.k8s.io/v1" "ResourceSlice" "resourceslices" false;
+    DEVICE_ATTRIBUTES = "sriovnetwork.k8snetworkplumbingwg.io/v1alpha1" "DeviceAttributes" "deviceattributes" true;
+    RESOURCE_POLICY = "sriovnetwork.k8snetworkplumbingwg.io/v1alpha1" "SriovResourcePolicy" "sriovresourcepolicies" true;
     NAD = "k8s.cni.cncf.io/v1" "NetworkAttachmentDefinition" "network-attachment-definitions" true;
     MACHINE_CONFIG_POOL = "machineconfiguration.openshift.io/v1" "MachineConfigPool" "machineconfigpools" false;
     CONFIG = "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" "sriovoperatorconfigs" true;

@@ -84,6 +84,7 @@ own:
   - flowControl
   - daemonSets
   - imagePullPolicy
+  - dra
   - monitoring
   - cleanup
   - extraDeployTemplates

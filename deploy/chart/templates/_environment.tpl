@@ -32,6 +32,9 @@ SRIOV_INFINIBAND_CNI_IMAGE: {{ $images.ibSriovCni | quote }}
 OVS_CNI_IMAGE: {{ $images.ovsCni | quote }}
 RDMA_CNI_IMAGE: {{ $images.rdmaCni | quote }}
 SRIOV_DEVICE_PLUGIN_IMAGE: {{ $images.sriovDevicePlugin | quote }}
+{{- if include "sriov-operator.hasDra" . }}
+SRIOV_DRA_DRIVER_IMAGE: {{ required "dra.driverImage: must be set with dra.enabled, because the DRA driver has no release" .Values.dra.driverImage | quote }}
+{{- end }}
 {{- if eq $operator.admissionControllers.serving "dedicated" }}
 {{- if .Values.networkPolicy.enabled }}
 WEBHOOK_CLIENTS: {{ .Values.networkPolicy.webhookClients | default list | toJson | quote }}

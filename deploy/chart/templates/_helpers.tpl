@@ -150,3 +150,8 @@ helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
 {{- end }}
 {{- $roles | uniq | toJson }}
 {{- end }}
+
+{{/* Not empty if pools can choose DRA. With `helm upgrade --reuse-values`, the values of an earlier release lack the mapping. */}}
+{{- define "sriov-operator.hasDra" -}}
+{{- if (.Values.dra | default dict).enabled -}}true{{- end -}}
+{{- end -}}

@@ -26,6 +26,9 @@ spec:
   {{- if dig "resourceUse" "enabled" false .Values.monitoring }}
   {{- $_ := set $gates "resourceUseMetrics" true }}
   {{- end }}
+  {{- if and (include "sriov-operator.hasDra" .) (not (hasKey $gates "draPools")) }}
+  {{- $_ := set $gates "draPools" true }}
+  {{- end }}
   {{- with $gates }}
   featureGates:
     {{- toYaml . | nindent 4 }}

@@ -201,6 +201,10 @@ impl ClusterState {
         self.node_state_specs.get(node)
     }
 
+    pub(crate) fn node_state(&self, node: &str) -> Option<&NodeStateSummary> {
+        self.node_states.get(node)
+    }
+
     /// Returns the state that the config daemon of a node reports.
     pub(crate) fn reported(&self, node: &str) -> Option<&ReportedNode> {
         self.reported.get(node)

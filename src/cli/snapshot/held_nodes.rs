@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api::{
-        DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
+        DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
         SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     rules::{
@@ -109,17 +109,17 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
         }
         // The operator creates a deleted node state again at once, unless the node is held.
         let node = state.nodes.get(name)?;
-        if node.labels.get(DEVICE_PLUGIN_LABEL) != Some(PLUGIN_ENABLED) {
+        if !node
+            .allocation()
+            .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL))
+        {
             return None;
         }
         planner.plan(name)?;
         let unknown = NodeStateSummary::unknown();
         let view = view_node(Some(node), &unknown, Observer::Command, now);
         Some(RolloutNode {
-            change: Some(PendingChange {
-                has_new_spec: true,
-                needs_drain: Some(true),
-            }),
+            change: Some(PendingChange::DRAIN),
             ..view.rollout_node(name, &holds, &state.cluster)?
         })
     });
@@ -158,6 +158,9 @@ fn pending_change(
     let empty = SriovNetworkNodeStateSpec::default();
     let stored = state.node_state_spec(name).unwrap_or(&empty);
     if hash_spec(stored) == hash_spec(&plan.spec) {
+        if planner.pending_move(name, &plan.spec).is_some() {
+            return Some(PendingChange::DRAIN);
+        }
         // Only the configuration of the device plugin can differ.
         let configured = PluginMap(state.plugins.as_ref()?).get(name)?;
         let edit = PluginEdit::of_resources(name, &plan.resources?, Some(configured), false);

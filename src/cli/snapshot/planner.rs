@@ -2,13 +2,14 @@
 
 use super::cluster_state::ClusterState;
 use crate::{
-    api::SriovOperatorConfig,
+    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
     rules::{
-        model::pool::Pool,
+        model::{allocation::AllocationMode, pool::Pool},
         node_state::{
             NodePlan,
             placement::{DaemonPlacement, find_placement},
         },
+        rollout::moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused},
     },
 };
 
@@ -37,6 +38,33 @@ impl<'a> NodeStatePlanner<'a> {
             }
             _ => None,
         }
+    }
+
+    /// Returns the mode that a node with this spec should have. The driver counts as deployed, unless the operator says otherwise.
+    pub(crate) fn mode(&self, name: &str, spec: &SriovNetworkNodeStateSpec) -> Option<ModeChoice> {
+        let (node, state) = (self.state.nodes.get(name)?, self.state.node_state(name)?);
+        Some(choose_mode(&ModeInput {
+            name,
+            node,
+            cluster: &self.state.cluster,
+            config: &self.config,
+            pools: &self.pools,
+            spec,
+            has_driver: node.allocation_problem() != Some(NO_DRIVER),
+            has_external_drainer: self.state.settings.components.use_external_drainer
+                || state.view().external,
+        }))
+    }
+
+    /// Returns the mode to which a node with this spec moves, if the move has not begun and needs a drain.
+    pub(crate) fn pending_move(
+        &self,
+        name: &str,
+        spec: &SriovNetworkNodeStateSpec,
+    ) -> Option<AllocationMode> {
+        let (node, mode) = (self.state.nodes.get(name)?, self.mode(name, spec)?.mode);
+        let is_pending = node.allocation().step.is_none() && node.allocation().mode != mode;
+        (is_pending && !is_unused(node, self.state.node_state(name)?)).then_some(mode)
     }
 
     /// Returns whether the config daemon runs on a node that the config does not select any more.

@@ -106,6 +106,22 @@ impl DrainController {
         }
     }
 
+    /// Returns the resources with which the pods of a node get VFs.
+    pub(super) fn vf_resources(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> VfResources {
+        let stored: Vec<&str> = state
+            .written
+            .resources
+            .with_former(node.former_resources())
+            .collect();
+        self.cluster
+            .read(|cluster| VfResources::of_node(&self.resource_prefix, cluster, name, &stored))
+    }
+
     /// Returns the evictions of a node. They start again if the node has got other resources.
     fn take_evictions(
         &self,
@@ -113,14 +129,7 @@ impl DrainController {
         node: &NodeSummary,
         state: &NodeStateSummary,
     ) -> Evictions {
-        let stored: Vec<&str> = state
-            .written
-            .resources
-            .with_former(node.former_resources())
-            .collect();
-        let resources = self
-            .cluster
-            .read(|cluster| VfResources::of_node(&self.resource_prefix, cluster, name, &stored));
+        let resources = self.vf_resources(name, node, state);
         let known = self.evictions.lock().remove(name);
         let known = known.filter(|known| known.resources == resources);
         known.unwrap_or_else(|| Evictions::start(&self.client, name, resources, &self.queue))

@@ -24,6 +24,7 @@ mod evictions;
 mod history;
 mod key;
 mod machine_pools;
+mod moves;
 mod needless;
 mod node;
 mod plugin_pods;
@@ -38,6 +39,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use kube::Client;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 pub use self::key::DrainKey;
 use self::{
@@ -52,7 +54,9 @@ use super::{
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
-use crate::{caches::ClusterStores, k8s::call::CallSlots};
+use crate::{
+    caches::ClusterStores, k8s::call::CallSlots, rules::model::allocation::NodeAllocation,
+};
 
 /// The controller of drains.
 pub struct DrainController {
@@ -71,6 +75,8 @@ pub struct DrainController {
     reboot_loops: RebootLoops,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     histories: Mutex<HashMap<Box<str>, DrainHistory>>,
+    /// The step of each drained node that moves, and its beginning.
+    move_steps: Mutex<HashMap<Box<str>, (NodeAllocation, Instant)>>,
     /// `None` while no node waits.
     plugin_pods: Mutex<Option<PluginPods>>,
     progress_timeout: Duration,
@@ -108,6 +114,7 @@ impl Controller for DrainController {
             reboot_loops: RebootLoops::new(&context.caches, inputs),
             evictions: Mutex::default(),
             histories: Mutex::default(),
+            move_steps: Mutex::default(),
             plugin_pods: Mutex::default(),
             progress_timeout: context.settings.components.node_progress_timeout,
             new_leader: NewLeader::new(context),

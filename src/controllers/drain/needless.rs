@@ -62,7 +62,7 @@ impl DrainController {
         state: &NodeStateSummary,
     ) -> DrainHistory {
         let progress = (
-            node.drain_request(),
+            node.daemon_request(),
             state.drain_progress(),
             state.drain_started(),
         );
@@ -142,7 +142,7 @@ impl DrainController {
 /// Returns true if a node drains or is drained, and its config daemon can answer. The operator cannot see all causes of a reboot, so it
 /// cancels only the evictions of pods with VFs.
 fn can_be_needless(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    let (request, progress) = (node.drain_request(), state.drain_progress());
+    let (request, progress) = (node.daemon_request(), state.drain_progress());
     let is_present = !node.is_down && state.written.keep_until.is_none() && !state.nics.is_empty();
     let can_cancel = request == Some(DRAIN_REQUIRED) && !state.view().external;
     is_present

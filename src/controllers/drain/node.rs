@@ -1,6 +1,6 @@
 //! Takes the next step of the drain protocol for one node, and ends its drain.
 
-use super::DrainController;
+use super::{DrainController, moves::can_move};
 use crate::{
     api::event_reason::Reason,
     base::text::quote,
@@ -31,6 +31,9 @@ impl DrainController {
         match step {
             DrainStep::Begin(request) => return self.begin(name, state, request).await,
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
+            DrainStep::Idle if can_move(&node, state) => {
+                return self.continue_move(name, &node, state).await;
+            }
             DrainStep::Idle => {
                 self.stop(name);
                 if state.is_daemon_away() && !state.view().is_stale {
@@ -99,6 +102,7 @@ impl DrainController {
     /// Stops the evictions of a node that does not drain, and lets another node drain instead.
     pub(super) fn stop(&self, name: &str) {
         self.evictions.lock().remove(name);
+        self.move_steps.lock().remove(name);
         self.events.unblock(name);
         self.caches.held.lock().remove(name);
         self.caches.release_slot(name);

@@ -10,14 +10,18 @@ use serde_json::{Value, json};
 
 use crate::{
     api::WAIT_FOR_CONFIG,
-    controllers::Error,
+    controllers::{Error, calls::undecodable},
     k8s::{
         apply::{Kind, patch_params},
         cache::Cached,
         call::{CallError, CallSlots, found, patch_as_text, with_uid},
         claims,
+        collection::Collection,
     },
-    rules::{drain::drained_pod::DrainedPod, node::dra::ResourceClaim},
+    rules::{
+        drain::{VfResources, drained_pod::DrainedPod},
+        node::dra::ResourceClaim,
+    },
 };
 
 /// Sends the requests about pods.
@@ -70,6 +74,28 @@ impl PodCalls {
         let object = format!("Pod {namespace}/{name}");
         let deleted = self.slots.call("delete", object, api.delete(name, &params));
         ignore_missing_pod(deleted.await)
+    }
+
+    /// Lists the pods of a node at one point in time.
+    pub(super) async fn list_on(
+        &self,
+        node: &str,
+        resources: &VfResources,
+    ) -> Result<Vec<DrainedPod>, Error> {
+        let all = Collection::of::<Pod>(None)
+            .with_field("spec.nodeName", node)
+            .in_small_pages();
+        let (mut pods, _slot) = (Vec::new(), self.slots.acquire().await);
+        all.list(&self.client, |page| {
+            pods.extend(
+                page.iter()
+                    .map(|pod| Ok(DrainedPod::new(serde_json::from_str(&pod.text)?, resources))),
+            );
+        })
+        .await?;
+        // A pod that cannot be decoded may have a VF.
+        let pods: Result<_, serde_json::Error> = pods.into_iter().collect();
+        pods.map_err(|error| undecodable(&format!("a pod of node {node}"), error))
     }
 
     /// Deletes a pod of a DaemonSet, which then creates a new pod.

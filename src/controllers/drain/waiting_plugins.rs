@@ -10,12 +10,12 @@ use tracing::info;
 
 use super::{DrainController, plugin_pods::PluginPods};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, event_reason::Reason},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, PLUGIN_ENABLED, event_reason::Reason},
     base::fingerprint::fingerprint,
     controllers::{Error, ReconcileOutcome},
     rules::{
         drain::{
-            CURRENT_STATE,
+            CURRENT_STATE, DRAINING,
             protocol::{has_drain_request, is_draining_or_drained},
         },
         node::config_daemon::{ReportedNode, find_unusable_vfs},
@@ -63,24 +63,40 @@ impl DrainController {
     /// Returns the nodes with a device plugin whose config daemon waits for a drain or for its node state.
     fn waiting_nodes(&self) -> BTreeSet<Box<str>> {
         let enabled: Vec<(Box<str>, bool)> = self.caches.nodes.read(|nodes| {
-            let enabled = nodes
-                .iter()
-                .filter(|(_, node)| node.labels.get(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_ENABLED));
+            let enabled = nodes.iter().filter(|(_, node)| {
+                matches!(
+                    node.labels.get(DEVICE_PLUGIN_LABEL),
+                    Some(PLUGIN_ENABLED | PLUGIN_DRA)
+                )
+            });
             enabled
-                .map(|(key, node)| (key.name.clone(), has_drain_request(node.drain_request())))
+                .map(|(key, node)| (key.name.clone(), has_drain_request(node.daemon_request())))
                 .collect()
         });
         let waiting = enabled.into_iter().filter(|(name, has_request)| {
             let state = self.caches.states.get(&self.namespace, name);
             state
                 .is_none_or(|state| *has_request && !is_draining_or_drained(state.drain_progress()))
+                || self.needs_driver(name)
         });
         waiting.map(|(name, _)| name).collect()
     }
 
+    /// Returns true if a node drains its pods with claims. The kubelet cannot end them without the DRA driver.
+    fn needs_driver(&self, name: &str) -> bool {
+        let (node, state) = (
+            self.caches.nodes.get("", name),
+            self.caches.states.get(&self.namespace, name),
+        );
+        node.is_some_and(|node| node.labels.get(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_DRA))
+            && state.is_some_and(|state| state.drain_progress() == Some(DRAINING))
+    }
+
     /// Lets a pod start, unless it would offer VFs that pods cannot use.
     async fn start_plugin(&self, node: &str, pod: &str, uid: &str) -> Result<(), Error> {
-        if let Some(read) = self.writer.read_state(node).await? {
+        if !self.needs_driver(node)
+            && let Some(read) = self.writer.read_state(node).await?
+        {
             // The config daemon of a drained node blocks the device plugin on purpose.
             if is_draining_or_drained(read.annotations().get(CURRENT_STATE).map(String::as_str)) {
                 return Ok(());

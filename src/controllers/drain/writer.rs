@@ -199,6 +199,16 @@ impl DrainWriter {
         states.get(&self.client, name).await
     }
 
+    /// Changes annotations of a Node.
+    pub(crate) async fn annotate_node(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        annotations: Value,
+    ) -> Result<(), Error> {
+        self.patch_node(name, node, annotations, None).await
+    }
+
     /// Cordons a node, and records that the operator did it.
     pub(crate) async fn cordon(&self, name: &str, node: &Cached<NodeSummary>) -> Result<(), Error> {
         let annotations = json!({ CORDONED_BY: CORDONED_BY_OPERATOR });

@@ -19,6 +19,7 @@
 
 mod deleted_states;
 mod key;
+mod mode;
 mod node;
 mod plugin_config;
 mod reports;
@@ -54,11 +55,12 @@ use super::{
     queue::ReconcileOutcome,
 };
 use crate::{
-    api::{SriovOperatorConfig, event_reason::Reason},
+    api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
     caches::{Cache, Cached, ClusterStores, node_selector},
     k8s::{apply::LiveObject, call::CallSlots, events::Events},
     rules::{
         model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
+        node::dra::DRIVER_DAEMON_SET,
         node_state::{
             self, NicReports,
             placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
@@ -101,6 +103,8 @@ pub struct PolicyController {
     namespace: String,
     stale_after: Duration,
     progress_timeout: ProgressTimeout,
+    has_external_drainer: bool,
+    has_dra_image: bool,
 }
 
 impl Controller for PolicyController {
@@ -115,6 +119,7 @@ impl Controller for PolicyController {
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
         let (client, caches) = (&context.client, &context.caches);
         let namespace = caches.namespace();
+        let has_dra_image = !context.settings.components.dra_driver_image.is_empty();
         let queue = PolicyQueue::new(
             inputs.queue(),
             &context.delays.with_metrics(&context.metrics),
@@ -140,7 +145,15 @@ impl Controller for PolicyController {
             }
         });
         let nodes = queue.watch(inputs, caches.nodes(), |change, queue| {
-            if change.has_changed(|node| (&node.labels, &node.provider_id, node.is_down)) {
+            if change.has_changed(|node| {
+                (
+                    &node.labels,
+                    &node.provider_id,
+                    node.is_down,
+                    node.allocation(),
+                    node.allocation_problem(),
+                )
+            }) {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             // With other labels, one of the first nodes of a pool can leave the pool.
@@ -168,6 +181,10 @@ impl Controller for PolicyController {
                 for node in nodes_of(&cluster, change.before.into_iter().chain(change.after)) {
                     queue.add(PolicyKey::Node(node));
                 }
+                // The policies of other nodes share the class of a resource.
+                if has_dra_image {
+                    queue.add(PolicyKey::All);
+                }
             }
             if change.has_changed(|policy| policy.parsed.as_ref().err()) {
                 queue.decide_soon();
@@ -185,8 +202,9 @@ impl Controller for PolicyController {
             }
         });
         let daemon_sets = queue.watch(inputs, caches.daemon_sets(), |change, queue| {
-            if *change.key.name == *CONFIG_DAEMON
-                && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
+            if *change.key.name == *DRIVER_DAEMON_SET && change.has_changed(|_| ())
+                || *change.key.name == *CONFIG_DAEMON
+                    && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
             {
                 queue.add(PolicyKey::All);
             }
@@ -214,6 +232,8 @@ impl Controller for PolicyController {
             namespace: namespace.to_owned(),
             stale_after: context.settings.components.stale_node_state_cleanup_delay,
             progress_timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
+            has_external_drainer: context.settings.components.use_external_drainer,
+            has_dra_image,
         }
     }
 
@@ -289,6 +309,8 @@ fn relevant_parts(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
         config.metadata.deletion_timestamp.is_some(),
         &config.spec.config_daemon_node_selector,
         manages_bridges(config),
+        config.spec.features().is_enabled(Feature::DraPools),
+        config.spec.disable_drain,
     )
 }
 
@@ -407,7 +429,7 @@ impl PolicyController {
                 self.drift.forget(&name.into());
                 self.deleted_states.forget(name);
                 if has_label {
-                    self.writer.set_label(name, None).await?;
+                    self.writer.set_label(name, None, None).await?;
                 }
                 Ok(ReconcileOutcome::Done)
             }

@@ -7,13 +7,14 @@ use tracing::warn;
 
 use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
-    api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
+    api::{SriovNetworkNodeStateSpec, event_reason::Reason},
+    base::fingerprint::fingerprint,
     caches::{Cached, ObjectKey},
     controllers::drift::WriteCause,
     k8s::apply::{FieldManagerConflict, RepairReason},
     rules::{
         drain::protocol::has_drain_request,
-        node_state::{NodePlan, ResourceNames, hash_spec, placement::SelectedNode, plugin_label},
+        node_state::{NodePlan, ResourceNames, hash_spec, placement::SelectedNode},
         rollout::{
             hold::{CanaryMark, PendingChange},
             plugin_map::PluginEdit,
@@ -68,6 +69,7 @@ impl PolicyController {
         let SelectedNode { label, owner, .. } = selected;
         let plan = self.plan_node(name, state, selected, is_doubted).await?;
         self.record_problems(name, state, &plan, selected.rdma_note.as_deref());
+        let moves_from = self.follow_mode(name, state, &plan.spec).await?;
         let spec_hash = hash_spec(&plan.spec);
         let has_spec = state.is_some_and(|state| state.written.spec_hash == spec_hash);
         let node: Box<str> = name.into();
@@ -80,7 +82,7 @@ impl PolicyController {
             }
         };
         self.record_conflict(name, retry_in.is_some());
-        let has_plugin = label.as_deref() == Some(PLUGIN_ENABLED);
+        let has_plugin = self.is_serving(name, label.as_deref());
         let stored_key = self.plugin.get(name);
         let is_configured = stored_key.is_some();
         // A running device plugin reads its configuration once. If the node state changes, the config daemon restarts it.
@@ -92,35 +94,30 @@ impl PolicyController {
         let is_new = cause == Some(WriteCause::Wanted) && is_new_spec(known, has_plugin, spec_hash);
         self.record_spec(name, is_new);
         let changes_plugin = has_spec && is_configured && edit.is_some();
-        let release = if is_new || changes_plugin {
-            let change = PendingChange {
-                has_new_spec: is_new,
-                needs_drain: (!is_new).then_some(false),
-            };
-            match self.release(name, spec_hash, change) {
-                Some(release) => release,
-                None => return self.hold(name, state, selected).await,
-            }
-        } else {
-            self.queue.record(RolloutEvent::NoChange(name));
-            ChangeRelease::Normal
+        // A move waits for the other changes of its node, and for its own release.
+        let moves_from = moves_from.filter(|_| has_spec && !changes_plugin);
+        let change = match moves_from {
+            Some(before) => Some((fingerprint((spec_hash, before.mode)), PendingChange::DRAIN)),
+            None => (is_new || changes_plugin).then_some((
+                spec_hash,
+                PendingChange {
+                    has_new_spec: is_new,
+                    needs_drain: (!is_new).then_some(false),
+                },
+            )),
+        };
+        let Some(release) = self.release(name, change) else {
+            return self.hold(name, state, selected).await;
         };
         if let Some(known) = known.filter(|_| is_new) {
             self.retire_resources(name, known, &plan.spec).await?;
         }
-        let wanted_label = plugin_label(&plan);
-        let is_new_node = known.is_none() && label.is_none() && !plan.enabled;
-        let has_label = label.as_deref() == Some(wanted_label)
-            || is_new_node && self.initialize_node(name, wanted_label).await;
+        if known.is_none() && label.is_none() && !plan.enabled {
+            self.initialize_node(name).await;
+        }
         let write_config = async || match edit {
             Some(edit) => self.plugin.edit(edit, owner).await,
             None => Ok(()),
-        };
-        let write_label = async || {
-            if has_label {
-                return Ok(());
-            }
-            self.writer.set_label(name, Some(wanted_label)).await
         };
         let write_state = async || {
             if retry_in.is_some() {
@@ -156,28 +153,29 @@ impl PolicyController {
         };
         if plan.enabled {
             write_config().await?;
-            write_label().await?;
+            self.write_label(name, plan.enabled, known).await?;
             write_state().await?;
         } else {
             write_state().await?;
-            write_label().await?;
+            self.write_label(name, plan.enabled, known).await?;
             write_config().await?;
         }
         self.restart_plugin(name, owner).await?;
+        // This comes after the node state, because a canary needs its mark first.
+        if let Some(before) = moves_from {
+            self.begin_move(name, before).await?;
+        }
         Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
     }
 
-    /// Saves the controller of drains its own write of a new Node. Returns false if the Node did not get the label, which the usual
-    /// write then sets or reports.
-    async fn initialize_node(&self, name: &str, label: &str) -> bool {
+    /// Saves the controller of drains its own write of a new Node. After a failure, the usual write sets the label or reports the error.
+    async fn initialize_node(&self, name: &str) {
         let node = self.nodes.get("", name);
-        let Some(node) = node.filter(|node| node.drain_request().is_none()) else {
-            return false;
-        };
-        let written = self.writer.initialize_node(name, node.version, label).await;
-        written
-            .map(|node| self.nodes.record_written_text(&node))
-            .is_ok()
+        if let Some(node) = node.filter(|node| node.daemon_request().is_none())
+            && let Ok(written) = self.writer.initialize_node(name, node.version).await
+        {
+            self.nodes.record_written_text(&written);
+        }
     }
 
     /// Records the resources that a new spec lacks. This comes before the spec, because the spec can cause a drain.
@@ -218,7 +216,7 @@ impl PolicyController {
     fn record_spec(&self, name: &str, is_new: bool) {
         if is_new {
             let node = self.nodes.get("", name);
-            let has_request = node.is_some_and(|node| has_drain_request(node.drain_request()));
+            let has_request = node.is_some_and(|node| has_drain_request(node.daemon_request()));
             self.queue.record(RolloutEvent::SpecFound {
                 node: name,
                 has_request,
@@ -260,12 +258,12 @@ impl PolicyController {
         Ok(())
     }
 
-    /// Returns the permission for a change, or `None` if the change has to wait.
-    fn release(&self, name: &str, spec_hash: u64, change: PendingChange) -> Option<ChangeRelease> {
-        if !self.can_be_held(name) {
+    /// Returns the permission for a change with its hash, or `None` if the change has to wait.
+    fn release(&self, name: &str, change: Option<(u64, PendingChange)>) -> Option<ChangeRelease> {
+        let Some((spec_hash, change)) = change.filter(|_| self.can_be_held(name)) else {
             self.queue.record(RolloutEvent::NoChange(name));
             return Some(ChangeRelease::Normal);
-        }
+        };
         self.queue.record(RolloutEvent::ChangeFound {
             node: name,
             spec_hash,
@@ -281,7 +279,7 @@ impl PolicyController {
         state: Option<&Cached<NodeStateSummary>>,
         selected: &SelectedNode,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
-        if state.is_none() && selected.label.as_deref() == Some(PLUGIN_ENABLED) {
+        if state.is_none() && self.is_serving(name, selected.label.as_deref()) {
             // Without a node state, the config daemon changes nothing. With an empty one, it deletes the virtual functions.
             return Ok(ReconcileOutcome::Done);
         }
@@ -314,14 +312,7 @@ impl PolicyController {
         {
             self.plugin.edit(edit, &selected.owner).await?;
         }
-        let label = if is_enabled {
-            PLUGIN_ENABLED
-        } else {
-            PLUGIN_DISABLED
-        };
-        if selected.label.as_deref() != Some(label) {
-            self.writer.set_label(name, Some(label)).await?;
-        }
+        self.write_label(name, is_enabled, state).await?;
         self.restart_plugin(name, &selected.owner).await?;
         Ok(ReconcileOutcome::Done)
     }

@@ -196,10 +196,7 @@ impl PolicyController {
             if change.is_none() && mark.is_some() && self.is_outdated(name, &state) {
                 // A policy has just changed.
                 self.queue.add(PolicyKey::Node(name.into()));
-                change = Some(PendingChange {
-                    has_new_spec: true,
-                    needs_drain: Some(true),
-                });
+                change = Some(PendingChange::DRAIN);
             }
             if let Some(mark) = mark {
                 let is_working = matches!(state.report, DaemonReport::InProgress(_));

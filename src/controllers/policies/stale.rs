@@ -85,7 +85,7 @@ impl PolicyController {
         self.drift.forget(&name.into());
         self.deleted_states.forget(name);
         if has_label {
-            self.writer.set_label(name, None).await?;
+            self.writer.set_label(name, None, None).await?;
         }
         if self.plugin.get(name).is_some()
             && let Some(owner) = self.config().and_then(|config| config.metadata.uid.clone())

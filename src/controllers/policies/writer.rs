@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tracing::{debug, info};
 
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_DISABLED, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
     caches::Cached,
     controllers::{Error, calls::undecodable},
@@ -201,28 +201,50 @@ impl NodeWriter {
     }
 
     /// Gives a new Node its label, and the annotation that its config daemon waits for. Returns the Node as text.
-    pub(crate) async fn initialize_node(
+    pub(crate) async fn initialize_node(&self, node: &str, version: u64) -> Result<String, Error> {
+        let metadata = json!({
+            "resourceVersion": version.to_string(),
+            "labels": { DEVICE_PLUGIN_LABEL: PLUGIN_DISABLED },
+            "annotations": { STATE: IDLE },
+        });
+        self.patch_node(node, &metadata).await
+    }
+
+    /// Changes the annotations of this version of a Node. Returns the Node as text.
+    pub(crate) async fn annotate_node(
         &self,
         node: &str,
         version: u64,
-        label: &str,
+        annotations: &Value,
     ) -> Result<String, Error> {
-        let patch = json!({ "metadata": {
-            "resourceVersion": version.to_string(),
-            "labels": { DEVICE_PLUGIN_LABEL: label },
-            "annotations": { STATE: IDLE },
-        } });
-        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let metadata =
+            json!({ "resourceVersion": version.to_string(), "annotations": annotations });
+        self.patch_node(node, &metadata).await
+    }
+
+    async fn patch_node(&self, node: &str, metadata: &Value) -> Result<String, Error> {
+        let (params, patch) = (
+            patch_params(),
+            Patch::Merge(json!({ "metadata": metadata })),
+        );
         let written = patch_as_text(&self.nodes, node, &params, &patch);
         self.slots
-            .call("label", format!("Node {node}"), written)
+            .call("write", format!("Node {node}"), written)
             .await
     }
 
-    /// Sets or removes the label of a Node.
-    pub(crate) async fn set_label(&self, node: &str, value: Option<&str>) -> Result<(), Error> {
+    /// Sets or removes the label of a Node. With `version`, the write applies only to this version.
+    pub(crate) async fn set_label(
+        &self,
+        node: &str,
+        value: Option<&str>,
+        version: Option<u64>,
+    ) -> Result<(), Error> {
         debug!(node, value, "writing the label of the Node");
-        let patch = json!({ "metadata": { "labels": { DEVICE_PLUGIN_LABEL: value } } });
+        let mut patch = json!({ "metadata": { "labels": { DEVICE_PLUGIN_LABEL: value } } });
+        if let Some(version) = version {
+            patch["metadata"]["resourceVersion"] = version.to_string().into();
+        }
         let (params, patch) = (patch_params(), Patch::Merge(&patch));
         let labeled = self.nodes.patch_metadata(node, &params, &patch);
         found(
@@ -239,14 +261,8 @@ impl NodeWriter {
         node: &str,
         former: &str,
     ) -> Result<Option<String>, Error> {
-        let patch = json!({ "metadata": { "annotations": { FORMER_RESOURCES: former } } });
-        let (params, patch) = (patch_params(), Patch::Merge(patch));
-        let written = patch_as_text(&self.nodes, node, &params, &patch);
-        found(
-            self.slots
-                .call("write", format!("Node {node}"), written)
-                .await,
-        )
+        let metadata = json!({ "annotations": { FORMER_RESOURCES: former } });
+        found(self.patch_node(node, &metadata).await)
     }
 
     /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which read the new configuration.

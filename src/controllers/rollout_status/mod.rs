@@ -123,7 +123,14 @@ impl Controller for RolloutStatusController {
                 }
                 if is_changed
                     || change.has_changed(|node| {
-                        (node.drain_request(), node.boot, node.is_down, &node.devices)
+                        let mode = (node.allocation(), node.allocation_problem());
+                        (
+                            node.drain_request(),
+                            node.boot,
+                            node.is_down,
+                            &node.devices,
+                            mode,
+                        )
                     })
                 {
                     queue.add_after(StatusKey::NodeState(name.clone()), BATCH_DELAY);

@@ -10,9 +10,12 @@ use serde::{Deserialize, de::IgnoredAny};
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::model::{
-        pod_claims::{MAX_POD_CLAIMS, PodClaim, claim_names},
-        vf_use::is_finished,
+    rules::{
+        model::{
+            pod_claims::{MAX_POD_CLAIMS, PodClaim, claim_names},
+            vf_use::is_finished,
+        },
+        render::DEVICE_PLUGIN,
     },
 };
 
@@ -21,6 +24,7 @@ const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct DrainedPod {
     pub(crate) namespace: Box<str>,
     pub(crate) name: Box<str>,
@@ -30,6 +34,8 @@ pub(crate) struct DrainedPod {
     pub(crate) deletion: PodDeletion,
     /// The `ResourceClaim`s that decide if the pod has VFs. Empty if the pod alone shows this.
     pub(crate) claims: Box<[Box<str>]>,
+    /// True if the pod has the label of the device plugin, as the pods of the DRA driver do.
+    pub(crate) is_device_plugin: bool,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
@@ -61,6 +67,7 @@ pub(crate) struct PodFields {
 struct PodMetadataFields {
     namespace: Option<String>,
     name: Option<String>,
+    labels: Option<PodLabelFields>,
     annotations: Option<BTreeMap<String, String>>,
     owner_references: Option<Vec<OwnerReference>>,
     finalizers: Option<Vec<IgnoredAny>>,
@@ -75,6 +82,11 @@ struct PodSpecFields {
     containers: Vec<ContainerFields>,
     init_containers: Option<Vec<ContainerFields>>,
     resource_claims: Option<Vec<PodClaim>>,
+}
+
+#[derive(Deserialize)]
+struct PodLabelFields {
+    app: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -154,6 +166,10 @@ impl DrainedPod {
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
             claims: claims.into_iter().map(Box::from).collect(),
+            is_device_plugin: metadata
+                .labels
+                .and_then(|labels| labels.app)
+                .is_some_and(|app| app == DEVICE_PLUGIN),
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
             is_finished,
             has_virtual_functions,

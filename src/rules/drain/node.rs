@@ -1,9 +1,17 @@
 //! The parts of a Node that decide about its drain.
 
-use super::protocol::NodeView;
+use super::{DRAIN_REQUIRED, IDLE, protocol::NodeView};
 use crate::rules::model::NodeSummary;
 
 impl NodeSummary {
+    /// The request of the config daemon. A node that moves between the device plugin and the DRA driver needs a drain without one.
+    pub fn drain_request(&self) -> Option<&str> {
+        match self.daemon_request() {
+            Some(IDLE) if self.allocation().step.is_some() => Some(DRAIN_REQUIRED),
+            request => request,
+        }
+    }
+
     /// The node as the rules for drains see it.
     pub fn view(&self) -> NodeView<'_> {
         NodeView {

@@ -3,6 +3,7 @@
 //! An update costs in proportion to the change, and a query in proportion to its result. The caller reads the cluster and keeps
 //! this data up to date.
 
+pub(crate) mod allocation;
 pub mod daemon_nodes;
 pub mod daemon_settings;
 pub mod drain_timeout;

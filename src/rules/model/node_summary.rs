@@ -6,7 +6,10 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::LabelList;
+use super::{
+    LabelList,
+    allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation, dra_devices},
+};
 use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shorten};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
@@ -36,11 +39,12 @@ pub struct NodeSummary {
     pub(crate) ready_changed_at: Option<Timestamp>,
     /// The fingerprint of the boot ID.
     pub(crate) boot: Option<u64>,
-    /// The allocatable devices. `None` if no kubelet has written the status.
+    /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the status.
     pub(crate) devices: Option<Devices>,
     unschedulable: bool,
     /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
     annotations: Option<Box<NodeAnnotations>>,
+    allocation: Option<Box<AllocationAnnotations>>,
 }
 
 #[derive(Deserialize)]
@@ -56,11 +60,11 @@ struct NodeBody {
 struct NodeMetadata {
     #[serde(default)]
     labels: LabelList,
-    annotations: Option<NodeAnnotations>,
+    annotations: Option<AnnotationFields>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-struct NodeAnnotations {
+#[derive(Default, Deserialize)]
+struct AnnotationFields {
     #[serde(rename = "sriovnetwork.openshift.io/state")]
     wanted: Option<Box<str>>,
     #[serde(rename = "sriovnetwork.openshift.io/cordoned-by")]
@@ -68,6 +72,29 @@ struct NodeAnnotations {
     #[serde(rename = "sriovnetwork.openshift.io/former-resources")]
     former_resources: Option<Box<str>>,
     #[serde(rename = "machineconfiguration.openshift.io/desiredConfig")]
+    machine_config: Option<Box<str>>,
+    #[serde(rename = "sriovnetwork.openshift.io/device-allocation")]
+    mode: Option<Box<str>>,
+    #[serde(rename = "sriovnetwork.openshift.io/device-allocation-move")]
+    step: Option<Box<str>>,
+    #[serde(rename = "sriovnetwork.openshift.io/device-allocation-problem")]
+    problem: Option<Box<str>>,
+    #[serde(rename = "sriovnetwork.openshift.io/dra-devices")]
+    dra_devices: Option<Box<str>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct AllocationAnnotations {
+    state: NodeAllocation,
+    problem: Option<Box<str>>,
+    dra_devices: Devices,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct NodeAnnotations {
+    wanted: Option<Box<str>>,
+    cordoned_by: Option<Box<str>>,
+    former_resources: Option<Box<str>>,
     machine_config: Option<Box<str>>,
 }
 
@@ -109,10 +136,16 @@ impl From<NodeBody> for NodeSummary {
         let ready = conditions.find(|one| one.r#type == "Ready");
         let boot_id = status.node_info.and_then(|info| info.boot_id);
         let has_kubelet = ready.is_some() || status.allocatable.is_some();
-        let mut annotations = metadata.annotations.unwrap_or_default();
-        annotations
-            .former_resources
-            .take_if(|former| former.len() > MAX_FORMER_RESOURCES);
+        let fields = metadata.annotations.unwrap_or_default();
+        let allocation = AllocationAnnotations::from(&fields);
+        let annotations = NodeAnnotations {
+            wanted: fields.wanted,
+            cordoned_by: fields.cordoned_by,
+            former_resources: fields
+                .former_resources
+                .filter(|former| former.len() <= MAX_FORMER_RESOURCES),
+            machine_config: fields.machine_config,
+        };
         Self {
             labels: metadata.labels,
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
@@ -120,14 +153,44 @@ impl From<NodeBody> for NodeSummary {
             ready_changed_at: ready
                 .and_then(|ready| ready.last_transition_time.as_ref()?.parse().ok()),
             boot: boot_id.filter(|id| !id.is_empty()).map(fingerprint),
-            devices: has_kubelet.then(|| devices(status.allocatable.unwrap_or_default())),
+            devices: has_kubelet.then(|| {
+                devices(
+                    status.allocatable.unwrap_or_default(),
+                    &allocation.dra_devices,
+                )
+            }),
             unschedulable: spec.unschedulable.unwrap_or_default(),
             annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
+            allocation: (allocation != AllocationAnnotations::default())
+                .then(|| Box::new(allocation)),
         }
     }
 }
 
-fn devices(allocatable: BTreeMap<String, Value>) -> Devices {
+impl From<&AnnotationFields> for AllocationAnnotations {
+    fn from(fields: &AnnotationFields) -> Self {
+        let state = NodeAllocation::read(fields.mode.as_deref(), fields.step.as_deref());
+        let published = fields
+            .dra_devices
+            .as_deref()
+            .filter(|_| state.mode == AllocationMode::Dra);
+        let published = dra_devices(published.unwrap_or_default())
+            .filter(|(name, _)| name.len() <= MAX_RESOURCE_NAME);
+        Self {
+            state,
+            problem: fields
+                .problem
+                .as_deref()
+                .map(|text| shorten(text, MAX_PROBLEM).into()),
+            dra_devices: published
+                .take(MAX_RESOURCES)
+                .map(|(name, count)| (name.into(), count))
+                .collect(),
+        }
+    }
+}
+
+fn devices(allocatable: BTreeMap<String, Value>, of_driver: &Devices) -> Devices {
     let extended = allocatable
         .into_iter()
         .filter(|(name, _)| name.contains('/') && name.len() <= MAX_RESOURCE_NAME);
@@ -136,7 +199,10 @@ fn devices(allocatable: BTreeMap<String, Value>) -> Devices {
         let count = u32::try_from(count).unwrap_or(u32::MAX);
         (count > 0).then(|| (name.into(), count))
     });
-    counted.take(MAX_RESOURCES).collect()
+    counted
+        .take(MAX_RESOURCES)
+        .chain(of_driver.iter().cloned())
+        .collect()
 }
 
 impl NodeSummary {
@@ -152,8 +218,25 @@ impl NodeSummary {
     }
 
     /// The request of the config daemon.
-    pub fn drain_request(&self) -> Option<&str> {
+    pub(crate) fn daemon_request(&self) -> Option<&str> {
         self.annotations.as_ref()?.wanted.as_deref()
+    }
+
+    pub(crate) fn allocation(&self) -> NodeAllocation {
+        self.allocation
+            .as_ref()
+            .map(|it| it.state)
+            .unwrap_or_default()
+    }
+
+    /// Returns why the node does not get the mode of its pool.
+    pub(crate) fn allocation_problem(&self) -> Option<&str> {
+        self.allocation.as_ref()?.problem.as_deref()
+    }
+
+    /// Returns the recorded number of devices that the DRA driver offers of each resource.
+    pub(crate) fn dra_devices(&self) -> &[(Box<str>, u32)] {
+        self.allocation.as_ref().map_or(&[], |it| &it.dra_devices)
     }
 
     /// OpenShift: the name of the MachineConfig that the node should have.

@@ -4,7 +4,10 @@
 use std::{borrow::Borrow, collections::BTreeMap, sync::Arc};
 
 use super::{
-    Node, Nodes, label_selector::ParsedLabelSelector, max_unavailable::MaxUnavailable,
+    Node, Nodes,
+    allocation::{AllocationMode, DEVICE_ALLOCATION},
+    label_selector::ParsedLabelSelector,
+    max_unavailable::MaxUnavailable,
     rollout_settings::RolloutSettings,
 };
 use crate::{api::SriovNetworkPoolConfigSpec, base::field_error::FieldError};
@@ -22,6 +25,7 @@ pub struct Pool {
     max_unavailable: Result<Option<MaxUnavailable>, FieldError>,
     rdma_mode: Option<Box<str>>,
     rollout: Arc<RolloutSettings>,
+    allocation: Result<AllocationMode, FieldError>,
 }
 
 impl Pool {
@@ -38,6 +42,7 @@ impl Pool {
             max_unavailable: max_unavailable.transpose(),
             rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
             rollout: RolloutSettings::of_pool(name, |_| None).into(),
+            allocation: Ok(AllocationMode::default()),
         })
     }
 
@@ -46,6 +51,7 @@ impl Pool {
     pub fn with_annotations(mut self, annotations: &BTreeMap<String, String>) -> Self {
         let annotation = |key: &str| annotations.get(key).map(String::as_str);
         self.rollout = RolloutSettings::of_pool(&self.name, annotation).into();
+        self.allocation = AllocationMode::parse(annotation(DEVICE_ALLOCATION));
         self
     }
 
@@ -86,6 +92,11 @@ impl Pool {
             Ok(Some(percentage)) => Ok(percentage.node_count(size())),
             Err(error) => Err(error),
         }
+    }
+
+    /// Returns the mode that the nodes should have.
+    pub(crate) fn allocation(&self) -> Result<AllocationMode, &FieldError> {
+        self.allocation.as_ref().copied()
     }
 
     pub fn rdma_mode(&self) -> Option<&str> {

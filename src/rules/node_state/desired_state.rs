@@ -2,7 +2,7 @@
 
 use super::{merge::PolicyProblem, plugin::Resource, waiting::WaitingNic};
 use crate::{
-    api::{PLUGIN_DISABLED, PLUGIN_ENABLED, SriovNetworkNodeStateSpec},
+    api::SriovNetworkNodeStateSpec,
     rules::model::{ParsedPolicy, nic_selector::Nic, supported_nics::NicIds},
 };
 
@@ -37,13 +37,4 @@ pub struct NodePlan {
     pub problems: Vec<PolicyProblem>,
     /// The externally managed NICs that lack virtual functions.
     pub waiting: Vec<WaitingNic>,
-}
-
-/// Returns the value of the Node's label that starts or stops the device plugin.
-pub(crate) fn plugin_label(plan: &NodePlan) -> &'static str {
-    if plan.enabled {
-        PLUGIN_ENABLED
-    } else {
-        PLUGIN_DISABLED
-    }
 }

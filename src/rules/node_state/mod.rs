@@ -58,7 +58,6 @@ use crate::{
     },
 };
 pub use comparison::{hash_spec, is_same_plugin_config};
-pub(crate) use desired_state::plugin_label;
 pub use desired_state::{NodePlan, NodeView};
 pub use incomplete_report::ConfiguredNics;
 use incomplete_report::IncompleteReport;

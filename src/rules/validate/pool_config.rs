@@ -17,6 +17,7 @@ use crate::{
     rules::{
         model::{
             ClusterView, Node,
+            allocation::{AllocationMode, DEVICE_ALLOCATION},
             drain_timeout::DrainTimeoutSettings,
             label_selector::ParsedLabelSelector,
             max_unavailable::{self, MaxUnavailable},
@@ -72,11 +73,12 @@ pub(crate) fn validate(
     }
 }
 
-/// Checks the annotations that limit the time of drains.
+/// Checks the annotations that limit the time of drains, and the one that chooses DRA.
 pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: &mut Validation) {
     if subject.kind == ResourceKind::PoolConfig {
         let annotation = |key: &str| subject.annotations.get(key)?.as_str();
         validation.add_errors(DrainTimeoutSettings::parse(annotation).errors);
+        validation.add_errors(AllocationMode::parse(annotation(DEVICE_ALLOCATION)).err());
     }
 }
 

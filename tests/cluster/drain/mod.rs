@@ -7,6 +7,7 @@ mod configured;
 mod daemons;
 mod device_plugin;
 mod evictions;
+mod moves;
 mod needless;
 pub(crate) mod openshift;
 mod protocol;

@@ -27,6 +27,15 @@ rules:
   - apiGroups: [resource.k8s.io]
     resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
     verbs: [get]
+  {{- if include "sriov-operator.hasDra" . }}
+  # DRA pools: each resource has a class, and the slices show which VFs a node offers.
+  - apiGroups: [resource.k8s.io]
+    resources: [deviceclasses]
+    verbs: [list, watch, create, patch, delete]
+  - apiGroups: [resource.k8s.io]
+    resources: [resourceslices]
+    verbs: [list, watch]
+  {{- end }}
   # Networks: they can be in any namespace and target any namespace, so the rights on NetworkAttachmentDefinitions have no names.
   # The injector also reads the NetworkAttachmentDefinitions.
   - apiGroups: [""]

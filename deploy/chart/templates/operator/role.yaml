@@ -56,6 +56,16 @@ rules:
     verbs: [list]
   # The objects of the components.
   {{- (include "sriov-operator.objectRights" . | fromYaml).namespace | toYaml | nindent 2 }}
+  {{- if include "sriov-operator.hasDra" . }}
+  # DRA pools: the driver, and the objects that tell it the VFs of each resource.
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    resourceNames: [sriov-dra-driver]
+    verbs: [create, patch, delete]
+  - apiGroups: [sriovnetwork.k8snetworkplumbingwg.io]
+    resources: [deviceattributes, sriovresourcepolicies]
+    verbs: [list, watch, create, patch, delete]
+  {{- end }}
   # The operator creates two ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]

@@ -8,6 +8,7 @@
 //!
 //! An error delays no other step. The policies, networks and pools of the users stay, as do the CRDs.
 
+mod classes;
 mod finalizers;
 mod nodes;
 mod problem;
@@ -175,6 +176,7 @@ impl Cleaner {
         self.problems.extend(problems);
         self.remove_finalizers().await;
         self.clean_nodes().await;
+        self.delete_classes().await;
         self.delete_lease().await;
     }
 

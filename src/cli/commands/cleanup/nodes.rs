@@ -24,6 +24,7 @@ use crate::{
             CORDONED_BY, STATE,
             pause::{PAUSED, fields_to_write},
         },
+        model::allocation::{ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION, DRA_DEVICES},
         node_state::FORMER_RESOURCES,
     },
 };
@@ -38,7 +39,7 @@ struct NodePatch {
 impl NodePatch {
     /// None if there is nothing to remove. A node with a node state keeps the state of its drain.
     fn new(node: &ObjectMeta, has_state: bool) -> Option<Self> {
-        let has = |map: &Option<BTreeMap<String, String>>, key| {
+        let has = |map: &Option<BTreeMap<String, String>>, key: &str| {
             map.as_ref().is_some_and(|map| map.contains_key(key))
         };
         let name = node.name.clone()?;
@@ -52,15 +53,20 @@ impl NodePatch {
             patch["spec"]["unschedulable"] = false.into();
             steps.push(format!("remove cordon of Node {name}"));
         }
-        if has(&node.annotations, STATE) && !has_state {
-            patch["metadata"]["annotations"][STATE] = Value::Null;
-            steps.push(format!("remove annotation {STATE} of Node {name}"));
-        }
-        if has(&node.annotations, FORMER_RESOURCES) && !has_state {
-            patch["metadata"]["annotations"][FORMER_RESOURCES] = Value::Null;
-            steps.push(format!(
-                "remove annotation {FORMER_RESOURCES} of Node {name}"
-            ));
+        let with_state = [
+            STATE,
+            FORMER_RESOURCES,
+            DEVICE_ALLOCATION,
+            ALLOCATION_MOVE,
+            ALLOCATION_PROBLEM,
+            DRA_DEVICES,
+        ];
+        for key in with_state
+            .into_iter()
+            .filter(|key| has(&node.annotations, key) && !has_state)
+        {
+            patch["metadata"]["annotations"][key] = Value::Null;
+            steps.push(format!("remove annotation {key} of Node {name}"));
         }
         (!steps.is_empty()).then_some(Self { name, patch, steps })
     }

@@ -9,13 +9,13 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::text::ShortList,
-    cli::snapshot::held_nodes,
+    cli::snapshot::{held_nodes, planner::NodeStatePlanner},
     k8s::apply::Preview,
     rules::{
+        model::NodeSummary,
         node_state::{
             hash_spec,
             placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
-            plugin_label,
         },
         render::DEVICE_PLUGIN_CONFIG,
         rollout::{
@@ -51,7 +51,7 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
         report.warnings.push(warning);
     }
     let is_held = |name: &str| held.iter().any(|group| group.has_node(name));
-    let mut edits = Vec::new();
+    let (planner, mut edits) = (NodeStatePlanner::new(&cluster.state), Vec::new());
     for name in names.into_iter().filter(|name| !is_held(name)) {
         let stored = cluster.state.node_state_spec(name);
         let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
@@ -71,7 +71,16 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
             }
             DaemonPlacement::Selected(node) => {
                 let plan = node.plan(stored);
-                report.add(with_plugin_label(cluster, name, Some(plugin_label(&plan))));
+                let allocation = cluster.state.nodes.get(name).map(NodeSummary::allocation);
+                let has_vfs = cluster
+                    .state
+                    .node_state(name)
+                    .is_some_and(NodeStateSummary::has_vfs);
+                let label = allocation.unwrap_or_default().label(plan.enabled, has_vfs);
+                report.add(with_plugin_label(cluster, name, Some(label)));
+                if let Some(mode) = planner.pending_move(name, &plan.spec) {
+                    report.warnings.push(format!("node {name} moves to {mode}, which the diff does not show; see: sriov-operator plan"));
+                }
                 if let Some(resources) = &plan.resources {
                     let plugin = plugins_of(name);
                     edits.extend(PluginEdit::of_resources(name, resources, plugin, false));

@@ -11,7 +11,7 @@ use crate::{
     cli::snapshot::{cluster_state::ClusterState, planner::NodeStatePlanner},
     rules::{
         drain::{DRAIN_REQUIRED, REBOOT_REQUIRED},
-        model::daemon_settings::DaemonSettings,
+        model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
                 NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect,
@@ -24,7 +24,7 @@ use crate::{
             plugin::{PluginFormat, format_config},
             refusal::refused_policies,
         },
-        rollout::plugin_map::PluginMap,
+        rollout::{moves::redirect, plugin_map::PluginMap},
     },
 };
 
@@ -124,14 +124,55 @@ impl<'a> NodeComparison<'a> {
         self.notes
             .extend(texts.map(|text| format!("node {name}: {text}")));
 
-        let request = view.and_then(|view| view.request);
+        let node = self.state.nodes.get(name);
+        let allocation = node.map(NodeSummary::allocation).unwrap_or_default();
+        // The request of a node that moves can be that of its move.
+        let request = match node {
+            Some(node) if allocation.step.is_some() => node.daemon_request(),
+            _ => view.and_then(|view| view.request),
+        };
         changes.extend(request.and_then(|request| requested_change(request, &changes)));
         let is_applied = has_new_plugin || certain_effect(&changes) != NodeEffect::Nothing;
         let plugin = PluginEffect::predict(was_enabled, plan.enabled).filter(|_| is_applied);
-        changes.extend(plugin.map(|it| NodeChange::of_node(NodeEffect::Configure, it.text())));
+        changes.extend(
+            plugin.map(|it| NodeChange::of_node(NodeEffect::Configure, it.text(allocation.mode))),
+        );
+        let plugin = plugin.filter(|_| allocation.mode == AllocationMode::DevicePlugin);
+        let plugin = self.add_move(name, &plan, &mut changes).or(plugin);
         let settings = cluster.daemon_settings();
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
         Some(self.planned(name, changes, plugin))
+    }
+
+    /// Adds the move of a node between the device plugin and the DRA driver, and returns its effect on the device plugin.
+    fn add_move(
+        &mut self,
+        name: &str,
+        plan: &NodePlan,
+        changes: &mut Vec<NodeChange>,
+    ) -> Option<PluginEffect> {
+        let (node, choice) = (
+            self.state.nodes.get(name)?,
+            self.planner.mode(name, &plan.spec)?,
+        );
+        let mode = choice.mode;
+        self.notes.extend(
+            choice
+                .problem
+                .map(|problem| format!("node {name} uses {mode}: {problem}")),
+        );
+        let text = match redirect(node.allocation(), mode).move_text() {
+            Some(text) => text,
+            None => format!(
+                "the node moves to {}",
+                self.planner.pending_move(name, &plan.spec)?
+            ),
+        };
+        changes.push(NodeChange::of_node(NodeEffect::Drain, text));
+        Some(match mode {
+            AllocationMode::DevicePlugin => PluginEffect::Start,
+            AllocationMode::Dra => PluginEffect::Stop,
+        })
     }
 
     /// Returns the changes that the config daemon makes, with their drains also if the config disables drains.

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStateTerminated, Event, Node, Pod};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{
     manifest::{CONTAINER, INTERFACE},
@@ -11,9 +11,8 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
-    base::quantity::ParsedQuantity,
     cli::reports::probe::{ProbeReport, ProbedInterface},
-    rules::node::config_daemon::link::nics_without_link,
+    rules::{model::NodeSummary, node::config_daemon::link::nics_without_link},
 };
 
 /// The annotation in which Multus lists the interfaces of a pod.
@@ -40,11 +39,10 @@ pub(super) struct NodeSupply {
 
 impl NodeSupply {
     pub(super) fn add(&mut self, node: &Node, network: &TestedNetwork, tolerates_taints: bool) {
-        let count = |resource: &String| {
-            let quantity = node.status.as_ref()?.allocatable.as_ref()?.get(resource)?;
-            ParsedQuantity::parse(&quantity.0)?.count()
-        };
-        if network.resources.iter().all(|it| count(it) > Some(0)) {
+        let summary: NodeSummary = serde_json::from_value(json!(node)).unwrap_or_default();
+        let devices = summary.devices.unwrap_or_default();
+        let offers = |resource: &String| devices.iter().any(|(name, _)| **name == **resource);
+        if network.resources.iter().all(offers) {
             let spec = node.spec.clone().unwrap_or_default();
             let mut taints = spec.taints.iter().flatten();
             let is_closed = spec.unschedulable == Some(true)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    base::text::ShortList,
+    base::text::{ShortList, one_line},
     cli::snapshot::{daemon_log::DaemonLog, readable::Readable},
     rules::{
         node::config_daemon::{failures::SETTLING, known_errors},
@@ -33,6 +33,7 @@ enum NodeProblem {
     SpecUnread,
     NoLink,
     ShortResource,
+    NotMoved,
 }
 
 impl NodeProblem {
@@ -41,6 +42,7 @@ impl NodeProblem {
             Self::Down => "nodes are NotReady, so they get no change",
             Self::SpecUnread => "the config daemon has not read the new settings on these nodes",
             Self::NoLink => "pods cannot reach other nodes",
+            Self::NotMoved => "nodes do not follow the device allocation of their pool",
             Self::ShortResource => "VFs exist, but pods cannot use all of them",
         }
     }
@@ -87,6 +89,9 @@ impl NodeFindings {
             && !view.is_stuck()
         {
             add(NodeProblem::SpecUnread, String::new());
+        }
+        if let Some(problem) = &view.trouble.allocation_problem {
+            add(NodeProblem::NotMoved, format!(" ({})", one_line(problem)));
         }
         if let Some(nics) = view.without_link() {
             add(NodeProblem::NoLink, format!(" ({nics} has no link)"));

@@ -16,7 +16,15 @@ use crate::{
         time::annotation_text,
     },
     cli::snapshot::node::{ReadNode, is_pod_new, resource_prefix, whole_error},
-    rules::{drain::IDLE, model::NodeSummary, render::DEVICE_PLUGIN, rollout::view::ObservedNode},
+    rules::{
+        drain::IDLE,
+        model::{
+            NodeSummary,
+            allocation::{MoveStep, NodeAllocation},
+        },
+        render::DEVICE_PLUGIN,
+        rollout::view::ObservedNode,
+    },
 };
 
 /// The longest state that is shown. A compromised node can write a megabyte.
@@ -49,6 +57,20 @@ pub(crate) struct NodeStatus {
     /// `None` if the config daemon requests no drain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain: Option<DrainStatus>,
+    /// `None` if the node uses the device plugin and does not move.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allocation: Option<AllocationStatus>,
+}
+
+/// The program that gives the VFs of a node to pods.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct AllocationStatus {
+    pub mode: &'static str,
+    /// The mode after the move.
+    pub target: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub step: Option<&'static str>,
 }
 
 /// A NIC that the node state configures.
@@ -150,6 +172,14 @@ fn node(state: &SriovNetworkNodeState, view: Option<&ObservedNode<'_>>) -> NodeS
             .collect(),
         offered: None,
         drain: view.and_then(drain),
+        allocation: view
+            .map(|view| view.trouble.allocation)
+            .filter(|it| *it != NodeAllocation::default())
+            .map(|it| AllocationStatus {
+                mode: it.mode.as_str(),
+                target: it.target().as_str(),
+                step: it.step.map(MoveStep::as_str),
+            }),
     }
 }
 

@@ -3,6 +3,8 @@
 
 use serde::Serialize;
 
+use crate::rules::model::allocation::AllocationMode;
+
 /// The effect of a change on the device plugin of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -24,11 +26,12 @@ impl PluginEffect {
         }
     }
 
-    pub(crate) fn text(self) -> &'static str {
+    /// Describes the effect on the program of a mode. The config daemon treats the DRA driver like the device plugin.
+    pub(crate) fn text(self, program: AllocationMode) -> String {
         match self {
-            Self::Start => "the device plugin starts",
-            Self::Restart => "the device plugin restarts: new pods with VFs wait",
-            Self::Stop => "the device plugin stops",
+            Self::Start => format!("{program} starts"),
+            Self::Restart => format!("{program} restarts: new pods with VFs wait"),
+            Self::Stop => format!("{program} stops"),
         }
     }
 }

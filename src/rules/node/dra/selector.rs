@@ -5,7 +5,9 @@ use serde::Deserialize;
 /// The name of the driver, and of the `DeviceClass` of its chart.
 pub(crate) const DRIVER: &str = "sriovnetwork.k8snetworkplumbingwg.io";
 
-/// The spellings of the attribute by which Multus finds the device of a network.
+/// The attribute by which Multus finds the device of a network.
+pub(super) const RESOURCE_ATTRIBUTE: &str = "k8s.cni.cncf.io/resourceName";
+/// Its spellings in CEL.
 const RESOURCE_ATTRIBUTES: [&str; 2] = [
     r#"device.attributes["k8s.cni.cncf.io"].resourceName"#,
     r#"device.attributes["k8s.cni.cncf.io"]["resourceName"]"#,

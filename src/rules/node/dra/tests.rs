@@ -93,3 +93,83 @@ fn deep_parameters_do_not_hide_a_claim() {
     let claim: ResourceClaim = serde_json::from_str(&text).unwrap();
     assert_eq!(claim.vfs().len(), 1);
 }
+
+fn recording(name: &str) -> Value {
+    let path = format!("{}/tests/data/dra/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
+}
+
+#[test]
+fn the_policy_of_a_node_names_the_vfs_that_the_real_driver_has_published() {
+    for name in ["20-dra-move", "23-dra-num-vfs"] {
+        let after = recording(name)["after"].take();
+        let part = |name: &str| after["nodeState"][name].clone();
+        let (spec, status) = (
+            serde_json::from_value(part("spec")),
+            serde_json::from_value(part("status")),
+        );
+        let resources =
+            crate::rules::node::resources::resources_by_address(&spec.unwrap(), &status.unwrap());
+        let policy = resource_policy("worker-0", "worker-0", &resources).unwrap();
+        let slice: PublishedSlice =
+            serde_json::from_value(json!({ "spec": after["slices"][0] })).unwrap();
+        let published = count_published(&[&slice]);
+        let configs = policy["spec"]["configs"].as_array().unwrap();
+        assert_eq!(
+            (configs.len(), published.len(), &*slice.node),
+            (2, 2, "worker-0")
+        );
+        for (config, (resource, count)) in configs.iter().zip(published) {
+            let attributes = device_attributes(
+                "openshift.io",
+                resource.strip_prefix("openshift.io/").unwrap(),
+            );
+            assert_eq!(
+                config["deviceAttributesSelector"]["matchLabels"],
+                attributes["metadata"]["labels"]
+            );
+            let addresses = config["resourceFilters"][0]["pciAddresses"]
+                .as_array()
+                .unwrap();
+            assert_eq!(addresses.len(), count as usize, "{name}: {resource}");
+        }
+    }
+}
+
+#[test]
+fn a_node_without_vfs_has_no_policy_because_an_empty_one_could_match_all() {
+    assert_eq!(resource_policy("one", "one", &BTreeMap::new()), None);
+}
+
+#[test]
+fn the_names_of_the_objects_of_a_resource_are_valid_distinct_and_stable() {
+    assert_eq!(object_name("a"), "sriov-operator-a-e40c292c");
+    assert_ne!(object_name("a_b"), object_name("A_b"));
+    let long = object_name(&"_X".repeat(30));
+    assert!(
+        long.len() <= 63 && crate::base::names::check_dns_subdomain(&long).is_ok(),
+        "{long}"
+    );
+}
+
+#[test]
+fn the_injector_recognizes_the_class_of_a_resource() {
+    let class = device_class(
+        "openshift.io",
+        "fast",
+        ClassSettings {
+            is_vfio: true,
+            needs_vhost_net: false,
+        },
+    );
+    assert_eq!(
+        class["spec"]["config"][0]["opaque"]["parameters"]["driver"],
+        "vfio-pci"
+    );
+    let class: DeviceClass = serde_json::from_value(class).unwrap();
+    assert_eq!(
+        class.selected.resource.as_deref(),
+        Some("openshift.io/fast")
+    );
+    assert!(class.selected.is_of_driver && !class.has_network);
+}

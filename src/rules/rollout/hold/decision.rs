@@ -19,6 +19,14 @@ pub struct PendingChange {
     pub needs_drain: Option<bool>,
 }
 
+impl PendingChange {
+    /// A change that drains the node.
+    pub(crate) const DRAIN: Self = Self {
+        has_new_spec: true,
+        needs_drain: Some(true),
+    };
+}
+
 /// The progress of the config daemon of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum CanaryProgress {

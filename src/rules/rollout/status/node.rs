@@ -7,7 +7,10 @@ use super::{
     WantedCondition,
     trouble::{APPLYING, NodePower, NodeTrouble, REBOOT_LOOP, SEE, SPEC_NOT_READ},
 };
-use crate::rules::drain::{DRAIN_COMPLETE, protocol};
+use crate::rules::{
+    drain::{DRAIN_COMPLETE, protocol},
+    model::allocation::AllocationMode,
+};
 
 /// The report of the config daemon about the spec of its node state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -265,7 +268,7 @@ impl NodeProgress<'_> {
                 failure.text, self.name
             );
         }
-        let text = self.text();
+        let text = self.text_with_mode(trouble);
         match (trouble.power, &trouble.without_link) {
             (NodePower::Rebooting, _) => "the config daemon reboots the node".to_owned(),
             (NodePower::Down, _) if self.readiness().is_degraded => {
@@ -279,6 +282,20 @@ impl NodeProgress<'_> {
                 format!("the config daemon has not read the new settings yet, and {text}")
             }
             (NodePower::Up, None) => text,
+        }
+    }
+
+    /// Names the mode of a node whose config daemon has finished, unless it is the usual one.
+    fn text_with_mode(&self, trouble: &NodeTrouble) -> String {
+        let (text, mode) = (self.text(), trouble.allocation.mode);
+        match (trouble.allocation.move_text(), &trouble.allocation_problem) {
+            _ if *self.report != DaemonReport::Applied => text,
+            (Some(moving), _) => moving,
+            (None, Some(problem)) => format!("{text}, and the node keeps {mode}: {problem}"),
+            (None, None) if mode == AllocationMode::Dra => {
+                format!("{text}, and the node uses {mode}")
+            }
+            (None, None) => text,
         }
     }
 

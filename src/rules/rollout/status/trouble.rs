@@ -1,5 +1,7 @@
 //! The causes for which a node is not ready although its config daemon reports no error.
 
+use crate::rules::model::allocation::NodeAllocation;
+
 /// The reason of the condition `Ready` of a node whose config daemon has not read the spec in time.
 pub(super) const SPEC_NOT_READ: &str = "SpecNotRead";
 /// The reason of the condition `Progressing` of a node whose config daemon has not begun.
@@ -36,4 +38,7 @@ pub(crate) struct NodeTrouble {
     pub(crate) is_spec_unread: bool,
     /// The names of the NICs that have no link.
     pub(crate) without_link: Option<Box<str>>,
+    pub(crate) allocation: NodeAllocation,
+    /// The reason why the node does not get the mode of its pool.
+    pub(crate) allocation_problem: Option<Box<str>>,
 }

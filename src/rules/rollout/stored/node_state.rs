@@ -387,6 +387,13 @@ impl NodeStateSummary {
         self.written.keep_until.is_some() && self.written.away_until.is_some()
     }
 
+    /// Returns true if the node reports a VF.
+    pub(crate) fn has_vfs(&self) -> bool {
+        self.nics
+            .iter()
+            .any(|nic| nic.num_vfs > 0 || nic.net_filter.is_some())
+    }
+
     /// Returns true if other nodes wait for this one, because it drains or is a canary.
     pub(crate) fn is_awaited(&self) -> bool {
         is_draining_or_drained(self.drain_progress()) || self.written.canary.is_some()

@@ -176,6 +176,10 @@ pub(crate) fn view_with_history<'a>(
         drain,
         trouble: NodeTrouble {
             failure: None,
+            allocation: node.map(NodeSummary::allocation).unwrap_or_default(),
+            allocation_problem: node
+                .and_then(NodeSummary::allocation_problem)
+                .map(Box::from),
             power,
             is_spec_unread: is_unanswered && read_in.is_none(),
             without_link: state
@@ -305,6 +309,7 @@ impl ObservedNode<'_> {
     pub(crate) fn is_settled(&self) -> bool {
         self.progress == DaemonProgress::Finished
             && self.trouble.power == NodePower::Up
+            && self.trouble.allocation.step.is_none()
             && !self.has_step_within(SETTLING)
     }
 
@@ -429,6 +434,7 @@ impl ObservedNode<'_> {
         // The last report of a config daemon that is away can be about an earlier spec.
         if self.report != DaemonReport::Applied
             || self.is_draining_or_drained()
+            || self.trouble.allocation.step.is_some()
             || self.daemon == DaemonPresence::Away
         {
             return working(self.stalls_in);

@@ -11,7 +11,11 @@ use crate::{
         snapshot::node::{is_pod_new, resource_prefix},
     },
     k8s::pod::why_not_running,
-    rules::render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    rules::{
+        model::allocation::{AllocationMode, DRA_DEVICES},
+        node::dra::DRIVER_DAEMON_SET,
+        render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+    },
     settings::DEFAULT_RESOURCE_PREFIX,
 };
 
@@ -24,13 +28,18 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         return Vec::new();
     }
     let prefix = resource_prefix(plugin.and_then(|pod| pod.spec.as_ref()));
+    let is_dra = facts.view(|view| view.trouble.allocation.mode) == Some(AllocationMode::Dra);
     let (mut missing, mut evidence) = (Vec::new(), Vec::new());
     facts.view(|view| {
         for (resource, offered, existing) in view.short_resources(prefix) {
-            let field = format!(
-                "status.allocatable[{}/{resource}]",
-                prefix.unwrap_or(DEFAULT_RESOURCE_PREFIX)
-            );
+            let field = if is_dra {
+                format!("{resource} in {}", annotation_path(DRA_DEVICES))
+            } else {
+                format!(
+                    "status.allocatable[{}/{resource}]",
+                    prefix.unwrap_or(DEFAULT_RESOURCE_PREFIX)
+                )
+            };
             let value = format!("{offered}, but {existing} virtual functions exist");
             evidence.push(Evidence::new(
                 &format!("Node {}", facts.name),
@@ -43,11 +52,42 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     if missing.is_empty() {
         return Vec::new();
     }
-    let (reason, field, next) = cause(facts, &missing);
+    let (reason, field, next) = if is_dra {
+        driver_cause(facts)
+    } else {
+        cause(facts, &missing)
+    };
     // The cause comes first, because the number of fields is limited.
     evidence.insert(0, field);
     let text = format!("Virtual functions exist, but pods cannot use all of them. {reason}");
     vec![Explanation::problem(&text, evidence, next)]
+}
+
+fn driver_cause(facts: &NodeFacts) -> AllocatableCause {
+    let Some(pod) = facts.pod(DEVICE_PLUGIN) else {
+        return (
+            "The node has no pod of the DRA driver.",
+            Evidence::new(
+                &format!("DaemonSet {DRIVER_DAEMON_SET}"),
+                "status",
+                "no pod for this node",
+            ),
+            facts.kubectl(&format!("describe daemonset {DRIVER_DAEMON_SET}")),
+        );
+    };
+    let (name, object) = (name_of(pod), format!("Pod {}", name_of(pod)));
+    match why_not_running(pod) {
+        Some(reason) => (
+            "The pod of the DRA driver does not run.",
+            Evidence::new(&object, "status", reason),
+            facts.kubectl(&format!("describe pod {name}")),
+        ),
+        None => (
+            "The DRA driver has not published them, or their DeviceClass is missing. The driver finds VFs only at its start.",
+            Evidence::new(&object, "status", "running"),
+            facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
+        ),
+    }
 }
 
 fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {

@@ -1,6 +1,7 @@
 //! Explains a node. Each file answers one question from [`NodeFacts`].
 
 mod allocatable;
+mod allocation;
 mod applied;
 mod daemon;
 mod drain;
@@ -25,6 +26,7 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     daemon::explain,
     progress::explain,
     hardware::explain,
+    allocation::explain,
     drain::explain,
     applied::explain,
     allocatable::explain,

@@ -1,0 +1,59 @@
+//! Deploys the driver. Its DaemonSet tells the controller of policies that nodes can move.
+
+use std::time::Duration;
+
+use super::DraController;
+use crate::{
+    api::{SriovOperatorConfig, features::Feature},
+    controllers::{Error, ReconcileOutcome},
+    rules::{
+        node::dra::{
+            ClassSettings, DRIVER_DAEMON_SET, device_attributes, device_class, driver_daemon_set,
+        },
+        render::DEVICE_PLUGIN,
+    },
+};
+
+/// The pause between two checks of a cluster that lacks a feature.
+const FEATURE_CHECK: Duration = Duration::from_secs(60);
+/// The resource of the dry runs.
+const PROBE: &str = "probe";
+
+impl DraController {
+    pub(super) async fn reconcile_driver(
+        &self,
+        config: Option<&SriovOperatorConfig>,
+    ) -> Result<ReconcileOutcome, Error> {
+        // After the gate, the nodes need the driver until they have moved back.
+        let config = config.filter(|config| {
+            config.spec.features().is_enabled(Feature::DraPools) || !self.dra_nodes().is_empty()
+        });
+        let Some(config) = config else {
+            self.drivers.delete(DRIVER_DAEMON_SET).await?;
+            return Ok(ReconcileOutcome::Done);
+        };
+        if !self.drivers.has(DRIVER_DAEMON_SET) && !self.has_features(config).await? {
+            self.report(config, "the API server drops spec.extendedResourceName of a DeviceClass; DRA pools need the Kubernetes feature DRAExtendedResource, which is on by default from version 1.36");
+            return Ok(ReconcileOutcome::RequeueAfter(FEATURE_CHECK));
+        }
+        let image = &self.settings.components.dra_driver_image;
+        let plugin = self.daemon_sets.get(&self.namespace, DEVICE_PLUGIN);
+        if let Some(driver) =
+            plugin.and_then(|plugin| driver_daemon_set(plugin.as_daemon_set()?, image))
+        {
+            self.drivers.apply(driver, config).await?;
+        }
+        Ok(ReconcileOutcome::Done)
+    }
+
+    /// Returns true if pods can request devices by the name of a resource. Fails without the CRDs of the driver.
+    async fn has_features(&self, config: &SriovOperatorConfig) -> Result<bool, Error> {
+        let prefix = &self.settings.components.resource_prefix;
+        self.attributes
+            .dry_run(device_attributes(prefix, PROBE), config)
+            .await?;
+        let class = device_class(prefix, PROBE, ClassSettings::default());
+        let stored = self.classes.dry_run(class, config).await?;
+        Ok(stored["spec"]["extendedResourceName"].is_string())
+    }
+}

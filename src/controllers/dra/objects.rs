@@ -1,0 +1,189 @@
+//! Watches and writes the objects of one kind. The kinds of components do not fit, because the names of these objects are not fixed.
+
+use kube::{
+    Api, Resource,
+    api::{DynamicObject, Patch, PatchParams},
+};
+use serde_json::{Value, json};
+use tracing::info;
+
+use super::key::{BATCH_DELAY, DraKey};
+use crate::{
+    api::{FIELD_MANAGER, MANAGED_BY, MANAGED_BY_LABEL, SriovOperatorConfig},
+    base::fingerprint::stable_hash,
+    caches::Cache,
+    controllers::{ControllerContext, ControllerInputs, Error, calls::undecodable},
+    k8s::{
+        apply::Kind,
+        call::{CallSlots, found, patch_as_text, with_uid},
+        collection::Collection,
+    },
+    rules::node::dra::DRIVER,
+};
+
+/// The annotation with the hash of the applied object. It shows that the operator has removed a field.
+const DIGEST: &str = "sriovnetwork.openshift.io/applied-hash";
+
+pub(super) const DEVICE_ATTRIBUTES: Kind = Kind {
+    version: "v1alpha1",
+    ..Kind::in_namespace(DRIVER, "DeviceAttributes", "deviceattributes")
+};
+pub(super) const RESOURCE_POLICY: Kind = Kind {
+    version: "v1alpha1",
+    ..Kind::in_namespace(DRIVER, "SriovResourcePolicy", "sriovresourcepolicies")
+};
+
+/// The objects of one kind that have the label of the operator.
+pub(super) struct DriverObjects {
+    kind: Kind,
+    namespace: String,
+    api: Api<DynamicObject>,
+    slots: CallSlots,
+    cache: Cache<Value>,
+}
+
+impl DriverObjects {
+    /// `key` returns the key for a change of the object with this name.
+    pub(super) fn watch(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<DraKey>,
+        slots: &CallSlots,
+        kind: Kind,
+        key: fn(&str) -> DraKey,
+    ) -> Self {
+        let namespace = if kind.namespaced {
+            context.caches.namespace()
+        } else {
+            ""
+        };
+        let all = Collection::new(kind.path(namespace)).with_label(MANAGED_BY_LABEL, MANAGED_BY);
+        let cache = inputs.watch(
+            context.caches.get_with(all, decode),
+            move |change, queue| {
+                if change.has_changed(|object| object) {
+                    queue.add_after(key(&change.key.name), BATCH_DELAY);
+                }
+            },
+        );
+        Self {
+            kind,
+            namespace: namespace.to_owned(),
+            api: kind.api(&context.client, namespace),
+            slots: slots.clone(),
+            cache,
+        }
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.cache.get(&self.namespace, name).is_some()
+    }
+
+    pub(super) fn names(&self) -> Vec<Box<str>> {
+        self.cache
+            .read(|objects| objects.keys().map(|key| key.name.clone()).collect())
+    }
+
+    /// Applies an object, unless the cache shows all its fields.
+    pub(super) async fn apply(
+        &self,
+        object: Value,
+        config: &SriovOperatorConfig,
+    ) -> Result<(), Error> {
+        let object = self.complete(object, config);
+        let live = self.cache.get(&self.namespace, name_of(&object));
+        if !live.is_some_and(|live| contains(&live.body, &object)) {
+            info!(
+                kind = self.kind.kind,
+                name = name_of(&object),
+                "applying an object of the DRA driver"
+            );
+            self.cache
+                .record_written_text(&self.send(&object, false).await?);
+        }
+        Ok(())
+    }
+
+    /// Returns the object as the API server would store it.
+    pub(super) async fn dry_run(
+        &self,
+        object: Value,
+        config: &SriovOperatorConfig,
+    ) -> Result<Value, Error> {
+        let answer = self.send(&self.complete(object, config), true).await?;
+        decode(&answer).map_err(|error| undecodable(self.kind.kind, error))
+    }
+
+    pub(super) async fn delete(&self, name: &str) -> Result<(), Error> {
+        if let Some(live) = self.cache.get(&self.namespace, name) {
+            info!(
+                kind = self.kind.kind,
+                name, "deleting an object of the DRA driver"
+            );
+            let (params, object) = (with_uid(&live.uid), format!("{} {name}", self.kind.kind));
+            found(
+                self.slots
+                    .call("delete", object, self.api.delete(name, &params))
+                    .await,
+            )?;
+        }
+        Ok(())
+    }
+
+    fn complete(&self, mut object: Value, config: &SriovOperatorConfig) -> Value {
+        object["apiVersion"] = self.kind.api_version().into();
+        object["kind"] = self.kind.kind.into();
+        object["metadata"]["labels"][MANAGED_BY_LABEL] = MANAGED_BY.into();
+        if self.kind.namespaced {
+            object["metadata"]["ownerReferences"] = json!([config.controller_owner_ref(&())]);
+        }
+        object["metadata"]["annotations"][DIGEST] =
+            format!("{:08x}", stable_hash(&object.to_string())).into();
+        object
+    }
+
+    async fn send(&self, object: &Value, dry_run: bool) -> Result<String, Error> {
+        let params = PatchParams {
+            dry_run,
+            ..PatchParams::apply(FIELD_MANAGER).force()
+        };
+        let (name, patch) = (name_of(object), Patch::Apply(object));
+        let written = patch_as_text(&self.api, name, &params, &patch);
+        self.slots
+            .call("apply", format!("{} {name}", self.kind.kind), written)
+            .await
+    }
+}
+
+fn name_of(object: &Value) -> &str {
+    object["metadata"]["name"].as_str().unwrap_or_default()
+}
+
+/// Keeps the parts of an object that the operator writes.
+fn decode(text: &str) -> Result<Value, serde_json::Error> {
+    let object: Value = serde_json::from_str(text)?;
+    let metadata = ["name", "labels", "annotations", "ownerReferences"]
+        .map(|key| (key, object["metadata"][key].clone()));
+    Ok(json!({ "metadata": Value::from_iter(metadata), "spec": object["spec"] }))
+}
+
+/// Returns true if `live` has the metadata and the spec of `wanted`. The API server can have added defaults.
+fn contains(live: &Value, wanted: &Value) -> bool {
+    fn has(live: &Value, wanted: &Value) -> bool {
+        match (live, wanted) {
+            (Value::Object(_), Value::Object(fields)) => {
+                fields.iter().all(|(key, value)| has(&live[key], value))
+            }
+            (Value::Array(live), Value::Array(wanted)) => {
+                live.len() == wanted.len()
+                    && live
+                        .iter()
+                        .zip(wanted)
+                        .all(|(live, wanted)| has(live, wanted))
+            }
+            _ => live == wanted,
+        }
+    }
+    ["metadata", "spec"]
+        .into_iter()
+        .all(|key| has(&live[key], &wanted[key]))
+}

@@ -1,0 +1,78 @@
+//! Writes the class and the attributes of each resource that a node of the driver has.
+
+use std::collections::BTreeMap;
+
+use super::{DraController, key::DraKey};
+use crate::{
+    api::SriovOperatorConfig,
+    controllers::Error,
+    rules::node::dra::{ClassSettings, device_attributes, device_class, object_name},
+};
+
+impl DraController {
+    pub(super) async fn reconcile_resources(
+        &self,
+        config: Option<&SriovOperatorConfig>,
+    ) -> Result<(), Error> {
+        let nodes = self.dra_nodes();
+        let mut resources: BTreeMap<String, Box<str>> = BTreeMap::new();
+        let mut is_complete = true;
+        for node in nodes.iter().filter(|_| config.is_some()) {
+            let state = self.states.get(&self.namespace, node);
+            // A node whose node state is deleted keeps its VFs.
+            is_complete &= state.is_some();
+            let names = state
+                .iter()
+                .flat_map(|state| &state.vfs)
+                .map(|(name, _)| name);
+            resources.extend(names.map(|name| (object_name(name), name.clone())));
+        }
+        let mut result = Ok(());
+        if let Some(config) = config {
+            for resource in resources.values() {
+                // One resource must not delay the others.
+                result = result.and(self.apply_resource(resource, config).await);
+            }
+        }
+        for objects in [&self.classes, &self.attributes]
+            .into_iter()
+            .filter(|_| is_complete)
+        {
+            for name in objects
+                .names()
+                .iter()
+                .filter(|name| !resources.contains_key(&***name))
+            {
+                objects.delete(name).await?;
+            }
+        }
+        // A node offers only the resources that have a class.
+        for node in nodes {
+            self.queue.add(DraKey::Offer(node));
+        }
+        result
+    }
+
+    async fn apply_resource(
+        &self,
+        resource: &str,
+        config: &SriovOperatorConfig,
+    ) -> Result<(), Error> {
+        let prefix = &self.settings.components.resource_prefix;
+        self.attributes
+            .apply(device_attributes(prefix, resource), config)
+            .await?;
+        let settings = self
+            .cluster
+            .read(|cluster| ClassSettings::of_resource(cluster, resource));
+        // While the policies are deleted or differ, the class stays as it is. The nodes report a difference.
+        match settings {
+            Ok(Some(settings)) => {
+                self.classes
+                    .apply(device_class(prefix, resource, settings), config)
+                    .await
+            }
+            Ok(None) | Err(_) => Ok(()),
+        }
+    }
+}

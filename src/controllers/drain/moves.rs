@@ -1,0 +1,153 @@
+//! Takes a drained node through the steps of its move between the device plugin and the DRA driver.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::DrainController;
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, event_reason::Reason},
+    base::text::ShortList,
+    caches::Cached,
+    controllers::{Error, ReconcileOutcome},
+    rules::{
+        drain::{DRAIN_COMPLETE, IDLE, drained_pod::DrainedPod},
+        model::{
+            NodeSummary,
+            allocation::{MoveStep, NodeAllocation},
+        },
+        node::config_daemon::failures::STEP_WITHIN,
+        rollout::{
+            moves::{MoveFacts, MoveWait, allocation_patch, next_step},
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The pause between two lists of the pods of a node.
+const PAUSE: Duration = Duration::from_secs(3);
+/// The same, if a user has to do something.
+const BLOCKED_PAUSE: Duration = Duration::from_secs(10);
+
+/// The pods that decide about a move.
+#[derive(Default)]
+struct MovePods {
+    /// The pods with a VF.
+    users: ShortList,
+    /// The name of a pod of the device plugin or of the driver.
+    program: Option<Box<str>>,
+}
+
+/// Returns true if the move of a node can go on, because the node is drained and its config daemon does not use the drain.
+pub(super) fn can_move(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    node.allocation().step.is_some()
+        && node.daemon_request() == Some(IDLE)
+        && state.drain_progress() == Some(DRAIN_COMPLETE)
+        && state.written.keep_until.is_none()
+}
+
+impl DrainController {
+    pub(super) async fn continue_move(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<ReconcileOutcome, Error> {
+        self.evictions.lock().remove(name);
+        let allocation = node.allocation();
+        let pods = match allocation.step {
+            Some(MoveStep::Start) => MovePods::default(),
+            _ => self.read_move_pods(name, node, state).await?,
+        };
+        let existing = state.vfs.iter().filter(|(_, count)| *count > 0);
+        let offered = existing
+            .filter_map(|(resource, _)| node.offered(Some(&self.resource_prefix), resource));
+        let facts = MoveFacts {
+            label: node.labels.get(DEVICE_PLUGIN_LABEL),
+            has_users: !pods.users.is_empty(),
+            has_program: pods.program.is_some(),
+            offers_any: offered.clone().any(|count| count > 0),
+            offers_all: offered.clone().all(|count| count > 0),
+            is_daemon_working: state.is_in_progress,
+            is_late: self.time_in_step(name, allocation) >= STEP_WITHIN,
+        };
+        let wait = match next_step(allocation, facts) {
+            Ok(next) => {
+                self.writer
+                    .annotate_node(name, node, allocation_patch(allocation, next))
+                    .await?;
+                let note = next
+                    .move_text()
+                    .unwrap_or_else(|| format!("the node uses {}", next.mode));
+                self.events
+                    .record_step(name, state, Reason::NodeMoving, &note);
+                return Ok(ReconcileOutcome::Done);
+            }
+            Err(wait) => wait,
+        };
+        if wait != MoveWait::Users && !facts.is_late {
+            return Ok(ReconcileOutcome::RequeueAfter(PAUSE));
+        }
+        let (mode, target) = (allocation.mode, allocation.target());
+        let cause = match wait {
+            MoveWait::Users => format!(
+                "these pods have VFs, and the drain does not remove them: {}",
+                pods.users.join(", ")
+            ),
+            MoveWait::OldProgram => format!(
+                "the pod {} of {mode} does not stop",
+                pods.program.unwrap_or_default()
+            ),
+            MoveWait::OldOffer => format!("{mode} has stopped, but the node still offers its VFs"),
+            MoveWait::NewOffer => {
+                format!("{mode} does not offer the VFs; see: sriov-operator explain node/{name}")
+            }
+        };
+        let note = format!("the move to {target} waits, because {cause}");
+        self.events
+            .record_cause(name, state, Reason::DrainBlocked, &note);
+        Ok(ReconcileOutcome::RequeueAfter(BLOCKED_PAUSE))
+    }
+
+    /// Returns the time since this leader has first seen the node in its step.
+    fn time_in_step(&self, name: &str, allocation: NodeAllocation) -> Duration {
+        let mut steps = self.move_steps.lock();
+        let since = match steps.get(name) {
+            Some((known, since)) if *known == allocation => *since,
+            _ => Instant::now(),
+        };
+        steps.insert(name.into(), (allocation, since));
+        since.elapsed()
+    }
+
+    /// Lists the pods, because a watch could lack the last one that got a VF.
+    async fn read_move_pods(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> Result<MovePods, Error> {
+        let resources = self.vf_resources(name, node, state);
+        let mut pods = MovePods::default();
+        for pod in self.pod_calls.list_on(name, &resources).await? {
+            if pod.view(false).is_finished {
+                continue;
+            }
+            if pod.is_device_plugin && *pod.namespace == *self.namespace {
+                pods.program = Some(pod.name);
+            } else if self.has_vf(&pod).await? {
+                pods.users.add(|| format!("{}/{}", pod.namespace, pod.name));
+            }
+        }
+        Ok(pods)
+    }
+
+    async fn has_vf(&self, pod: &DrainedPod) -> Result<bool, Error> {
+        for claim in &pod.claims {
+            if self.pod_calls.has_claimed_vf(&pod.namespace, claim).await? {
+                return Ok(true);
+            }
+        }
+        Ok(pod.view(false).has_virtual_functions)
+    }
+}

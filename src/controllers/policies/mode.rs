@@ -1,0 +1,136 @@
+//! Chooses between the device plugin and the DRA driver for a node, begins its move, and writes the label that starts one of them.
+//! The controller of drains takes the other steps of [`crate::rules::rollout::moves`].
+
+use super::{PolicyController, writer::NodeWriteError};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, event_reason::Reason},
+    caches::Cached,
+    rules::{
+        model::{
+            NodeSummary,
+            allocation::{ALLOCATION_PROBLEM, MoveStep, NodeAllocation},
+        },
+        node::dra::DRIVER_DAEMON_SET,
+        rollout::{
+            moves::{ModeChoice, ModeInput, allocation_patch, choose_mode, is_unused, redirect},
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+impl PolicyController {
+    /// Writes the changes of the mode that no hold delays. Returns the state of the node if a move should begin.
+    pub(super) async fn follow_mode(
+        &self,
+        name: &str,
+        state: Option<&Cached<NodeStateSummary>>,
+        spec: &SriovNetworkNodeStateSpec,
+    ) -> Result<Option<NodeAllocation>, NodeWriteError> {
+        let (Some(node), Some(state), Some(config)) =
+            (self.nodes.get("", name), state, self.config())
+        else {
+            return Ok(None);
+        };
+        let pools = self.pools.node_pools();
+        let has_driver = self
+            .daemon_sets
+            .get(&self.namespace, DRIVER_DAEMON_SET)
+            .is_some();
+        let ModeChoice { mode, problem } = self.cluster.read(|cluster| {
+            choose_mode(&ModeInput {
+                name,
+                node: &node,
+                cluster,
+                config: &config,
+                pools: &pools,
+                spec,
+                has_driver,
+                has_external_drainer: self.has_external_drainer || state.view().external,
+            })
+        });
+        let next = if is_unused(&node, state) {
+            NodeAllocation { mode, step: None }
+        } else {
+            redirect(node.allocation(), mode)
+        };
+        if next != node.allocation() || problem.as_deref() != node.allocation_problem() {
+            self.write_allocation(name, &node, next, problem.as_deref())
+                .await?;
+            if let Some(problem) = problem {
+                let note = format!("the node uses {mode}: {problem}");
+                self.events.publish_once(
+                    &self.state_reference(name, state),
+                    Reason::NodeNotMoved,
+                    &note,
+                );
+            }
+        }
+        Ok((next.target() != mode).then_some(next))
+    }
+
+    /// Begins the move that [`Self::follow_mode`] has found for a node in the state `before`.
+    pub(super) async fn begin_move(
+        &self,
+        name: &str,
+        before: NodeAllocation,
+    ) -> Result<(), NodeWriteError> {
+        let Some(node) = self
+            .nodes
+            .get("", name)
+            .filter(|node| node.allocation() == before)
+        else {
+            return Ok(());
+        };
+        let next = before.at(Some(MoveStep::Drain));
+        self.write_allocation(name, &node, next, node.allocation_problem())
+            .await
+    }
+
+    async fn write_allocation(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        next: NodeAllocation,
+        problem: Option<&str>,
+    ) -> Result<(), NodeWriteError> {
+        let mut annotations = allocation_patch(node.allocation(), next);
+        annotations[ALLOCATION_PROBLEM] = problem.into();
+        let written = self
+            .writer
+            .annotate_node(name, node.version, &annotations)
+            .await?;
+        self.nodes.record_written_text(&written);
+        Ok(())
+    }
+
+    /// Sets the label that starts the program of the node. `is_enabled` is true if the node should have VFs.
+    pub(super) async fn write_label(
+        &self,
+        name: &str,
+        is_enabled: bool,
+        state: Option<&Cached<NodeStateSummary>>,
+    ) -> Result<(), NodeWriteError> {
+        let Some(node) = self.nodes.get("", name) else {
+            return Ok(());
+        };
+        let label = node
+            .allocation()
+            .label(is_enabled, state.is_some_and(|state| state.has_vfs()));
+        if node.labels.get(DEVICE_PLUGIN_LABEL) != Some(label) {
+            // A late write must not start the program that a move has stopped. Other nodes are spared the conflicts.
+            let can_move = self.has_dra_image || node.allocation() != NodeAllocation::default();
+            self.writer
+                .set_label(name, Some(label), can_move.then_some(node.version))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns true if a node offers VFs, or does so after its move.
+    pub(super) fn is_serving(&self, name: &str, label: Option<&str>) -> bool {
+        let node = self.nodes.get("", name);
+        node.map(|node| node.allocation())
+            .unwrap_or_default()
+            .is_serving(label)
+    }
+}

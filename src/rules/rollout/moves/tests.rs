@@ -1,0 +1,191 @@
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused};
+use crate::rules::{
+    model::{
+        Cluster, NodeSummary,
+        allocation::{
+            AllocationMode::{self, DevicePlugin, Dra},
+            DEVICE_ALLOCATION,
+        },
+        pool::Pool,
+    },
+    rollout::stored::NodeStateSummary,
+};
+
+fn decode<T: serde::de::DeserializeOwned>(value: &Value) -> T {
+    serde_json::from_value(value.clone()).unwrap()
+}
+
+/// Chooses the mode of a node whose pool asks for DRA. `change` is a merge patch of this input.
+fn choose(current: AllocationMode, change: &Value) -> (AllocationMode, String) {
+    let group = json!({ "resourceName": "fast", "policyName": "a", "vfRange": "0-3" });
+    let mut input = json!({
+        "config": { "featureGates": { "draPools": true } },
+        "labels": { "kubernetes.io/hostname": "one" },
+        "pools": { "workers": { "mode": "dra", "spec": { "nodeSelector": {} } } },
+        "policies": { "a": {} },
+        "group": group,
+        "driver": true,
+    });
+    json_patch::merge(&mut input, change);
+    let pools = input["pools"]
+        .as_object()
+        .unwrap()
+        .iter()
+        .map(|(name, pool)| {
+            let mode = pool["mode"]
+                .as_str()
+                .map(|mode| (DEVICE_ALLOCATION.to_owned(), mode.to_owned()));
+            Pool::new(name, &decode(&pool["spec"]))
+                .unwrap()
+                .with_annotations(&BTreeMap::from_iter(mode))
+        });
+    let mut cluster = Cluster::default();
+    for (name, change) in input["policies"].as_object().unwrap() {
+        let mut spec = json!({ "resourceName": "fast", "numVfs": 4, "nicSelector": { "pfNames": ["ens1"] }, "nodeSelector": { "rack": name } });
+        json_patch::merge(&mut spec, change);
+        let policy = json!({ "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodePolicy", "metadata": { "name": name }, "spec": spec });
+        cluster.insert_policy(&decode(&policy)).unwrap();
+    }
+    let config = json!({ "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig", "metadata": {}, "spec": input["config"] });
+    let metadata = json!({ "labels": input["labels"], "annotations": { DEVICE_ALLOCATION: current.as_str() } });
+    let ModeChoice { mode, problem } = choose_mode(&ModeInput {
+        name: "one",
+        node: &decode(&json!({ "metadata": metadata })),
+        cluster: &cluster,
+        config: &decode(&config),
+        pools: &pools.collect::<Vec<_>>(),
+        spec: &decode(
+            &json!({ "interfaces": [{ "pciAddress": "0000:18:00.0", "vfGroups": [input["group"]] }] }),
+        ),
+        has_driver: input["driver"] == true,
+        has_external_drainer: input["external"] == true,
+    });
+    (mode, problem.unwrap_or_default())
+}
+
+#[test]
+fn a_node_follows_the_annotation_of_its_pool() {
+    for current in [DevicePlugin, Dra] {
+        assert_eq!(choose(current, &json!({})), (Dra, String::new()));
+        for pool in [
+            json!({ "mode": null }),
+            json!({ "mode": "device-plugin" }),
+            Value::Null,
+        ] {
+            let change = json!({ "pools": { "workers": pool } });
+            assert_eq!(choose(current, &change), (DevicePlugin, String::new()));
+        }
+    }
+}
+
+#[test]
+fn a_mistake_moves_no_node() {
+    for (change, text) in [
+        (
+            json!({ "pools": { "workers": { "mode": "DRA" } } }),
+            "must be device-plugin or dra",
+        ),
+        (
+            json!({ "pools": { "other": { "spec": { "nodeSelector": {} } } } }),
+            "several pools select the node: other, workers",
+        ),
+        (
+            json!({ "policies": { "b": { "deviceType": "vfio-pci" } } }),
+            "the policies a and b differ",
+        ),
+    ] {
+        for current in [DevicePlugin, Dra] {
+            let (mode, problem) = choose(current, &change);
+            assert!(
+                mode == current && problem.contains(text),
+                "{change}: {mode}, {problem}"
+            );
+        }
+    }
+    let invalid = json!({ "pools": { "workers": { "spec": { "nodeSelector": { "matchLabels": { "a b": "c" } } } } } });
+    assert_eq!(
+        choose(Dra, &invalid),
+        (Dra, "the selector of pool workers is invalid".to_owned())
+    );
+    assert_eq!(
+        choose(DevicePlugin, &invalid),
+        (DevicePlugin, String::new())
+    );
+}
+
+#[test]
+fn a_node_that_the_driver_cannot_serve_gets_the_device_plugin() {
+    for (change, text) in [
+        (
+            json!({ "config": { "featureGates": { "draPools": false } } }),
+            "the feature gate draPools is off",
+        ),
+        (
+            json!({ "group": { "vdpaType": "virtio" } }),
+            "policy a: the DRA driver has no vDPA",
+        ),
+        (
+            json!({ "group": { "vfRange": "0-128" } }),
+            "the node has 129 VFs",
+        ),
+        (
+            json!({ "group": { "resourceName": "a".repeat(52) } }),
+            "64 characters",
+        ),
+    ] {
+        for current in [DevicePlugin, Dra] {
+            let (mode, problem) = choose(current, &change);
+            assert!(
+                mode == DevicePlugin && problem.contains(text),
+                "{change}: {mode}, {problem}"
+            );
+        }
+    }
+    let largest = json!({ "group": { "vfRange": "0-127", "resourceName": "a".repeat(51) } });
+    assert_eq!(choose(DevicePlugin, &largest), (Dra, String::new()));
+}
+
+#[test]
+fn a_move_needs_a_drain_and_a_driver() {
+    for (change, text) in [
+        (
+            json!({ "config": { "disableDrain": true } }),
+            "spec.disableDrain",
+        ),
+        (json!({ "external": true }), "another controller drains"),
+        (json!({ "driver": false }), NO_DRIVER),
+        (
+            json!({ "labels": { "kubernetes.io/hostname": null } }),
+            "kubernetes.io/hostname",
+        ),
+    ] {
+        let (mode, problem) = choose(DevicePlugin, &change);
+        assert!(
+            mode == DevicePlugin && problem.contains(text),
+            "{change}: {mode}, {problem}"
+        );
+        assert_eq!(choose(Dra, &change), (Dra, String::new()));
+    }
+    let back = json!({ "config": { "disableDrain": true }, "pools": { "workers": null } });
+    assert_eq!(choose(Dra, &back).0, Dra);
+}
+
+#[test]
+fn only_a_node_that_is_known_to_have_no_vf_needs_no_move() {
+    let check = |label: &str, nics: Value| {
+        let node: NodeSummary = decode(
+            &json!({ "metadata": { "labels": { "sriovnetwork.openshift.io/device-plugin": label } } }),
+        );
+        let state = NodeStateSummary::of(&json!({ "status": { "interfaces": nics } })).unwrap();
+        is_unused(&node, &state)
+    };
+    let nics = |vfs: u32| json!([{ "name": "ens1", "pciAddress": "0000:18:00.0", "numVfs": vfs }]);
+    assert!(check("Disabled", nics(0)));
+    assert!(!check("Disabled", nics(2)));
+    assert!(!check("Disabled", json!([])));
+    assert!(!check("Enabled", nics(0)));
+}

@@ -1,0 +1,306 @@
+//! A pool moves to the DRA driver and back. The test plays the kubelet, the DaemonSets and the driver.
+
+use super::{configured::*, *};
+use crate::support::kinds::{
+    CONFIG, DAEMON_SET, DEVICE_ATTRIBUTES, DEVICE_CLASS, Kind, POOL, RESOURCE_POLICY, SLICE,
+};
+use crate::support::world::{condition, custom};
+use crate::support::{assets, chart, cli, cluster::client, helm, operator::pod_kubeconfig};
+
+const MODE: &str = "sriovnetwork.openshift.io/device-allocation";
+const STEP: &str = "sriovnetwork.openshift.io/device-allocation-move";
+const PROBLEM: &str = "sriovnetwork.openshift.io/device-allocation-problem";
+const LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
+const IMAGE: &str = "example.com/driver:1";
+const NODES: [&str; 2] = ["one", "two"];
+
+/// Starts an operator with the chart value `dra.enabled`. Both nodes run the device plugin, and are in the pool `workers`.
+async fn with_dra() -> Result<Scene> {
+    let mut scene = configured(&NODES, &[]).await?;
+    let admin = &scene.admin().clone();
+    scene.operator.stop().await?;
+    let values = json!({ "dra": { "enabled": true, "driverImage": IMAGE } });
+    chart::grant_for(admin, &values).await?;
+    let objects = helm::render(&values)?;
+    let kinds = [
+        "CustomResourceDefinition",
+        "ValidatingAdmissionPolicy",
+        "ValidatingAdmissionPolicyBinding",
+        "ClusterRoleBinding",
+    ];
+    for object in kinds.into_iter().flat_map(|kind| objects.of(kind)) {
+        let name = text(object, "/metadata/name");
+        if name.contains("dra-") || name.ends_with("k8snetworkplumbingwg.io") {
+            admin.apply(object).await?;
+        }
+    }
+    for node in NODES {
+        let labels = json!({ "metadata": { "labels": { "kubernetes.io/hostname": node } } });
+        admin.merge(NODE, node, &labels).await?;
+        offer(admin, node, "4").await?;
+    }
+    let pool =
+        json!({ "maxUnavailable": 2, "nodeSelector": { "matchLabels": { "driver": "ready" } } });
+    admin.create(&custom(POOL, "workers", &pool)).await?;
+    eventually(PATIENCE, "the CRDs", async || {
+        admin.list(RESOURCE_POLICY).await
+    })
+    .await?;
+    scene.operator.set("SRIOV_DRA_DRIVER_IMAGE", IMAGE);
+    scene.operator.start()?;
+    Ok(scene)
+}
+
+async fn offer(admin: &User, node: &str, count: &str) -> Result<()> {
+    let status = json!({ "allocatable": { RESOURCE: count } });
+    admin.merge_status(NODE, node, &status).await.map(drop)
+}
+
+async fn publish(admin: &User, node: &str) -> Result<Value> {
+    let attributes = json!({ "k8s.cni.cncf.io/resourceName": { "string": RESOURCE } });
+    let devices = [0, 1, 2, 3]
+        .map(|id| json!({ "name": format!("0000-18-02-{id}"), "attributes": attributes }));
+    let pool = json!({ "name": node, "generation": 1, "resourceSliceCount": 1 });
+    let spec = json!({ "driver": "sriovnetwork.k8snetworkplumbingwg.io", "nodeName": node, "pool": pool, "devices": devices });
+    let slice = json!({ "apiVersion": SLICE.api_version, "kind": SLICE.name, "metadata": { "name": node }, "spec": spec });
+    admin.create(&slice).await
+}
+
+async fn annotate_pool(admin: &User, annotations: &Value) -> Result<()> {
+    let patch = json!({ "metadata": { "annotations": annotations } });
+    admin.merge(POOL, "workers", &patch).await.map(drop)
+}
+
+async fn set_gate(admin: &User, is_on: bool) -> Result<()> {
+    let patch = json!({ "spec": { "featureGates": { "draPools": is_on } } });
+    admin.merge(CONFIG, "default", &patch).await.map(drop)
+}
+
+/// `expected` has the mode, the step and the label.
+async fn is_at(admin: &User, node: &str, expected: [&str; 3]) -> Result<()> {
+    let node = admin.must_get(NODE, node).await?;
+    let label = node["metadata"]["labels"][LABEL]
+        .as_str()
+        .unwrap_or_default();
+    let found = [annotation(&node, MODE), annotation(&node, STEP), label];
+    ensure!(
+        found == expected,
+        "it is at {found:?}: {}",
+        annotation(&node, PROBLEM)
+    );
+    Ok(())
+}
+
+async fn reaches(admin: &User, node: &str, expected: [&str; 3]) -> Result<()> {
+    eventually(
+        PATIENCE,
+        &format!("{node} to be at {expected:?}"),
+        async || is_at(admin, node, expected).await,
+    )
+    .await
+}
+
+async fn stays_at(admin: &User, node: &str, expected: [&str; 3]) -> Result<()> {
+    reaches(admin, node, expected).await?;
+    throughout(
+        A_WHILE,
+        &format!("{node} to stay at {expected:?}"),
+        async || is_at(admin, node, expected).await,
+    )
+    .await
+}
+
+async fn has_objects(admin: &User, kind: Kind, count: usize) -> Result<Vec<Value>> {
+    eventually(PATIENCE, &format!("{count} of {}", kind.name), async || {
+        let objects = admin.list(kind).await?;
+        ensure!(objects.len() == count, "there are {}", objects.len());
+        Ok(objects)
+    })
+    .await
+}
+
+async fn prints(scene: &Scene, arguments: &[&str], expected: &str) -> Result<()> {
+    eventually(
+        PATIENCE,
+        &format!("{arguments:?} to print {expected:?}"),
+        async || {
+            let outcome = cli::run(&scene.cluster.admin_kubeconfig(), arguments).await?;
+            ensure!(
+                outcome.out.contains(expected),
+                "{}{}",
+                outcome.out,
+                outcome.err
+            );
+            Ok(())
+        },
+    )
+    .await
+}
+
+fn lacks_feature() -> Result<bool> {
+    let is_old = assets::kubernetes_minor()? < 36;
+    if is_old {
+        println!("skipped, because this Kubernetes lacks DRAExtendedResource");
+    }
+    Ok(is_old)
+}
+
+#[tokio::test]
+async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result<()> {
+    if lacks_feature()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    let (paused, canaries) = (
+        "sriovnetwork.openshift.io/rollout-paused",
+        "sriovnetwork.openshift.io/rollout-canary-nodes",
+    );
+    annotate_pool(
+        admin,
+        &json!({ MODE: "dra", paused: "true", canaries: "1" }),
+    )
+    .await?;
+    prints(
+        &scene,
+        &["status"],
+        "one (the feature gate draPools is off)",
+    )
+    .await?;
+    ensure!(admin.get(DAEMON_SET, "sriov-dra-driver").await?.is_none());
+
+    set_gate(admin, true).await?;
+    prints(&scene, &["status"], "2 of them (one, two): the annotation").await?;
+    prints(&scene, &["plan"], "the node moves to the DRA driver").await?;
+    let driver = eventually(PATIENCE, "the driver", async || {
+        admin.must_get(DAEMON_SET, "sriov-dra-driver").await
+    })
+    .await?;
+    let selector = &driver["spec"]["template"]["spec"]["nodeSelector"];
+    ensure!(
+        *selector == json!({ "driver": "ready", LABEL: "DRA" }),
+        "{selector}"
+    );
+    stays_at(admin, "one", ["", "", "Enabled"]).await?;
+
+    let mut router = pod("router", "one");
+    router["metadata"]["annotations"] = json!({ "kubernetes.io/config.mirror": "hash" });
+    for pod in [
+        router,
+        pod("app", "one"),
+        plain_pod("plain", "one"),
+        component_pod("plugin", "one", "sriov-device-plugin"),
+    ] {
+        admin.create(&pod).await?;
+    }
+    annotate_pool(admin, &json!({ paused: null })).await?;
+    has_event(
+        admin,
+        "one",
+        "Warning",
+        "DrainBlocked",
+        "does not remove them: default/router",
+    )
+    .await?;
+    ensure!(is_deleted(admin, "app").await? && !is_deleted(admin, "plain").await?);
+    prints(&scene, &["explain", "node/one"], "default/router").await?;
+    is_at(admin, "one", ["", "Drain", "Enabled"]).await?;
+
+    scene.operator.kill();
+    admin.delete(POD, "default/router").await?;
+    offer(admin, "one", "0").await?;
+    scene.operator.start()?;
+    stays_at(admin, "one", ["", "Stop", "Disabled"]).await?;
+    admin.delete(POD, &format!("{NAMESPACE}/plugin")).await?;
+    reaches(admin, "one", ["dra", "Start", "DRA"]).await?;
+    let policies = has_objects(admin, RESOURCE_POLICY, 1).await?;
+    let filters = &policies[0]["spec"]["configs"][0]["resourceFilters"];
+    let addresses = [0, 1, 2, 3].map(|id| format!("0000:18:02.{id}"));
+    ensure!(
+        *filters == json!([{ "pciAddresses": addresses }]),
+        "{filters}"
+    );
+    let classes = has_objects(admin, DEVICE_CLASS, 1).await?;
+    ensure!(classes[0]["spec"]["extendedResourceName"] == RESOURCE);
+    is(admin, "one", COMPLETE, true).await?;
+
+    publish(admin, "one").await?;
+    becomes(admin, "one", IDLE, false).await?;
+    eventually(PATIENCE, "the node to be ready", async || {
+        let ready = condition(&admin.must_get(NODE_STATE, "one").await?, "Ready")?;
+        ensure!(
+            ready["status"] == "True" && text(&ready, "/message").contains("uses the DRA driver"),
+            "{ready}"
+        );
+        Ok(())
+    })
+    .await?;
+    is_at(admin, "one", ["dra", "", "DRA"]).await?;
+    is_at(admin, "two", ["", "", "Enabled"]).await?;
+    prints(&scene, &["status", "--output", "json"], r#""mode": "dra""#).await?;
+    admin
+        .delete(DEVICE_CLASS, text(&classes[0], "/metadata/name"))
+        .await?;
+    has_objects(admin, DEVICE_CLASS, 1).await?;
+
+    // Without the gate, the driver stays until the node has moved back.
+    set_gate(admin, false).await?;
+    stays_at(admin, "one", ["dra", "Stop", "Disabled"]).await?;
+    admin.must_get(DAEMON_SET, "sriov-dra-driver").await?;
+    admin.delete(SLICE, "one").await?;
+    reaches(admin, "one", ["", "Start", "Enabled"]).await?;
+    is(admin, "one", COMPLETE, true).await?;
+    offer(admin, "one", "4").await?;
+    becomes(admin, "one", IDLE, false).await?;
+    for kind in [DEVICE_CLASS, DEVICE_ATTRIBUTES, RESOURCE_POLICY] {
+        has_objects(admin, kind, 0).await?;
+    }
+    scene.is_deleted(DAEMON_SET, "sriov-dra-driver").await?;
+    is(admin, "two", IDLE, false).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest() -> Result<()> {
+    if lacks_feature()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    set_gate(admin, true).await?;
+    annotate_pool(admin, &json!({ MODE: "dra" })).await?;
+    offer(admin, "two", "0").await?;
+    stays_at(admin, "one", ["", "Stop", "Disabled"]).await?;
+    reaches(admin, "two", ["dra", "Start", "DRA"]).await?;
+    annotate_config(admin, "rollout-paused", "true").await?;
+    let leaves = json!({ "spec": { "nodeSelector": { "matchLabels": { "kubernetes.io/hostname": "two" } } } });
+    admin.merge(POOL, "workers", &leaves).await?;
+    becomes(admin, "one", IDLE, false).await?;
+    is_at(admin, "one", ["", "", "Enabled"]).await?;
+
+    has_objects(admin, DEVICE_CLASS, 1).await?;
+    let foreign = json!({ "apiVersion": DEVICE_CLASS.api_version, "kind": DEVICE_CLASS.name, "metadata": { "name": "gpu" }, "spec": {} });
+    chart::ensure_denied(
+        scene.operator.account().await?.create(&foreign).await,
+        "sriov-operator-",
+    )?;
+    admin.create(&foreign).await?;
+
+    let mut driver = component_pod("driver", "two", "sriov-device-plugin");
+    driver["spec"]["serviceAccountName"] = "sriov-device-plugin".into();
+    let kubeconfig = std::fs::read_to_string(scene.cluster.admin_kubeconfig())?;
+    let kubeconfig = pod_kubeconfig(admin, &kubeconfig, &admin.create(&driver).await?).await?;
+    let driver = User::new(client(&kubeconfig).await?);
+    chart::ensure_denied(publish(&driver, "one").await, "only change its own slices")?;
+    publish(&driver, "two").await?;
+    becomes(admin, "two", IDLE, false).await?;
+
+    scene.operator.stop().await?;
+    cli::run(&scene.cluster.admin_kubeconfig(), &["cleanup"])
+        .await?
+        .succeeded()?;
+    is_at(admin, "two", ["", "", ""]).await?;
+    let classes = admin.list(DEVICE_CLASS).await?;
+    ensure!(classes.len() == 1 && text(&classes[0], "/metadata/name") == "gpu");
+    Ok(())
+}
