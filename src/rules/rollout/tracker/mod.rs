@@ -150,10 +150,10 @@ impl RolloutTracker {
             .is_some_and(Reconciles::has_backlog)
     }
 
-    /// Returns true if config daemons may still be reading the specs of a backlog.
+    /// Returns true if config daemons may still be reading the specs of a backlog. Its last specs are written after its end.
     pub(crate) fn had_backlog(&self, now: Instant) -> bool {
         self.backlog_at
-            .is_some_and(|at| now.duration_since(at) < READ_WITHIN)
+            .is_some_and(|at| now.duration_since(at) < 2 * READ_WITHIN)
     }
 
     /// Returns true if all nodes were reconciled since the start of this leadership.

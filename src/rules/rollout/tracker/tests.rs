@@ -254,8 +254,8 @@ fn a_backlog_of_failing_nodes_does_not_count() {
         assert_eq!(tracker.has_backlog(), expected);
     }
     let end = tracker.backlog_at.unwrap();
-    assert!(tracker.had_backlog(end + READ_WITHIN / 2));
-    assert!(!tracker.had_backlog(end + READ_WITHIN));
+    assert!(tracker.had_backlog(end + READ_WITHIN));
+    assert!(!tracker.had_backlog(end + 2 * READ_WITHIN));
 }
 
 #[test]
