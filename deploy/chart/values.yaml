@@ -227,7 +227,7 @@ images:
 
 dra:
   # -- Experimental: let pools choose Dynamic Resource Allocation. Grants the rights for the DRA driver, and sets the feature gate
-  # `draPools` unless `sriovOperatorConfig.featureGates` has it. Move all nodes back before you turn this off.
+  # `draPools` unless `sriovOperatorConfig.featureGates` has it. Turn off the gate first, so that all nodes move back.
   enabled: false
   # -- The DRA driver. It has no default, because the driver has no release.
   driverImage: ""

@@ -24,6 +24,7 @@ use crate::{
                 CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState, decide,
                 is_drain_needed, rollout_settings,
             },
+            moves::can_begin,
             plugin_map::{PluginEdit, PluginMap},
             stored::{NodeStateSummary, StoredPool},
             view::{Observer, view_node},
@@ -158,7 +159,10 @@ fn pending_change(
     let empty = SriovNetworkNodeStateSpec::default();
     let stored = state.node_state_spec(name).unwrap_or(&empty);
     if hash_spec(stored) == hash_spec(&plan.spec) {
-        if planner.pending_move(name, &plan.spec).is_some() {
+        let node = state.nodes.get(name).zip(state.node_state(name));
+        if node.is_some_and(|(node, state)| can_begin(node, state))
+            && planner.pending_move(name, &plan.spec).is_some()
+        {
             return Some(PendingChange::DRAIN);
         }
         // Only the configuration of the device plugin can differ.

@@ -9,7 +9,7 @@ use crate::{
             NodePlan,
             placement::{DaemonPlacement, find_placement},
         },
-        rollout::moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused},
+        rollout::moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused, is_used},
     },
 };
 
@@ -56,7 +56,7 @@ impl<'a> NodeStatePlanner<'a> {
         }))
     }
 
-    /// Returns the mode to which a node with this spec moves, if the move has not begun and needs a drain.
+    /// Returns the mode to which a node with this spec moves, if the move has not begun and needs a drain. A node without VFs needs none.
     pub(crate) fn pending_move(
         &self,
         name: &str,
@@ -64,7 +64,13 @@ impl<'a> NodeStatePlanner<'a> {
     ) -> Option<AllocationMode> {
         let (node, mode) = (self.state.nodes.get(name)?, self.mode(name, spec)?.mode);
         let is_pending = node.allocation().step.is_none() && node.allocation().mode != mode;
-        (is_pending && !is_unused(node, self.state.node_state(name)?)).then_some(mode)
+        let state = self.state.node_state(name)?;
+        let gets_vfs = spec
+            .interfaces
+            .as_ref()
+            .is_some_and(|nics| !nics.is_empty());
+        (is_pending && (gets_vfs || is_used(node, state)) && !is_unused(node, state))
+            .then_some(mode)
     }
 
     /// Returns whether the config daemon runs on a node that the config does not select any more.

@@ -200,7 +200,7 @@ fn on_state(
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
     // After a revert of the policy, the VFs that exist can be usable again.
-    if change.has_changed(|state| state.generation) {
+    if change.has_changed(|state| (state.generation, state.is_applied_empty())) {
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
     }
     if change.has_changed(|state| (state.view(), &state.written.owner, state.is_daemon_away())) {

@@ -11,7 +11,7 @@ use crate::{
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
-        drain::{DRAIN_COMPLETE, IDLE, drained_pod::DrainedPod},
+        drain::{DRAIN_COMPLETE, DrainRequest, IDLE, drained_pod::DrainedPod, pods::should_evict},
         model::{
             NodeSummary,
             allocation::{MoveStep, NodeAllocation},
@@ -19,6 +19,7 @@ use crate::{
         node::config_daemon::failures::STEP_WITHIN,
         rollout::{
             moves::{MoveFacts, MoveWait, allocation_patch, next_step},
+            status::DaemonReport,
             stored::NodeStateSummary,
         },
     },
@@ -34,6 +35,8 @@ const BLOCKED_PAUSE: Duration = Duration::from_secs(10);
 struct MovePods {
     /// The pods with a VF.
     users: ShortList,
+    /// True if a drain evicts one of them.
+    can_evict: bool,
     /// The name of a pod of the device plugin or of the driver.
     program: Option<Box<str>>,
 }
@@ -59,6 +62,15 @@ impl DrainController {
             Some(MoveStep::Start) => MovePods::default(),
             _ => self.read_move_pods(name, node, state).await?,
         };
+        let in_step = self.time_in_step(name, allocation);
+        // Pods can have come since the drain. Those that come back again and again must not be evicted without end.
+        if allocation.step == Some(MoveStep::Drain)
+            && pods.can_evict
+            && (in_step.is_none() || !node.is_cordoned())
+        {
+            self.writer.start_drain(name, state).await?;
+            return Ok(ReconcileOutcome::Done);
+        }
         let existing = state.vfs.iter().filter(|(_, count)| *count > 0);
         let offered = existing
             .filter_map(|(resource, _)| node.offered(Some(&self.resource_prefix), resource));
@@ -68,8 +80,8 @@ impl DrainController {
             has_program: pods.program.is_some(),
             offers_any: offered.clone().any(|count| count > 0),
             offers_all: offered.clone().all(|count| count > 0),
-            is_daemon_working: state.is_in_progress,
-            is_late: self.time_in_step(name, allocation) >= STEP_WITHIN,
+            is_daemon_working: state.report != DaemonReport::Applied,
+            is_late: in_step >= Some(STEP_WITHIN),
         };
         let wait = match next_step(allocation, facts) {
             Ok(next) => {
@@ -109,15 +121,16 @@ impl DrainController {
         Ok(ReconcileOutcome::RequeueAfter(BLOCKED_PAUSE))
     }
 
-    /// Returns the time since this leader has first seen the node in its step.
-    fn time_in_step(&self, name: &str, allocation: NodeAllocation) -> Duration {
+    /// Returns the time since this leader has first seen the node in its step, or `None` if that is now.
+    fn time_in_step(&self, name: &str, allocation: NodeAllocation) -> Option<Duration> {
         let mut steps = self.move_steps.lock();
-        let since = match steps.get(name) {
-            Some((known, since)) if *known == allocation => *since,
-            _ => Instant::now(),
-        };
-        steps.insert(name.into(), (allocation, since));
-        since.elapsed()
+        let known = steps.get(name).filter(|(known, _)| *known == allocation);
+        let since = known.map(|(_, since)| *since);
+        steps.insert(
+            name.into(),
+            (allocation, since.unwrap_or_else(Instant::now)),
+        );
+        since.map(|since| since.elapsed())
     }
 
     /// Lists the pods, because a watch could lack the last one that got a VF.
@@ -136,6 +149,10 @@ impl DrainController {
             if pod.is_device_plugin && *pod.namespace == *self.namespace {
                 pods.program = Some(pod.name);
             } else if self.has_vf(&pod).await? {
+                pods.can_evict |= should_evict(
+                    pod.view_with_claims(pod.daemon_set.is_some()),
+                    DrainRequest::Drain,
+                );
                 pods.users.add(|| format!("{}/{}", pod.namespace, pod.name));
             }
         }

@@ -82,14 +82,17 @@ impl DrainController {
         waiting.map(|(name, _)| name).collect()
     }
 
-    /// Returns true if a node drains its pods with claims. The kubelet cannot end them without the DRA driver.
+    /// Returns true if the config daemon would not let the DRA driver start, although the kubelet needs it to end pods with claims. This
+    /// happens during a drain, and after the last policy of an externally managed NIC.
     fn needs_driver(&self, name: &str) -> bool {
         let (node, state) = (
             self.caches.nodes.get("", name),
             self.caches.states.get(&self.namespace, name),
         );
         node.is_some_and(|node| node.labels.get(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_DRA))
-            && state.is_some_and(|state| state.drain_progress() == Some(DRAINING))
+            && state.is_some_and(|state| {
+                state.drain_progress() == Some(DRAINING) || state.is_applied_empty()
+            })
     }
 
     /// Lets a pod start, unless it would offer VFs that pods cannot use.

@@ -59,7 +59,7 @@ use crate::{
     caches::{Cache, Cached, ClusterStores, node_selector},
     k8s::{apply::LiveObject, call::CallSlots, events::Events},
     rules::{
-        model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
+        model::{NodeSummary, allocation::AllocationMode, node_policy::EFFECT_OF_INVALID},
         node::dra::DRIVER_DAEMON_SET,
         node_state::{
             self, NicReports,
@@ -150,6 +150,7 @@ impl Controller for PolicyController {
                     &node.labels,
                     &node.provider_id,
                     node.is_down,
+                    has_dra_image.then(|| node.daemon_request()),
                     node.allocation(),
                     node.allocation_problem(),
                 )
@@ -162,10 +163,18 @@ impl Controller for PolicyController {
             }
         });
         let deleted_states = DeletedStates::default();
-        let deleted = deleted_states.clone();
+        let (deleted, known) = (deleted_states.clone(), nodes.clone());
         let states = queue.watch(inputs, caches.node_states(), move |change, queue| {
             deleted.record(change);
-            if change.has_changed(|state| (&state.nics, &state.written)) {
+            // A move waits for the config daemon and for the end of other drains.
+            let node = || known.get("", &change.key.name);
+            let can_move = || {
+                has_dra_image
+                    || node().is_some_and(|node| node.allocation().mode == AllocationMode::Dra)
+            };
+            if change.has_changed(|state| (&state.nics, &state.written))
+                || change.has_changed(|state| (&state.report, state.drain_progress())) && can_move()
+            {
                 queue.add(PolicyKey::Node(change.key.name.clone()));
             }
             let mut versions = change.before.into_iter().chain(change.after);

@@ -6,13 +6,17 @@ use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, event_reason::Reason},
     caches::Cached,
     rules::{
+        drain::protocol::is_draining_or_drained,
         model::{
             NodeSummary,
             allocation::{ALLOCATION_PROBLEM, MoveStep, NodeAllocation},
         },
         node::dra::DRIVER_DAEMON_SET,
         rollout::{
-            moves::{ModeChoice, ModeInput, allocation_patch, choose_mode, is_unused, redirect},
+            moves::{
+                ModeChoice, ModeInput, allocation_patch, can_begin, choose_mode, is_unused,
+                redirect,
+            },
             stored::NodeStateSummary,
         },
     },
@@ -32,10 +36,11 @@ impl PolicyController {
             return Ok(None);
         };
         let pools = self.pools.node_pools();
-        let has_driver = self
-            .daemon_sets
-            .get(&self.namespace, DRIVER_DAEMON_SET)
-            .is_some();
+        let has_driver = self.has_dra_image
+            && self
+                .daemon_sets
+                .get(&self.namespace, DRIVER_DAEMON_SET)
+                .is_some();
         let ModeChoice { mode, problem } = self.cluster.read(|cluster| {
             choose_mode(&ModeInput {
                 name,
@@ -50,6 +55,11 @@ impl PolicyController {
         });
         let next = if is_unused(&node, state) {
             NodeAllocation { mode, step: None }
+        } else if node.is_down
+            && node.allocation().step == Some(MoveStep::Drain)
+            && !is_draining_or_drained(state.drain_progress())
+        {
+            node.allocation().at(None)
         } else {
             redirect(node.allocation(), mode)
         };
@@ -65,7 +75,7 @@ impl PolicyController {
                 );
             }
         }
-        Ok((next.target() != mode).then_some(next))
+        Ok((next.target() != mode && can_begin(&node, state)).then_some(next))
     }
 
     /// Begins the move that [`Self::follow_mode`] has found for a node in the state `before`.

@@ -169,6 +169,12 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     .await?;
     ensure!(admin.get(DAEMON_SET, "sriov-dra-driver").await?.is_none());
 
+    prints(
+        &scene,
+        &["rollout", "status", "--timeout=1s"],
+        "the node uses the device plugin: the feature gate",
+    )
+    .await?;
     set_gate(admin, true).await?;
     prints(&scene, &["status"], "2 of them (one, two): the annotation").await?;
     prints(&scene, &["plan"], "the node moves to the DRA driver").await?;
@@ -211,6 +217,9 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     offer(admin, "one", "0").await?;
     scene.operator.start()?;
     stays_at(admin, "one", ["", "Stop", "Disabled"]).await?;
+    admin.create(&pod("late", "one")).await?;
+    scene.is_deleted(POD, "default/late").await?;
+    reaches(admin, "one", ["", "Stop", "Disabled"]).await?;
     admin.delete(POD, &format!("{NAMESPACE}/plugin")).await?;
     reaches(admin, "one", ["dra", "Start", "DRA"]).await?;
     let policies = has_objects(admin, RESOURCE_POLICY, 1).await?;

@@ -22,11 +22,13 @@ use crate::{
     base::text::{MAX_LINE, shorten},
     cli::snapshot::node::ReadNode,
     rules::{
-        model::NodeSummary,
+        model::{NodeSummary, pool::Pool},
         node_state::refusal::NOT_APPLIED,
         rollout::{
             hold::HoldReason,
+            moves::{NO_DRIVER, is_used},
             status::{ConditionKind, DaemonReport, NodePower},
+            stored::{NodeStateSummary, StoredPool},
         },
     },
 };
@@ -65,6 +67,9 @@ pub(crate) struct RolloutReport {
     pub(crate) unlisted_nodes: usize,
     #[serde(skip)]
     listed_nodes: usize,
+    /// The pools that were added.
+    #[serde(skip)]
+    pools: Vec<Pool>,
 }
 
 impl ObjectProgress {
@@ -149,6 +154,7 @@ impl RolloutReport {
     }
 
     pub(crate) fn add_pool(&mut self, pool: &SriovNetworkPoolConfig) {
+        self.pools.extend(StoredPool::from(pool.clone()).nodes);
         // A pool with hardware offload has no conditions.
         if pool.spec.offload_pool().is_none() {
             let object = format!("pool/{}", pool.name_any());
@@ -201,7 +207,9 @@ impl RolloutReport {
         policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
         now: Timestamp,
     ) {
-        let Some((phase, reason, message)) = judge_node(node, state, policies, now) else {
+        let Some((phase, reason, message)) =
+            judge_node(node, state, policies, now).or_else(|| self.judge_mode(node, state))
+        else {
             return;
         };
         // The first failure is always listed, because it decides the state.
@@ -213,6 +221,40 @@ impl RolloutReport {
         } else {
             self.unlisted_nodes += 1;
         }
+    }
+
+    /// Judges a node that lacks the mode of its pool. No condition shows this at once, because an annotation has no generation.
+    fn judge_mode(
+        &self,
+        node: &NodeSummary,
+        state: &SriovNetworkNodeState,
+    ) -> Option<(RolloutPhase, String, String)> {
+        let pool = self
+            .pools
+            .iter()
+            .find(|pool| pool.is_match(|key| node.labels.get(key)))?;
+        let mode = node.allocation().mode;
+        if pool.allocation() == Ok(mode)
+            || node.is_down
+            || !is_used(node, &NodeStateSummary::of(state).ok()?)
+        {
+            return None;
+        }
+        let (phase, reason, message) = match node.allocation_problem() {
+            None => (
+                RolloutPhase::Waiting,
+                "NotReconciled",
+                "the move of the node has not begun",
+            ),
+            // The driver can be on its way.
+            Some(NO_DRIVER) => (RolloutPhase::Waiting, "NodeNotMoved", NO_DRIVER),
+            Some(problem) => (RolloutPhase::Failed, "NodeNotMoved", problem),
+        };
+        Some((
+            phase,
+            reason.to_owned(),
+            format!("the node uses {mode}: {message}"),
+        ))
     }
 }
 

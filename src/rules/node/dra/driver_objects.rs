@@ -14,6 +14,8 @@ use crate::base::fingerprint::stable_hash;
 pub(crate) const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 /// The label by which a `SriovResourcePolicy` selects the `DeviceAttributes` of a resource.
 const RESOURCE_LABEL: &str = "sriovnetwork.openshift.io/dra-resource";
+/// The beginning of the name of each class of the operator. An admission policy of the chart allows no other names.
+pub(crate) const CLASS_PREFIX: &str = "sriov-operator-";
 /// The most characters of a resource in a name, which must also be a valid value of a label.
 const MAX_READABLE: usize = 36;
 
@@ -29,7 +31,7 @@ pub(crate) fn object_name(resource: &str) -> String {
             }
         })
         .collect();
-    format!("sriov-operator-{readable}-{:08x}", stable_hash(resource))
+    format!("{CLASS_PREFIX}{readable}-{:08x}", stable_hash(resource))
 }
 
 pub(crate) fn device_attributes(prefix: &str, resource: &str) -> Value {

@@ -23,7 +23,7 @@ mod tests;
 pub(crate) use self::{
     claim::{Allocation, ClaimTemplate, ClaimedVf, DeviceClass, ResourceClaim},
     driver_objects::{
-        HOSTNAME_LABEL, device_attributes, device_class, object_name, resource_policy,
+        CLASS_PREFIX, HOSTNAME_LABEL, device_attributes, device_class, object_name, resource_policy,
     },
     driver_pod::{DRIVER_DAEMON_SET, driver_daemon_set},
     limits::{ClassSettings, find_unserved},

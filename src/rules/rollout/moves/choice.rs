@@ -10,7 +10,10 @@ use crate::{
             pool::Pool,
         },
         node::dra::{ClassSettings, HOSTNAME_LABEL, find_unserved},
-        rollout::stored::NodeStateSummary,
+        rollout::{
+            status::{DaemonReport, DrainPhase},
+            stored::NodeStateSummary,
+        },
     },
 };
 
@@ -143,12 +146,25 @@ fn check_move(input: &ModeInput<'_>, target: AllocationMode) -> Result<(), Strin
     }
 }
 
-/// Returns true if a node has no VF and runs neither program, so that it needs no move.
+/// Returns true if a node runs neither program and no pod can have a VF, so that it needs no move.
 pub(crate) fn is_unused(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    !node
-        .allocation()
-        .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL))
-        && !state.written.configures
-        && !state.nics.is_empty()
-        && !state.has_vfs()
+    let has_reported = !state.nics.is_empty() || state.report == DaemonReport::Applied;
+    !is_used(node, state) && has_reported && !state.has_vfs()
+}
+
+/// Returns true if the operator has given VFs to a node, or still runs a program there.
+pub(crate) fn is_used(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    state.written.configures
+        || node
+            .allocation()
+            .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL))
+}
+
+/// Returns true if a move can begin now. A config daemon with work would use the drain of the move without a request, and a node that
+/// is down would keep its share of `maxUnavailable`.
+pub(crate) fn can_begin(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    is_used(node, state)
+        && !node.is_down
+        && state.report == DaemonReport::Applied
+        && DrainPhase::new(node.daemon_request(), state.drain_progress()) == DrainPhase::Idle
 }

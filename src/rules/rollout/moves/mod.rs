@@ -19,6 +19,6 @@ mod steps;
 mod tests;
 
 pub(crate) use self::{
-    choice::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused},
+    choice::{ModeChoice, ModeInput, NO_DRIVER, can_begin, choose_mode, is_unused, is_used},
     steps::{MoveFacts, MoveWait, allocation_patch, next_step, redirect},
 };

@@ -22,6 +22,7 @@ pub(crate) struct MoveFacts<'a> {
     pub(crate) offers_any: bool,
     /// The node offers each of its resources.
     pub(crate) offers_all: bool,
+    /// The config daemon has not applied the spec.
     pub(crate) is_daemon_working: bool,
     /// The step has taken longer than it should.
     pub(crate) is_late: bool,
@@ -59,10 +60,18 @@ pub(crate) fn next_step(
             mode: node.mode.other(),
             step: Some(MoveStep::Start),
         }),
-        // A config daemon that works restarts the program anyway, and may wait for the end of the drain.
-        Some(MoveStep::Start) if !facts.offers_all && !facts.is_daemon_working => {
+        // A config daemon can use the drain for a new spec. If that fails, it requests its own drain for the next attempt.
+        Some(MoveStep::Start) if facts.is_daemon_working && !facts.is_late => {
             Err(MoveWait::NewOffer)
         }
+        // The way back must end, although the device plugin leaves out the resources that it cannot serve.
+        Some(MoveStep::Start)
+            if facts.is_late
+                && (facts.is_daemon_working || node.mode == AllocationMode::DevicePlugin) =>
+        {
+            Ok(node.at(None))
+        }
+        Some(MoveStep::Start) if !facts.offers_all => Err(MoveWait::NewOffer),
         Some(MoveStep::Start) | None => Ok(node.at(None)),
     }
 }

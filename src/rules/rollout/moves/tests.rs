@@ -2,13 +2,16 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused};
+use super::{
+    ModeChoice, ModeInput, MoveFacts, MoveWait, NO_DRIVER, can_begin, choose_mode, is_unused,
+    next_step,
+};
 use crate::rules::{
     model::{
         Cluster, NodeSummary,
         allocation::{
             AllocationMode::{self, DevicePlugin, Dra},
-            DEVICE_ALLOCATION,
+            DEVICE_ALLOCATION, MoveStep, NodeAllocation,
         },
         pool::Pool,
     },
@@ -188,4 +191,60 @@ fn only_a_node_that_is_known_to_have_no_vf_needs_no_move() {
     assert!(!check("Disabled", nics(2)));
     assert!(!check("Disabled", json!([])));
     assert!(!check("Enabled", nics(0)));
+}
+
+#[test]
+fn a_move_begins_only_on_a_node_that_is_up_and_has_no_other_work() {
+    let check = |node: &Value, state: &Value| {
+        let mut whole = json!({ "metadata": { "labels": { "sriovnetwork.openshift.io/device-plugin": "Enabled" } } });
+        json_patch::merge(&mut whole, node);
+        let mut applied = json!({ "status": { "syncStatus": "Succeeded" } });
+        json_patch::merge(&mut applied, state);
+        let (node, state) = (decode(&whole), NodeStateSummary::of(&applied).unwrap());
+        (can_begin(&node, &state), is_unused(&node, &state))
+    };
+    let none = json!({});
+    let annotate = |key: &str, value: &str| json!({ "metadata": { "annotations": { format!("sriovnetwork.openshift.io/{key}"): value } } });
+    assert_eq!(check(&none, &none), (true, false));
+    let without_nics = json!({ "metadata": { "labels": null } });
+    assert_eq!(check(&without_nics, &none), (false, true));
+    let down = json!({ "status": { "conditions": [{ "type": "Ready", "status": "Unknown" }] } });
+    for (node, state) in [
+        (&down, &none),
+        (&annotate("state", "Drain_Required"), &none),
+        (&none, &annotate("current-state", "DrainComplete")),
+        (&none, &json!({ "status": { "syncStatus": "InProgress" } })),
+        (&without_nics, &json!({ "status": null })),
+    ] {
+        assert_eq!(check(node, state), (false, false), "{node} {state}");
+    }
+}
+
+#[test]
+fn the_last_step_waits_for_the_config_daemon_and_only_the_way_back_gives_up() {
+    let ends = |mode, offers_all, is_daemon_working, is_late| {
+        let facts = MoveFacts {
+            offers_all,
+            is_daemon_working,
+            is_late,
+            ..MoveFacts::default()
+        };
+        match next_step(
+            NodeAllocation {
+                mode,
+                step: Some(MoveStep::Start),
+            },
+            facts,
+        ) {
+            Ok(next) => next == NodeAllocation { mode, step: None },
+            Err(wait) => wait != MoveWait::NewOffer,
+        }
+    };
+    for mode in [DevicePlugin, Dra] {
+        assert!(ends(mode, true, false, false));
+        assert!(!ends(mode, false, false, false));
+        assert!(!ends(mode, true, true, false));
+        assert!(ends(mode, false, true, true));
+        assert_eq!(ends(mode, false, false, true), mode == DevicePlugin);
+    }
 }

@@ -387,6 +387,11 @@ impl NodeStateSummary {
         self.written.keep_until.is_some() && self.written.away_until.is_some()
     }
 
+    /// Returns true if the config daemon has applied a spec without NICs.
+    pub(crate) fn is_applied_empty(&self) -> bool {
+        !self.written.configures && self.report == DaemonReport::Applied
+    }
+
     /// Returns true if the node reports a VF.
     pub(crate) fn has_vfs(&self) -> bool {
         self.nics

@@ -105,6 +105,9 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
     if node.spec.as_ref()?.unschedulable != Some(true) {
         return None;
     }
+    if facts.view(|view| view.trouble.allocation.step.is_some())? {
+        return None;
+    }
     let mut annotations = node.metadata.annotations.iter().flatten();
     let is_cordoned_by_operator = annotations.any(|(key, _)| key == CORDONED_BY);
     let (text, next) = match facts.view(|view| view.drain)? {

@@ -11,6 +11,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     base::field_error::join_errors,
     cli::snapshot::readable::Readable,
+    rules::model::allocation::{DRA_DEVICES, dra_devices},
     rules::{
         inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
         model::{
@@ -111,6 +112,13 @@ impl OfferingNode {
     pub(super) fn new(node: &Node, requested: &DeviceCounts) -> Option<Self> {
         let status = node.status.as_ref()?;
         let mut offered = devices(status.allocatable.iter().flatten());
+        let published = node
+            .metadata
+            .annotations
+            .as_ref()
+            .and_then(|all| all.get(DRA_DEVICES));
+        let published = dra_devices(published.map_or("", String::as_str));
+        offered.extend(published.map(|(name, count)| (name.to_owned(), count.into())));
         offered.retain(|name, count| *count > 0 && requested.contains_key(name));
         let spec = node.spec.as_ref();
         (!offered.is_empty()).then(|| Self {

@@ -6,6 +6,7 @@ use super::facts::{OfferingNode, PodFacts};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::model::vf_use::requested_devices,
+    rules::node::dra::CLASS_PREFIX,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -46,8 +47,11 @@ fn explain_resource(
     resource: &str,
     count: i64,
 ) -> Option<(String, Vec<Evidence>, String)> {
-    let mut classes = facts.extended_classes.iter();
-    // The devices of a DRA driver are not in `status.allocatable`.
+    // The devices of a DRA driver are not in `status.allocatable`. Only those of DRA pools are known.
+    let mut classes = facts
+        .extended_classes
+        .iter()
+        .filter(|class| !class.name.starts_with(CLASS_PREFIX));
     if let Some(class) = classes.find(|class| class.extended_resource.as_deref() == Some(resource))
     {
         let object = format!("DeviceClass {}", class.name);
@@ -182,6 +186,7 @@ mod tests {
             snapshot::readable::Readable,
         },
         rules::model::vf_use::DeviceCounts,
+        rules::node::dra::CLASS_PREFIX,
     };
 
     const RESOURCE: &str = "openshift.io/fast";
