@@ -144,7 +144,7 @@ impl Controller for PolicyController {
                 queue.add(PolicyKey::All);
             }
         });
-        let nodes = queue.watch(inputs, caches.nodes(), |change, queue| {
+        let nodes = queue.watch(inputs, caches.nodes(), move |change, queue| {
             if change.has_changed(|node| {
                 (
                     &node.labels,

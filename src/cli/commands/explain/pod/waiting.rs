@@ -186,7 +186,6 @@ mod tests {
             snapshot::readable::Readable,
         },
         rules::model::vf_use::DeviceCounts,
-        rules::node::dra::CLASS_PREFIX,
     };
 
     const RESOURCE: &str = "openshift.io/fast";
