@@ -96,7 +96,7 @@ impl Features {
             .filter(|name| !known.contains(&name.as_str()));
         let warnings = unknown.map(|name| {
             format!(
-                "spec.featureGates: {} is unknown and has no effect; use one of {}",
+                "spec.featureGates: {} is unknown; use one of {}",
                 quote(name),
                 known.join(", ")
             )

@@ -17,6 +17,7 @@
 //! former spec unknown, the node has no node state until the hold ends. Meanwhile, its config daemon changes nothing.
 //! A leader that has not seen the deletion does not know the NICs, and treats the node as a new one.
 
+mod changes;
 mod deleted_states;
 mod key;
 mod mode;
@@ -40,6 +41,7 @@ use tracing::warn;
 
 pub use self::key::PolicyKey;
 use self::{
+    changes::{on_node, on_state},
     deleted_states::DeletedStates,
     key::PolicyQueue,
     plugin_config::{PluginConfig, plugin_map_of},
@@ -59,7 +61,7 @@ use crate::{
     caches::{Cache, Cached, ClusterStores, node_selector},
     k8s::{apply::LiveObject, call::CallSlots, events::Events},
     rules::{
-        model::{NodeSummary, allocation::AllocationMode, node_policy::EFFECT_OF_INVALID},
+        model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
         node::dra::DRIVER_DAEMON_SET,
         node_state::{
             self, NicReports,
@@ -145,43 +147,13 @@ impl Controller for PolicyController {
             }
         });
         let nodes = queue.watch(inputs, caches.nodes(), move |change, queue| {
-            if change.has_changed(|node| {
-                (
-                    &node.labels,
-                    &node.provider_id,
-                    node.is_down,
-                    has_dra_image.then(|| node.daemon_request()),
-                    node.allocation(),
-                    node.allocation_problem(),
-                )
-            }) {
-                queue.add(PolicyKey::Node(change.key.name.clone()));
-            }
-            // With other labels, one of the first nodes of a pool can leave the pool.
-            if change.has_changed(parts_for_holds) {
-                queue.decide_soon();
-            }
+            on_node(change, queue, has_dra_image);
         });
         let deleted_states = DeletedStates::default();
         let (deleted, known) = (deleted_states.clone(), nodes.clone());
         let states = queue.watch(inputs, caches.node_states(), move |change, queue| {
             deleted.record(change);
-            // A move waits for the config daemon and for the end of other drains.
-            let node = || known.get("", &change.key.name);
-            let can_move = || {
-                has_dra_image
-                    || node().is_some_and(|node| node.allocation().mode == AllocationMode::Dra)
-            };
-            if change.has_changed(|state| (&state.nics, &state.written))
-                || change.has_changed(|state| (&state.report, state.drain_progress())) && can_move()
-            {
-                queue.add(PolicyKey::Node(change.key.name.clone()));
-            }
-            let mut versions = change.before.into_iter().chain(change.after);
-            let is_canary = versions.any(|state| state.written.canary.is_some());
-            if is_canary || change.has_changed(NodeStateSummary::drain_progress) {
-                queue.decide_soon();
-            }
+            on_state(change, queue, &known, has_dra_image);
         });
         let cluster = Arc::clone(&context.cluster);
         let policies = queue.watch(inputs, caches.policies(), move |change, queue| {
@@ -299,16 +271,6 @@ fn nodes_of<'a>(
         nodes.dedup();
         nodes
     })
-}
-
-/// Returns the parts of a Node that affect the holds.
-fn parts_for_holds(node: &NodeSummary) -> impl PartialEq + use<'_> {
-    (
-        &node.labels,
-        node.drain_request(),
-        node.is_down,
-        &node.devices,
-    )
 }
 
 /// Returns the parts of the config that affect nodes.

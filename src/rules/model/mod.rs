@@ -251,14 +251,17 @@ impl Cluster {
     ) -> impl Iterator<Item = (&'a Node, Option<&'a [Nic]>)> {
         let mut following = self.states.range::<str, _>(..);
         nodes.iter().map(move |&node| {
-            let is_own = |(name, _): &(&Box<str>, _)| ***name == *node.name();
-            let found = following.next().filter(is_own).or_else(|| {
-                following = self
-                    .states
-                    .range::<str, _>((Included(node.name()), Unbounded));
-                following.next().filter(is_own)
-            });
-            (node, found.map(|(_, nics)| &**nics))
+            let own = |name: &str, nics| (name == node.name()).then_some(nics);
+            let found = following
+                .next()
+                .and_then(|(name, nics)| own(name, nics))
+                .or_else(|| {
+                    following = self
+                        .states
+                        .range::<str, _>((Included(node.name()), Unbounded));
+                    following.next().and_then(|(name, nics)| own(name, nics))
+                });
+            (node, found.map(AsRef::as_ref))
         })
     }
 

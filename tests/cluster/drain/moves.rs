@@ -11,6 +11,8 @@ const MODE: &str = "sriovnetwork.openshift.io/device-allocation";
 const STEP: &str = "sriovnetwork.openshift.io/device-allocation-move";
 const PROBLEM: &str = "sriovnetwork.openshift.io/device-allocation-problem";
 const LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
+const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
+const CANARIES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
 const IMAGE: &str = "example.com/driver:1";
 const NODES: [&str; 2] = ["one", "two"];
 
@@ -145,39 +147,26 @@ fn lacks_feature() -> Result<bool> {
     Ok(is_old)
 }
 
-#[tokio::test]
-async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result<()> {
-    if lacks_feature()? {
-        return Ok(());
-    }
-    let mut scene = with_dra().await?;
-    let admin = &scene.admin().clone();
-    let (paused, canaries) = (
-        "sriovnetwork.openshift.io/rollout-paused",
-        "sriovnetwork.openshift.io/rollout-canary-nodes",
-    );
+/// Asks for DRA with one canary. First the gate holds the move, and then a pause.
+async fn hold_the_move(scene: &Scene) -> Result<()> {
+    let admin = scene.admin();
     annotate_pool(
         admin,
-        &json!({ MODE: "dra", paused: "true", canaries: "1" }),
+        &json!({ MODE: "dra", PAUSED: "true", CANARIES: "1" }),
     )
     .await?;
-    prints(
-        &scene,
-        &["status"],
-        "one (the feature gate draPools is off)",
-    )
-    .await?;
+    prints(scene, &["status"], "one (the feature gate draPools is off)").await?;
     ensure!(admin.get(DAEMON_SET, "sriov-dra-driver").await?.is_none());
 
     prints(
-        &scene,
+        scene,
         &["rollout", "status", "--timeout=1s"],
         "the node uses the device plugin: the feature gate",
     )
     .await?;
     set_gate(admin, true).await?;
-    prints(&scene, &["status"], "2 of them (one, two): the annotation").await?;
-    prints(&scene, &["plan"], "the node moves to the DRA driver").await?;
+    prints(scene, &["status"], "2 of them (one, two): the annotation").await?;
+    prints(scene, &["plan"], "the node moves to the DRA driver").await?;
     let driver = eventually(PATIENCE, "the driver", async || {
         admin.must_get(DAEMON_SET, "sriov-dra-driver").await
     })
@@ -189,6 +178,18 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     );
     stays_at(admin, "one", ["", "", "Enabled"]).await?;
 
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result<()> {
+    if lacks_feature()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    hold_the_move(&scene).await?;
+
     let mut router = pod("router", "one");
     router["metadata"]["annotations"] = json!({ "kubernetes.io/config.mirror": "hash" });
     for pod in [
@@ -199,7 +200,7 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     ] {
         admin.create(&pod).await?;
     }
-    annotate_pool(admin, &json!({ paused: null })).await?;
+    annotate_pool(admin, &json!({ PAUSED: null })).await?;
     has_event(
         admin,
         "one",

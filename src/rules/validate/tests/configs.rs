@@ -166,7 +166,7 @@ fn unknown_feature_gates_cause_a_warning() {
     assert_allowed(
         &with(json!({"ParallelNicConfig": true})),
         &[
-            "spec.featureGates: \"ParallelNicConfig\" is unknown and has no effect; use one of parallelNicConfig, ",
+            "spec.featureGates: \"ParallelNicConfig\" is unknown; use one of parallelNicConfig, ",
             // The last one shows that the list is within the length of a warning.
             "resourceUseMetrics",
         ],
