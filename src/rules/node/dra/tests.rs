@@ -101,7 +101,12 @@ fn recording(name: &str) -> Value {
 
 #[test]
 fn the_policy_of_a_node_names_the_vfs_that_the_real_driver_has_published() {
-    for name in ["20-dra-move", "23-dra-num-vfs"] {
+    for name in [
+        "20-dra-move",
+        "23-dra-num-vfs",
+        "26-pool-move",
+        "27-pool-num-vfs",
+    ] {
         let after = recording(name)["after"].take();
         let part = |name: &str| after["nodeState"][name].clone();
         let (spec, status) = (
