@@ -236,6 +236,10 @@ rules:
   - apiGroups: [resource.k8s.io]
     resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
     verbs: [get]
+  # The cleanup looks for the classes of DRA pools.
+  - apiGroups: [resource.k8s.io]
+    resources: [deviceclasses]
+    verbs: [list]
   # Networks: they can be in any namespace and target any namespace, so the rights on NetworkAttachmentDefinitions have no names.
   # The injector also reads the NetworkAttachmentDefinitions.
   - apiGroups: [""]

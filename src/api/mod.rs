@@ -47,6 +47,8 @@ pub const RESERVED_VARIABLES: [&str; 5] = [
 ];
 /// The finalizer of networks, with which the operator deletes their NetworkAttachmentDefinitions.
 pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift.io";
+/// The label `app` of the pods of the device plugin, by which the config daemon finds them.
+pub(crate) const DEVICE_PLUGIN_APP: &str = "sriov-device-plugin";
 /// The node label that the DaemonSet of the device plugin selects.
 pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that starts the device plugin.

@@ -9,13 +9,11 @@ use serde::{Deserialize, de::IgnoredAny};
 
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
+    api::DEVICE_PLUGIN_APP,
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::{
-        model::{
-            pod_claims::{MAX_POD_CLAIMS, PodClaim, claim_names},
-            vf_use::is_finished,
-        },
-        render::DEVICE_PLUGIN,
+    rules::model::{
+        pod_claims::{MAX_POD_CLAIMS, PodClaim, claim_names},
+        vf_use::is_finished,
     },
 };
 
@@ -169,7 +167,7 @@ impl DrainedPod {
             is_device_plugin: metadata
                 .labels
                 .and_then(|labels| labels.app)
-                .is_some_and(|app| app == DEVICE_PLUGIN),
+                .is_some_and(|app| app == DEVICE_PLUGIN_APP),
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
             is_finished,
             has_virtual_functions,

@@ -27,7 +27,7 @@ pub(super) const MACHINE_CONFIGURATION: &str = "machineconfiguration.openshift.i
 /// The DaemonSet of the config daemon, and the label `app` of its pods.
 pub const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
 /// The DaemonSet of the device plugin, and the label `app` of its pods.
-pub const DEVICE_PLUGIN: &str = "sriov-device-plugin";
+pub const DEVICE_PLUGIN: &str = crate::api::DEVICE_PLUGIN_APP;
 /// The Service of the webhooks of the custom resources.
 pub const OPERATOR_SERVICE: &str = "operator-webhook-service";
 pub const INJECTOR_SERVICE: &str = "network-resources-injector-service";

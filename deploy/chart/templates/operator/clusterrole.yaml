@@ -27,11 +27,15 @@ rules:
   - apiGroups: [resource.k8s.io]
     resources: [resourceclaims, resourceclaimtemplates, deviceclasses]
     verbs: [get]
+  # The cleanup looks for the classes of DRA pools.
+  - apiGroups: [resource.k8s.io]
+    resources: [deviceclasses]
+    verbs: [list]
   {{- if include "sriov-operator.hasDra" . }}
   # DRA pools: each resource has a class, and the slices show which VFs a node offers.
   - apiGroups: [resource.k8s.io]
     resources: [deviceclasses]
-    verbs: [list, watch, create, patch, delete]
+    verbs: [watch, create, patch, delete]
   - apiGroups: [resource.k8s.io]
     resources: [resourceslices]
     verbs: [list, watch]

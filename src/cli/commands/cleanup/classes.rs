@@ -5,6 +5,7 @@ use kube::{ResourceExt, api::ListParams};
 use super::Cleaner;
 use crate::{
     api::{MANAGED_BY, MANAGED_BY_LABEL},
+    cli::output,
     k8s::{call::call, claims},
 };
 
@@ -21,6 +22,8 @@ impl Cleaner {
         for class in classes {
             match self.delete(&api, "DeviceClass", &class.metadata).await {
                 Ok(()) => self.print_step(&format!("remove DeviceClass {}", class.name_any())),
+                // The chart value was turned off too early. A class without a driver must not stop the uninstallation.
+                Err(error) if error.is_forbidden() => output::print_to_stderr(error),
                 Err(error) => self.problems.push(error.into()),
             }
         }

@@ -15,6 +15,8 @@ const VFS: usize = 2;
 enum Action {
     /// The administrator annotates the pool.
     Want(AllocationMode),
+    /// Says if the config daemon works, and if the step is late.
+    Delay(bool, bool),
     /// A controller reads the Node, and sends its write.
     ChooseMode,
     ChooseLabel,
@@ -48,6 +50,8 @@ struct World {
     /// The writes on their way, each with the version on which it is based.
     writes: Vec<(u32, Write)>,
     is_drained: bool,
+    is_daemon_working: bool,
+    is_late: bool,
     programs: Vec<AllocationMode>,
     offering: Vec<AllocationMode>,
     /// The VF of each pod, and the program that gave it.
@@ -64,6 +68,8 @@ impl World {
             version: 0,
             writes: Vec::new(),
             is_drained: false,
+            is_daemon_working: false,
+            is_late: false,
             programs: vec![plugin],
             offering: vec![plugin],
             pods: vec![(0, plugin)],
@@ -94,6 +100,9 @@ impl World {
     fn run(&mut self, action: Action) {
         match action {
             Action::Want(mode) => self.wanted = mode,
+            Action::Delay(works, is_late) => {
+                (self.is_daemon_working, self.is_late) = (works, is_late)
+            }
             Action::ChooseMode => {
                 let next = redirect(self.node, self.wanted);
                 let begins = next == self.node && next.target() != self.wanted;
@@ -112,9 +121,8 @@ impl World {
                     has_program: !self.programs.is_empty(),
                     offers_any: offers,
                     offers_all: offers,
-                    // Neither may matter for the owners.
-                    is_daemon_working: self.version.is_multiple_of(5),
-                    is_late: self.version.is_multiple_of(3),
+                    is_daemon_working: self.is_daemon_working,
+                    is_late: self.is_late,
                 };
                 if let Ok(next) = next_step(self.node, facts) {
                     self.send(Write::Allocation(next));
@@ -189,6 +197,7 @@ fn action() -> impl Strategy<Value = Action> {
     let mode = || prop::sample::select(&MODES[..]);
     prop_oneof![
         1 => mode().prop_map(Action::Want),
+        1 => any::<(bool, bool)>().prop_map(|(works, is_late)| Action::Delay(works, is_late)),
         2 => mode().prop_map(Action::Allocate),
         1 => (0..4_usize).prop_map(Action::Lose),
         4 => (0..4_usize).prop_map(Action::Deliver),
@@ -208,6 +217,7 @@ proptest! {
             world.check()?;
         }
         world.writes.clear();
+        world.run(Action::Delay(false, false));
         for action in PROGRESS.into_iter().cycle().take(10 * PROGRESS.len()) {
             world.run(action);
             world.check()?;

@@ -71,7 +71,12 @@ pub(crate) fn next_step(
         {
             Ok(node.at(None))
         }
-        Some(MoveStep::Start) if !facts.offers_all => Err(MoveWait::NewOffer),
+        // After a turn in the step `Stop`, the offer can still be that of the stopped program.
+        Some(MoveStep::Start)
+            if !facts.offers_all || facts.offers_any && facts.label == Some(PLUGIN_DISABLED) =>
+        {
+            Err(MoveWait::NewOffer)
+        }
         Some(MoveStep::Start) | None => Ok(node.at(None)),
     }
 }

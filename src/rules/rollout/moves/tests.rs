@@ -248,3 +248,19 @@ fn the_last_step_waits_for_the_config_daemon_and_only_the_way_back_gives_up() {
         assert_eq!(ends(mode, false, false, true), mode == DevicePlugin);
     }
 }
+
+#[test]
+fn the_offer_of_a_stopped_program_does_not_end_a_move() {
+    let node = NodeAllocation {
+        mode: DevicePlugin,
+        step: Some(MoveStep::Start),
+    };
+    let facts = |label| MoveFacts {
+        label: Some(label),
+        offers_any: true,
+        offers_all: true,
+        ..MoveFacts::default()
+    };
+    assert_eq!(next_step(node, facts("Disabled")), Err(MoveWait::NewOffer));
+    assert_eq!(next_step(node, facts("Enabled")), Ok(node.at(None)));
+}
