@@ -101,7 +101,7 @@ impl World {
         match action {
             Action::Want(mode) => self.wanted = mode,
             Action::Delay(works, is_late) => {
-                (self.is_daemon_working, self.is_late) = (works, is_late)
+                (self.is_daemon_working, self.is_late) = (works, is_late);
             }
             Action::ChooseMode => {
                 let next = redirect(self.node, self.wanted);
