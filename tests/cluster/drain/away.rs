@@ -50,7 +50,7 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
 async fn no_other_node_replaces_a_canary_whose_config_daemon_is_away() -> Result<()> {
     let mut scene = configured(&["one", "two"], &[]).await?;
     let admin = &scene.admin().clone();
-    scene.operator.stop().await?;
+    stop_when_ready(&mut scene, &["one", "two"]).await?;
     annotate_config(admin, "rollout-canary-nodes", "1").await?;
     change_policy(admin, &json!({ "numVfs": 8 })).await?;
     scene.operator.start()?;

@@ -31,6 +31,18 @@ pub(super) async fn configured(nodes: &[&str], arguments: &[&str]) -> Result<Sce
     Ok(scene)
 }
 
+/// Stops the operator, and lets the config daemons answer their specs. Otherwise, a node is ready for the next leader only if the
+/// operator has stopped before it wrote the conditions of this node.
+pub(super) async fn stop_when_ready(scene: &mut Scene, nodes: &[&str]) -> Result<()> {
+    scene.operator.stop().await?;
+    for node in nodes {
+        for sync_status in ["InProgress", "Succeeded"] {
+            report(scene.admin(), node, sync_status, &json!({})).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Reports a PF with four VFs. `change` replaces fields of the PF.
 pub(super) async fn report(
     admin: &User,

@@ -20,7 +20,7 @@ const NODES: [&str; 2] = ["one", "two"];
 async fn with_dra() -> Result<Scene> {
     let mut scene = configured(&NODES, &[]).await?;
     let admin = &scene.admin().clone();
-    scene.operator.stop().await?;
+    stop_when_ready(&mut scene, &NODES).await?;
     let values = json!({ "dra": { "enabled": true, "driverImage": IMAGE } });
     chart::grant_for(admin, &values).await?;
     let objects = helm::render(&values)?;
