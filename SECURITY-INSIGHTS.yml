@@ -20,13 +20,13 @@ project:
     bug-bounty-available: false
     policy: https://HOME/blob/main/SECURITY.md
   documentation:
-    design: https://HOME/blob/main/docs/architecture.md
+    design: https://HOME/blob/main/docs/develop/architecture.md
     quickstart-guide: https://HOME/blob/main/README.md
-    detailed-guide: https://HOME/blob/main/docs/getting-started.md
+    detailed-guide: https://HOME/blob/main/docs/start/quick-start.md
     code-of-conduct: https://HOME/blob/main/CODE_OF_CONDUCT.md
-    release-process: https://HOME/blob/main/docs/releasing.md
-    support-policy: https://HOME/blob/main/docs/releasing.md#support-policy
-    signature-verification: https://HOME/blob/main/docs/releasing.md#verify-a-release
+    release-process: https://HOME/blob/main/docs/develop/releases.md
+    support-policy: https://HOME/blob/main/docs/develop/releases.md#support-policy
+    signature-verification: https://HOME/blob/main/docs/develop/releases.md#verify-a-release
 repository:
   url: https://HOME
   status: active

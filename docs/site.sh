@@ -12,7 +12,7 @@ fi
 
 rm -rf target/site
 mkdir -p target/site/src
-# The examples that docs/architecture.md links to.
+# The examples that docs/develop/architecture.md links to.
 examples=(
   src/api/features.rs
   src/api/pool_config.rs

@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 makes a release: images, the chart, binaries, manifests. docs/releasing.md describes the steps.
+# A tag such as v0.2.0 makes a release: images, the chart, binaries, manifests. docs/develop/releases.md describes the steps.
 name: Release
 
 on:

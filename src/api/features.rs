@@ -24,7 +24,7 @@ macro_rules! features {
                 }
             }
 
-            /// Returns the comment of the feature gate, which `docs/configuration.md` shows.
+            /// Returns the comment of the feature gate, which `docs/reference/settings.md` shows.
             pub const fn description(self) -> &'static str {
                 match self {
                     $(Self::$name => concat!($($doc),*).trim_ascii(),)*

@@ -1,7 +1,7 @@
 //! The settings of the process: flags and environment variables, read once at start.
 //!
 //! Each setting is one field of a clap struct. The field defines the flag, the variable, the default, the check and the help
-//! text, and `docs/configuration.md` is generated from it. To add a setting, add a field to the struct of its group.
+//! text, and `docs/reference/settings.md` is generated from it. To add a setting, add a field to the struct of its group.
 //!
 //! A flag wins over its variable. An empty flag or variable counts as not given. [`Settings::checked`] compares settings that
 //! depend on each other.

@@ -1,5 +1,5 @@
 # Ways to write our manifests. `check --offline` and `kubectl apply --dry-run=server` get each variant in the place of the $.
-# With `differs`, their verdicts are not the same, and docs/differences.md has this text.
+# With `differs`, their verdicts are not the same, and docs/reference/differences.md has this text.
 - manifest: &network |
     apiVersion: sriovnetwork.openshift.io/v1
     kind: SriovNetwork

@@ -92,7 +92,7 @@ documented() {
   commands=$(awk -v mark="e2e:$1" '
     !open && /^ *```/ && ($2 == mark || $3 == mark) { open = 1; indent = index($0, "`"); next }
     open && /^ *```/ { exit }
-    open { print substr($0, indent) }' docs/*.md docs/troubleshooting/*.md deploy/chart/README.md certs/*/README.md)
+    open { print substr($0, indent) }' docs/*/*.md deploy/chart/README.md certs/*/README.md)
   [[ -n $commands ]] || { echo "no page has a block with the mark e2e:$1" >&2; return 1; }
   commands=${commands//registry.example.com\/sriov-operator:$version/$image}
   shift

@@ -41,7 +41,7 @@ spec:
     Create a `SriovOperatorConfig` with the name `default` in the namespace of the operator. Networks need Multus.
 
     **Apply the ValidatingAdmissionPolicies and the NetworkPolicy of the chart first**, because OLM does not install them. Without them, a compromised node can
-    change other nodes and the pods of the operator. `docs/olm.md` has the command, and shows how to allow networks outside the namespace of the operator.
+    change other nodes and the pods of the operator. `docs/install/openshift.md` has the command, and shows how to allow networks outside the namespace of the operator.
   version: {{ $version }}
   maturity: alpha
   minKubeVersion: 1.30.0

@@ -1,6 +1,6 @@
 //! Finds parts of a JSON text without decoding the rest, because admission needs only small parts of a review.
 //!
-//! Plain serde needs more processor time than `docs/performance.md` promises, and `deny.toml` explains why `RawValue` is not safe.
+//! Plain serde needs more processor time than `docs/develop/benchmarks.md` promises, and `deny.toml` explains why `RawValue` is not safe.
 //!
 //! The scanner skips a value by its quotes and brackets, without a check that the value is valid JSON. The caller decodes the
 //! parts that it uses, for example with [`string`].

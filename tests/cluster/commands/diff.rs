@@ -24,9 +24,9 @@ const READER: &str = "reader";
 
 /// Creates a kubeconfig of a user who has only the role from the documentation.
 async fn reader(scene: &Scene) -> Result<PathBuf> {
-    let page = std::fs::read_to_string(manifests::root().join("docs/preview.md"))?;
+    let page = std::fs::read_to_string(manifests::root().join("docs/operate/preview.md"))?;
     let role = page
-        .split("```yaml\n")
+        .split("```yaml role\n")
         .nth(1)
         .and_then(|rest| rest.split("```").next());
     let role: Value = serde_saphyr::from_str(role.context("the page has no role")?)?;

@@ -116,7 +116,7 @@ fn encodings(text: &str) -> [Vec<u8>; 4] {
 #[tokio::test]
 async fn check_gives_the_verdict_of_kubectl() -> Result<()> {
     let groups: Vec<Manifests> = read_data("manifests.yaml")?;
-    let page = std::fs::read_to_string(root().join("docs/differences.md"))?;
+    let page = std::fs::read_to_string(root().join("docs/reference/differences.md"))?;
     let mut files = Vec::new();
     for group in &groups {
         let texts = group
@@ -127,7 +127,7 @@ async fn check_gives_the_verdict_of_kubectl() -> Result<()> {
         let reason = group.differs.as_deref().unwrap_or_default();
         ensure!(
             page.contains(reason),
-            "docs/differences.md lacks {reason:?}"
+            "docs/reference/differences.md lacks {reason:?}"
         );
     }
     files.extend(encodings(&groups[0].manifest.replace('$', "")).map(|file| (file, &groups[0])));

@@ -45,7 +45,7 @@ fn earlier_chart() -> Result<TempDir> {
 
 /// Upgrades the CRDs as the documentation describes, because Helm does not.
 fn upgrade_crds(kubeconfig: &str) -> Result<()> {
-    for page in ["docs/upgrade.md", "deploy/chart/README.md"] {
+    for page in ["docs/install/upgrade.md", "deploy/chart/README.md"] {
         let page = std::fs::read_to_string(root().join(page))?;
         ensure!(page.contains(UPGRADE_CRDS));
     }

@@ -1,1 +1,1 @@
-"""Tests an installed operator with one NIC of one node. docs/test-hardware.md describes the suite."""
+"""Tests an installed operator with one NIC of one node. docs/install/test-hardware.md describes the suite."""

@@ -41,7 +41,7 @@ fn the_reference_has_every_field() -> Result<()> {
         }
     }
     text.push('\n');
-    Page::read("docs/custom-resources.md")?.settle("kinds", &text)
+    Page::read("docs/reference/custom-resources.md")?.settle("kinds", &text)
 }
 
 /// Writes a row for each field of an object and of its nested objects.
@@ -65,7 +65,7 @@ fn write_fields(text: &mut String, parent: &str, object: &Value) -> Result<()> {
             constraints(field)?
         )?;
         match field.get("items") {
-            // Conditions have the fields that Kubernetes defines, and `docs/conditions.md` lists their values.
+            // Conditions have the fields that Kubernetes defines, and `docs/reference/conditions.md` lists their values.
             Some(_) if name == "conditions" => {}
             Some(item) => write_fields(text, &format!("{path}[]"), item)?,
             None => write_fields(text, &path, field)?,

@@ -1,4 +1,4 @@
-//! The examples of `docs/admission.md` and `docs/plan.md`: `sriov-operator` checks each YAML block for the recorded nodes, and the
+//! The examples of `docs/reference/admission.md` and `docs/operate/preview.md`: `sriov-operator` checks each YAML block for the recorded nodes, and the
 //! next text block contains the output.
 
 use std::io::Write as _;
@@ -13,7 +13,7 @@ use crate::support::operator::binary;
 #[test]
 fn every_admission_rule_has_the_shown_output() -> Result<()> {
     let check = ["check", "--cluster-state", "tests/data/seed.yaml", "-"];
-    let seen = settle_examples("docs/admission.md", &check)?;
+    let seen = settle_examples("docs/reference/admission.md", &check)?;
     ensure!(seen >= 20, "only {seen} examples were found");
     Ok(())
 }
@@ -21,7 +21,7 @@ fn every_admission_rule_has_the_shown_output() -> Result<()> {
 #[test]
 fn the_plan_has_the_shown_output() -> Result<()> {
     let plan = ["plan", "--cluster-state", "tests/data/rollout.yaml", "-f=-"];
-    let seen = settle_examples("docs/plan.md", &plan)?;
+    let seen = settle_examples("docs/operate/preview.md", &plan)?;
     ensure!(seen == 1, "{seen} examples were found");
     Ok(())
 }

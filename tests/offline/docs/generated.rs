@@ -71,7 +71,7 @@ fn the_command_line() -> Result<()> {
             write!(text, "\n## `{caller} {name}`\n\n```text\n{help}```\n")?;
         }
     }
-    let mut page = Page::read("docs/cli.md")?;
+    let mut page = Page::read("docs/reference/commands.md")?;
     page.settle("summary", &summary)?;
     page.settle("commands", &text)
 }
@@ -92,7 +92,7 @@ fn the_feature_gates() -> Result<()> {
             gate.description()
         )?;
     }
-    Page::read("docs/configuration.md")?.settle("feature gates", &text)
+    Page::read("docs/reference/settings.md")?.settle("feature gates", &text)
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn the_settings() -> Result<()> {
         }
     }
     text.push('\n');
-    Page::read("docs/configuration.md")?.settle("settings", &text)
+    Page::read("docs/reference/settings.md")?.settle("settings", &text)
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn the_metrics() -> Result<()> {
             help.trim_end_matches('.')
         )?;
     }
-    Page::read("docs/metrics.md")?.settle("metrics", &text)
+    Page::read("docs/reference/metrics.md")?.settle("metrics", &text)
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn the_errors_of_the_config_daemon() -> Result<()> {
         let (error, cause, remedy) = (known.text, known.cause, known.remedy);
         writeln!(text, "| `{error}` | {cause}. | {remedy}. |")?;
     }
-    Page::read("docs/troubleshooting/stalled-node.md")?.settle("errors", &text)
+    Page::read("docs/troubleshooting/nodes.md")?.settle("errors", &text)
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn the_supported_nics() -> Result<()> {
         writeln!(text, "| {name} | `{vendor}` | {} |", devices.join(" "))?;
     }
     ensure!(described == listed.len(), "add the new driver to NICS");
-    Page::read("docs/nics.md")?.settle("nics", &text)
+    Page::read("docs/reference/supported.md")?.settle("nics", &text)
 }
 
 #[test]
@@ -239,5 +239,5 @@ fn the_deployed_images() -> Result<()> {
         let tag = image.tag.context(name.to_owned())?;
         writeln!(text, "| {name} | {tag} |")?;
     }
-    Page::read("docs/versions.md")?.settle("images", &text)
+    Page::read("docs/reference/supported.md")?.settle("images", &text)
 }

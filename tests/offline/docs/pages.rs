@@ -225,10 +225,13 @@ fn every_alert_has_a_runbook() -> Result<()> {
         !alerts.is_empty() && alerts == headings,
         "alerts {alerts:?}, runbooks {headings:?}"
     );
-    let reference = Page::read("docs/metrics.md")?.text;
+    let reference = Page::read("docs/reference/metrics.md")?.text;
     for alert in alerts {
-        let link = format!("[`{alert}`](troubleshooting/alerts.md#{})", slug(alert));
-        ensure!(reference.contains(&link), "docs/metrics.md lacks {link}");
+        let link = format!("[`{alert}`](../troubleshooting/alerts.md#{})", slug(alert));
+        ensure!(
+            reference.contains(&link),
+            "docs/reference/metrics.md lacks {link}"
+        );
     }
     Ok(())
 }

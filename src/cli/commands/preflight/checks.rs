@@ -215,7 +215,7 @@ fn other_operator(facts: &ClusterFacts) -> Finding {
             } else {
                 Failed
                     .because(format!("{place} runs another SR-IOV network operator, and a cluster can have only one"))
-                    .with_fix("Migrate in place as docs/migrate.md describes, or uninstall that operator first.")
+                    .with_fix("Migrate in place as docs/install/migrate.md describes, or uninstall that operator first.")
             };
         }
         Finding::of(&facts.webhooks, |webhooks| {

@@ -370,7 +370,7 @@ impl Problems<'_> {
                     "users and nodes have more rights than intended, because these ValidatingAdmissionPolicies or their bindings are missing: {}",
                     missing.join(", ")
                 ),
-                "upgrade the Helm release, or apply the manifests again. With the Operator Lifecycle Manager, follow docs/olm.md",
+                "upgrade the Helm release, or apply the manifests again. With the Operator Lifecycle Manager, follow docs/install/openshift.md",
             );
         }
     }

@@ -1,4 +1,4 @@
-//! The move back: the upstream operator adopts the objects of this operator, as `docs/migrate.md` describes.
+//! The move back: the upstream operator adopts the objects of this operator, as `docs/install/migrate.md` describes.
 
 use std::time::Duration;
 

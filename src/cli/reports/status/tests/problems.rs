@@ -285,9 +285,12 @@ fn a_list_of_all_namespaces_that_fails() {
 
 #[test]
 fn missing_admission_policies() {
-    one_problem(&["bindings are missing: a, b", "docs/olm.md"], |world| {
-        world.missing_admission_policies = Readable::Read(vec!["a", "b"]);
-    });
+    one_problem(
+        &["bindings are missing: a, b", "docs/install/openshift.md"],
+        |world| {
+            world.missing_admission_policies = Readable::Read(vec!["a", "b"]);
+        },
+    );
     let unknown = problems(|world| world.missing_admission_policies = denied());
     assert_eq!(unknown, [""; 0]);
 }
