@@ -14,7 +14,7 @@ use crate::{
         kinds::{NODE_STATE, text},
         scene::Scene,
         user::User,
-        wait::eventually,
+        wait::within,
     },
     world,
 };
@@ -62,7 +62,7 @@ pub(crate) async fn nodes(scene: &Scene, range: std::ops::Range<usize>, pool: us
 pub(crate) async fn wait_until_idle(scene: &Scene) -> Result<()> {
     let mut before = None;
     let what = "the operator to be idle";
-    eventually(IDLE_WITHIN, what, async || {
+    within(IDLE_WITHIN, what, async || {
         tokio::time::sleep(SETTLES).await;
         let (_, writes) = calls(scene)?;
         let was = before.replace(writes);

@@ -10,3 +10,4 @@ pub(crate) mod released_names;
 mod released_paths;
 mod settings;
 mod stand_in;
+mod waits;

@@ -19,7 +19,7 @@ use crate::report::Report;
 use crate::results::Results;
 use crate::schedule::{self, Action};
 use crate::support::issuer::{CONFIGURATIONS, live_bundle};
-use crate::support::wait::eventually;
+use crate::support::wait::within;
 use crate::writes::{self, Reasons};
 
 /// The number of calls per second.
@@ -261,7 +261,7 @@ impl Run {
             }
             self.installation.replicas[number].ready().await?;
         }
-        eventually(SETTLING, "the replicas to be idle", async || {
+        within(SETTLING, "the replicas to be idle", async || {
             for (replica, process) in self.installation.replicas.iter().zip(&self.processes) {
                 let started = process
                     .as_ref()

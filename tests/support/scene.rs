@@ -15,7 +15,7 @@ use super::operator::Operator;
 use super::proxy::{PROBED_OFTEN, PROBED_RARELY, Pod, ServiceProxy};
 use super::user::{DeniedBy, User};
 pub(crate) use super::wait::PATIENCE;
-use super::wait::eventually;
+use super::wait::{eventually, within};
 use super::workload::Workload;
 use super::{manifests, world};
 
@@ -342,7 +342,7 @@ impl Scene {
     /// Waits until the operator writes nothing for a while, not even Events. Returns the number of writes until then.
     pub(crate) async fn settled_writes(&self) -> Result<usize> {
         let mut before = self.writes()?.len();
-        eventually(PATIENCE, "the end of the writes", async || {
+        within(PATIENCE, "the end of the writes", async || {
             tokio::time::sleep(Duration::from_secs(2)).await;
             let writes = self.writes()?;
             let since = &writes[before.min(writes.len())..];

@@ -5,7 +5,7 @@ use crate::support::kinds::{DAEMON_SET, EVENT};
 use crate::support::load::Load;
 use crate::support::operator::Operator;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
-use crate::support::wait::eventually;
+use crate::support::wait::{eventually, within};
 use anyhow::{Result, ensure};
 use std::time::{Duration, Instant};
 
@@ -62,14 +62,14 @@ async fn a_stopped_leader_is_replaced_immediately_and_no_call_is_lost() -> Resul
     let asked = Instant::now();
     scene.operator.signal("TERM")?;
     // The stopping replica still responds, and its responses close the connections.
-    eventually(AT_ONCE, "the replica to be unready", async || {
+    within(AT_ONCE, "the replica to be unready", async || {
         let (code, body) = probe.get("/readyz?verbose").await?;
         ensure!(code == 503, "/readyz answers {code}");
         ensure!(body.contains("[-]shutdown failed"), "{body}");
         Ok(())
     })
     .await?;
-    eventually(Duration::from_secs(5), "the second to lead", async || {
+    within(Duration::from_secs(5), "the second to lead", async || {
         ensure!(leads(&second).await?, "the second replica does not lead");
         Ok(())
     })
@@ -94,7 +94,7 @@ async fn a_killed_leader_is_replaced_after_the_end_of_its_lease() -> Result<()> 
     // Only calls in progress are lost. After a second, no call fails.
     tokio::time::sleep(Duration::from_secs(1)).await;
     let lost = load.failures();
-    eventually(limit, "the second to lead", async || {
+    within(limit, "the second to lead", async || {
         ensure!(leads(&second).await?, "the second replica does not lead");
         Ok(())
     })

@@ -4,7 +4,7 @@ use crate::cluster::faults::outages::{POLICIES, VALIDATE, caller, injects, polic
 use crate::support::caller::creation;
 use crate::support::load::Load;
 use crate::support::scene::Scene;
-use crate::support::wait::eventually;
+use crate::support::wait::within;
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io::ErrorKind;
@@ -85,7 +85,7 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
         }
     }
     // Evicted connections stay open for a short time.
-    eventually(Duration::from_secs(3), "the evictions", async || {
+    within(Duration::from_secs(3), "the evictions", async || {
         let taken = scene.operator.open_files()?;
         ensure!(
             (1000..NEW_CONNECTIONS + 300).contains(&taken),
@@ -103,7 +103,7 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
     }
     let dropped = "sriov_operator_connections_ended_total{listener=\"webhook\",reason=\"";
     // The time limits end the connections: 10 s for a handshake and for a header.
-    eventually(
+    within(
         Duration::from_secs(25),
         "the connections of untrusted clients to be closed",
         async || {

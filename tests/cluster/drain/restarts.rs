@@ -1,6 +1,6 @@
 //! Drains of twenty nodes while the operator is killed and replaced.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -9,13 +9,14 @@ use super::daemons::Daemons;
 use super::*;
 use crate::support::gateway::Trouble;
 use crate::support::kinds::{CONFIG, LEASE, POOL};
+use crate::support::wait::Wait;
 use crate::support::world;
 
 const NODES: usize = 20;
 /// A quarter of the nodes.
 const LIMIT: usize = 5;
-/// A time limit for a busy machine.
-const LONG: Duration = Duration::from_secs(600);
+/// The time in which a busy machine starts the operator a few times, and a drain makes a step.
+const LONG: Duration = Duration::from_secs(180);
 /// A node that an administrator has cordoned.
 const CORDONED: &str = "node-07";
 /// A node that is deleted during the test.
@@ -69,9 +70,9 @@ async fn twenty_nodes_drain_while_the_operator_is_killed_repeatedly() -> Result<
     let admin = scene.admin().clone();
     let nodes = fleet(&admin).await?;
     let mut daemons = Daemons::new(&nodes, LIMIT);
-    let (began, mut killed_at) = (Instant::now(), 0);
+    let (mut wait, mut killed_at) = (Wait::new(LONG, "the drains"), 0);
     while !daemons.are_done() {
-        ensure!(began.elapsed() < LONG, "not done are {:?}", daemons.left());
+        wait.sees(&(daemons.answers(), daemons.left()))?;
         daemons.turn(&admin).await?;
         // The operator is killed in another step each time.
         if daemons.answers() >= killed_at + 7 {
@@ -110,12 +111,12 @@ async fn a_drain_continues_after_a_kill_at_any_write() -> Result<()> {
         admin.create(&pod(&format!("fast-{node}"), node)).await?;
     }
     let mut daemons = Daemons::new(&nodes, 2);
-    let (began, mut lives) = (Instant::now(), 0);
+    let (mut wait, mut lives) = (Wait::new(LONG, "the drains"), 0);
     while !daemons.are_done() {
         gateway.make(Trouble::LastWrite);
         scene.operator.start()?;
         while !gateway.is_silent() && !daemons.are_done() {
-            ensure!(began.elapsed() < LONG, "not done are {:?}", daemons.left());
+            wait.sees(&(daemons.answers(), daemons.left()))?;
             daemons.turn(&admin).await?;
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -144,10 +145,10 @@ async fn drains_continue_with_another_leader() -> Result<()> {
     let mut daemons = Daemons::new(&nodes, LIMIT);
     scene.operator.start()?;
     second.start()?;
-    let (began, mut first_leads) = (Instant::now(), true);
+    let (mut wait, mut first_leads) = (Wait::new(LONG, "the drains"), true);
     let mut moved_at = 0;
     while !daemons.are_done() {
-        ensure!(began.elapsed() < LONG, "not done are {:?}", daemons.left());
+        wait.sees(&(daemons.answers(), daemons.left()))?;
         daemons.turn(&admin).await?;
         if daemons.answers() >= moved_at + 9 {
             moved_at = daemons.answers();

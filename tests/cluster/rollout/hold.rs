@@ -12,6 +12,7 @@ use crate::support::config_daemons::{
 use crate::support::kinds::{CONFIG_MAP, EVENT, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
+use crate::support::wait::Wait;
 use crate::support::world::{condition, custom};
 
 const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
@@ -92,19 +93,15 @@ impl Rollout {
         what: &str,
         mut is_true: impl AsyncFnMut(&Self) -> Result<bool>,
     ) -> Result<()> {
-        let began = Instant::now();
+        let mut wait = Wait::new(PATIENCE * 2, what);
         loop {
             self.daemons.turn(&self.admin).await?;
             if is_true(self).await? {
                 return Ok(());
             }
-            let reported = self.daemons.reported();
-            let late = began.elapsed() > PATIENCE * 2;
-            ensure!(
-                !late,
-                "{what}: specs {:?}, reported {reported:?}",
-                self.specs().await?
-            );
+            if let Err(error) = wait.sees(&self.daemons.reported()) {
+                return Err(error.context(format!("the specs are {:?}", self.specs().await?)));
+            }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
