@@ -7,7 +7,9 @@ SHELL := bash
 CARGO ?= cargo
 # The first of these programs that is installed.
 CONTAINER_ENGINE ?= $(or $(firstword $(foreach engine,docker podman buildah,$(shell command -v $(engine)))),docker)
-control_plane = CONTROL_PLANE_ASSETS=$$(tests/control-plane/build.sh); export CONTROL_PLANE_ASSETS
+# $(call set_up,PROGRAMS,ARGUMENTS) runs cargo with the arguments, and provides the programs at the same time.
+set_up = CONTROL_PLANE_ASSETS=$$(tests/set-up.sh $(1) -- $(CARGO) $(2)); export CONTROL_PLANE_ASSETS
+all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -16,8 +18,9 @@ install: ## install sriov-operator and the kubectl plugin into ~/.cargo/bin, or 
 	$(CARGO) install --path . --locked $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
 
 demo: tools ## show the operator on a real API server; KEEP=1 waits before the end, KUBECONFIG_DEMO=file uses that cluster, DEMO_SVG=file records it
-	@if [[ -z "$${KUBECONFIG_DEMO:-}" ]]; then $(subst build.sh,build.sh --download,$(control_plane)); fi; \
-	$(CARGO) build --bin sriov-operator --example demo; \
+	@programs=; \
+	if [[ -z "$${KUBECONFIG_DEMO:-}" ]]; then programs="etcd kube-apiserver"; [[ "$${KEEP:-0}" == 0 ]] || programs+=" kubectl"; fi; \
+	$(call set_up,$$programs,build --bin sriov-operator --example demo); \
 	if [[ -n "$${KUBECONFIG_DEMO:-}" ]]; then exec $(CARGO) run --quiet --example demo; fi; \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example demo
 
@@ -27,10 +30,10 @@ test: tools ## run the tests; TIER=unit, offline, cluster or timed for one tier,
 # Older API servers accept fewer CEL expressions, and lack ResourceClaims, so the default is the tests of both.
 TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims
 test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
-	@KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
-	$(control_plane); tests/helm/build.sh >/dev/null; \
-	$(CARGO) test --test suite --no-run; \
-	exec tests/on-loopback.sh $(CARGO) test --test suite -- --test-threads 4 --skip offline:: --skip timed:: $(TESTS)
+	@threads=$$(tests/threads.sh); \
+	KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
+	$(call set_up,$(all_programs),test --test suite --no-run); \
+	exec tests/on-loopback.sh $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
 
 # Other programs set NODE in the environment, so there it does not select the test of a NIC.
 e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead
@@ -41,7 +44,7 @@ else
 endif
 
 bench: tools ## measure speed and memory and compare them with the limits (15 minutes); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
-	@$(control_plane); \
+	@CONTROL_PLANE_ASSETS=$$(tests/control-plane/build.sh); export CONTROL_PLANE_ASSETS; \
 	$(CARGO) bench --profile dist --bench bench --no-run; \
 	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/bench}; fi; \
 	exec tests/on-loopback.sh $(CARGO) bench --profile dist --quiet --bench bench
@@ -50,12 +53,11 @@ fuzz: tools ## test every parser with random changes of recorded inputs; FUZZ_CA
 	FUZZ_CASES=$${FUZZ_CASES:-10000} $(CARGO) test --test fuzz
 
 soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60, SOAK_JSON=file for machines, SOAK_SEED=1
-	@$(control_plane); \
-	$(CARGO) build --bin sriov-operator --example soak; \
+	@$(call set_up,etcd kube-apiserver,build --bin sriov-operator --example soak); \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example soak
 
 long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server
-	@$(control_plane); \
+	@$(call set_up,$(all_programs),test --test suite --no-run); \
 	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away
 
 lint: tools ## format and clippy, warnings denied
@@ -93,7 +95,7 @@ release: tools ## make the files of a release in target/release-files, without a
 helm: tools ## build Helm 3 and 4 for the tests of the chart (cached)
 	@tests/helm/build.sh
 
-control-plane: tools ## build etcd, kube-apiserver, kube-controller-manager and kubectl (cached; KUBEBUILDER_ASSETS first)
+control-plane: tools ## build the newest supported Kubernetes, which the demo and the tests then use (cached; KUBEBUILDER_ASSETS first)
 	@tests/control-plane/build.sh
 
 tools:

@@ -3,7 +3,7 @@
 #
 #   TIER      the tiers, separated by spaces: unit, offline, cluster and timed. The default is all of them.
 #   SUBJECT   runs only the tests whose names contain this text, such as drain.
-#   THREADS   the number of cluster tests that run side by side. They mostly wait, so the default is 8, even on 2 cores.
+#   THREADS   the number of cluster tests that run side by side. The default is two for each core, and at most 8.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -30,7 +30,13 @@ suite() {
 }
 
 set_up() {
-  CONTROL_PLANE_ASSETS=$(tests/control-plane/build.sh) && export CONTROL_PLANE_ASSETS && tests/helm/build.sh >/dev/null
+  local programs=()
+  case ${tiers[*]} in
+    *cluster* | *timed*) programs=(etcd kube-apiserver kube-controller-manager kubectl helm) ;;
+    *offline*) programs=(kubectl helm) ;;
+  esac
+  CONTROL_PLANE_ASSETS=$(tests/set-up.sh "${programs[@]}" -- "$cargo" test --no-run --lib --test fuzz --test suite) &&
+    export CONTROL_PLANE_ASSETS
 }
 
 for tier in "${tiers[@]}"; do
@@ -39,15 +45,15 @@ for tier in "${tiers[@]}"; do
     exit 2
   fi
 done
+cluster_threads=$(tests/threads.sh)
 
-[[ ${tiers[*]} == unit ]] || step set-up set_up
-((status == 0)) && step build "$cargo" test --no-run --lib --test fuzz --test suite
+step set-up set_up
 ((status == 0)) || exit 1
 for tier in "${tiers[@]}"; do
   case $tier in
     unit) step unit "$cargo" test --no-fail-fast --lib --test fuzz -- "$subject" ;;
-    offline) step offline suite offline "$(getconf _NPROCESSORS_ONLN)" ;;
-    cluster) step cluster suite cluster "${THREADS:-8}" ;;
+    offline) step offline suite offline "$(nproc)" ;;
+    cluster) step cluster suite cluster "$cluster_threads" ;;
     timed) step timed suite timed 1 ;;
   esac
 done

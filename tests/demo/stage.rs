@@ -135,8 +135,12 @@ impl Stage {
 
     /// Commands to try while the cluster runs.
     pub(crate) fn hints(&self) -> String {
-        let kubectl = assets::binary("kubectl")
-            .map_or_else(|_| "kubectl".to_owned(), |path| path.display().to_string());
+        let provided = self
+            .cluster
+            .as_ref()
+            .and_then(|_| assets::binary("kubectl").ok());
+        let kubectl =
+            provided.map_or_else(|| "kubectl".to_owned(), |path| path.display().to_string());
         let operator = operator::binary().map_or_else(
             |_| "sriov-operator".to_owned(),
             |path| path.display().to_string(),

@@ -8,6 +8,7 @@ mod layers;
 mod release;
 pub(crate) mod released_names;
 mod released_paths;
+mod set_up;
 mod settings;
 mod stand_in;
 mod waits;

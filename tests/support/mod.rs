@@ -30,6 +30,7 @@
 //! scene       -> a cluster with the installed operator, for most tests
 //! cli         -> the commands for users
 //! audit       -> the requests of the operator in the audit log
+//! stand_ins   -> the tools that a script calls
 //! ```
 
 pub(crate) mod account;
@@ -60,6 +61,7 @@ pub(crate) mod process;
 pub(crate) mod proxy;
 pub(crate) mod rights;
 pub(crate) mod scene;
+pub(crate) mod stand_ins;
 pub(crate) mod user;
 pub(crate) mod wait;
 pub(crate) mod workload;

@@ -1,0 +1,164 @@
+//! The scripts that provide the control plane and Helm, with stand-ins for micromamba and Go.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::support::stand_ins::StandIns;
+
+/// Installs programs that print their package.
+const MICROMAMBA: &str = r#"bin=${*: -2:1}/bin; mkdir -p "$bin"
+    for name in etcd kube-apiserver kube-controller-manager kubectl helm; do
+      echo "echo ${*: -1}" >"$bin/$name"; chmod +x "$bin/$name"
+    done"#;
+/// Fails to download envtest, and builds a program that prints `built`.
+const GO: &str = r#"[[ $1 == build ]] || exit 1
+    while [[ $1 != -o ]]; do shift; done
+    echo "echo built" >"$2"; chmod +x "$2""#;
+const CONTROL_PLANE: &str = "tests/control-plane/build.sh";
+
+fn tools() -> Result<StandIns> {
+    let tools = StandIns::new()?;
+    tools.add("micromamba", MICROMAMBA)?;
+    tools.add("go", GO)?;
+    Ok(tools)
+}
+
+/// Runs a script that prints a directory, and returns the name and the source of each program there.
+fn provided(tools: &StandIns, line: &str) -> Result<String> {
+    let line = format!(
+        r#"set -e; folder=$({line}); cd "$folder"; for name in *; do echo "$name $(./$name)"; done"#
+    );
+    tools.run(&line, &[])?.succeeded()
+}
+
+#[test]
+fn a_program_comes_from_the_first_source_that_has_it() -> Result<()> {
+    let tools = tools()?;
+    provided(&tools, &format!("{CONTROL_PLANE} etcd kubectl"))?;
+    let give = r#"mkdir ~/given; echo "echo given" >~/given/etcd; chmod +x ~/given/etcd"#;
+    tools.run(give, &[])?.succeeded()?;
+    tools.take_calls()?;
+    let line = format!("KUBEBUILDER_ASSETS=~/given {CONTROL_PLANE} --download");
+    for downloads in [1, 0] {
+        let programs = provided(&tools, &line)?;
+        let expected = "etcd given\nkube-apiserver kubernetes-server=1.34.3\n\
+            kube-controller-manager kubernetes-server=1.34.3\nkubectl built\n";
+        ensure!(programs == expected, "{programs}");
+        let calls = tools.take_calls()?;
+        ensure!(calls.lines().count() == downloads, "{calls}");
+    }
+    Ok(())
+}
+
+#[test]
+fn without_arguments_the_scripts_build_although_a_download_exists() -> Result<()> {
+    let tools = tools()?;
+    for (script, count) in [(CONTROL_PLANE, 4), ("tests/helm/build.sh", 2)] {
+        let downloaded = provided(&tools, &format!("{script} --download"))?;
+        ensure!(downloaded.matches('=').count() == count, "{downloaded}");
+        let built = provided(&tools, script)?;
+        ensure!(built.matches(" built").count() == count, "{built}");
+        ensure!(provided(&tools, &format!("{script} --download"))? == built);
+    }
+    Ok(())
+}
+
+#[test]
+fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
+    let tools = tools()?;
+    tools.add("micromamba", "exit 1")?;
+    let line = "tests/set-up.sh etcd kube-apiserver -- echo noise";
+    let first = tools.run(line, &[])?;
+    ensure!(first.err.lines().count() < 20 && !first.err.contains("noise"));
+    let programs = provided(&tools, line)?;
+    ensure!(
+        programs == "etcd built\nkube-apiserver built\n",
+        "{programs}"
+    );
+    let calls = tools.take_calls()?;
+    let sources: Vec<&str> = calls
+        .lines()
+        .filter_map(|it| it.split(' ').nth(1))
+        .collect();
+    ensure!(
+        sources == ["create", "create", "run", "build", "build"],
+        "{calls}"
+    );
+    Ok(())
+}
+
+#[test]
+fn the_download_runs_while_cargo_compiles() -> Result<()> {
+    let tools = tools()?;
+    // Each tool ends only after the other one has started.
+    let meet = |own: &str, other: &str| {
+        format!(
+            ": >~/{own}; timeout 60 bash -c 'until [[ -e ~/{other} ]]; do sleep 0.1; done' || exit\n"
+        )
+    };
+    tools.add("cargo", &meet("compiles", "downloads"))?;
+    tools.add("micromamba", &(meet("downloads", "compiles") + MICROMAMBA))?;
+    let programs = provided(&tools, "tests/set-up.sh etcd -- cargo build")?;
+    ensure!(programs == "etcd etcd=3.4.16\n", "{programs}");
+    Ok(())
+}
+
+#[test]
+fn a_failed_step_prints_the_end_of_its_log_and_the_path() -> Result<()> {
+    let tools = tools()?;
+    tools.add("cargo", "printf 'line %s.\\n' {1..100}; exit 101")?;
+    let failed = tools.run("tests/set-up.sh etcd -- cargo build", &[])?;
+    ensure!(failed.code == Some(101), "{failed:?}");
+    ensure!(failed.err.contains("line 100.") && !failed.err.contains("line 1."));
+    let mut lines = failed.err.lines();
+    let (_, log) = lines
+        .find_map(|line| line.split_once("The whole log is "))
+        .context("the path is missing")?;
+    ensure!(fs::read_to_string(Path::new(log))?.starts_with("line 1."));
+
+    tools.add("go", "exit 3")?;
+    let failed = tools.run(&format!("{CONTROL_PLANE} kubectl"), &[])?;
+    ensure!(
+        failed.code == Some(3) && failed.out.is_empty(),
+        "{failed:?}"
+    );
+    Ok(())
+}
+
+#[test]
+fn the_number_of_cluster_tests_follows_the_cores() -> Result<()> {
+    let tools = StandIns::new()?;
+    for (cores, given, threads) in [(1, "", "2"), (2, "", "4"), (64, "", "8"), (1, "12", "12")] {
+        tools.add("nproc", &format!("echo {cores}"))?;
+        let printed = tools.run("tests/threads.sh", &[("THREADS", given)])?;
+        ensure!(printed.out.trim() == threads, "{cores} cores: {printed:?}");
+    }
+    Ok(())
+}
+
+#[test]
+fn invalid_input_is_named() -> Result<()> {
+    let tools = tools()?;
+    for (line, said) in [
+        ("THREADS=0 tests/run.sh", "THREADS is 0"),
+        (
+            "tests/control-plane/build.sh kubelet",
+            "argument is kubelet",
+        ),
+        ("tests/helm/build.sh helm5", "argument is helm5"),
+        (
+            "KUBEBUILDER_ASSETS=/missing tests/set-up.sh etcd -- true",
+            "KUBEBUILDER_ASSETS=/missing",
+        ),
+    ] {
+        let failed = tools.run(line, &[])?;
+        ensure!(
+            failed.code == Some(2) && failed.err.contains(said),
+            "{failed:?}"
+        );
+    }
+    ensure!(tools.take_calls()?.is_empty());
+    Ok(())
+}

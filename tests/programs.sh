@@ -1,0 +1,114 @@
+# shellcheck shell=bash
+# Functions that find, download and build the programs of the tests. The caller sets `missing` to the names that it needs, and tries one
+# source after the other. A program appears in the cache only when it is complete, so that an interrupted set-up continues where it stopped.
+
+# shellcheck source=tests/steps.sh
+source "$(dirname "${BASH_SOURCE[0]}")/steps.sh"
+
+missing=()
+declare -A found=()
+
+is_missing() { [[ " ${missing[*]} " == *" $1 "* ]]; }
+
+# take NAME FILE: uses the file for a missing program, if the file is executable.
+take() {
+  local name left=()
+  is_missing "$1" && [[ -x $2 ]] || return 0
+  found[$1]=$2
+  for name in "${missing[@]}"; do
+    [[ $name == "$1" ]] || left+=("$name")
+  done
+  missing=("${left[@]}")
+}
+
+# Takes the missing programs that a directory contains.
+look_in() {
+  local name
+  for name in "${missing[@]}"; do take "$name" "$1/$name"; done
+}
+
+look_in_kubebuilder_assets() {
+  [[ -n ${KUBEBUILDER_ASSETS:-} ]] || return 0
+  if [[ ! -d $KUBEBUILDER_ASSETS ]]; then
+    say "KUBEBUILDER_ASSETS=$KUBEBUILDER_ASSETS is no directory: name one that holds etcd and kube-apiserver, or unset it"
+    exit 2
+  fi
+  look_in "$(cd "$KUBEBUILDER_ASSETS" && pwd)"
+}
+
+conda_installer() { command -v micromamba || command -v conda; }
+
+# install_package PACKAGE DIRECTORY PROGRAM...: copies programs of a package of conda-forge into a new directory.
+install_package() (
+  package=$1 directory=$2
+  shift 2
+  staging=$(mktemp -d "$cache/.download.XXXXXX") || exit
+  trap 'rm -rf "$staging"' EXIT
+  timeout --foreground 300 "$(conda_installer)" create --yes --no-deps --override-channels --channel conda-forge \
+    --prefix "$staging/package" "$package" || exit
+  mkdir "$staging/bin"
+  for program; do
+    # A package can contain a program that does not start on this machine.
+    cp "$staging/package/bin/$program" "$staging/bin/" && "$staging/bin/$program" --help >/dev/null || exit
+  done
+  # Another caller may have been faster, with the same files.
+  mv -T "$staging/bin" "$directory" || [[ -d $directory ]]
+)
+
+# conda_forge PACKAGE=VERSION PROGRAM...: prints the directory with these programs of the package, and downloads them the first time.
+conda_forge() {
+  local package=$1 directory=$cache/conda-forge-${1/=/-}
+  shift
+  if [[ ! -d $directory ]]; then
+    conda_installer >/dev/null || return
+    attempt "download ${package/=/ } from conda-forge" install_package "$package" "$directory" "$@" || return
+  fi
+  echo "$directory"
+}
+
+# go_build MODULE FILE PACKAGE LDFLAGS: builds a package with the versions that go.mod in the directory MODULE pins.
+go_build() (
+  part=$(dirname "$2")/.$(basename "$2").$$
+  trap 'rm -f "$part"' EXIT
+  cd "$1" && CGO_ENABLED=0 GOWORK=off go build -v -mod=readonly -buildvcs=false -o "$part" -ldflags "-s -w $4" "$3" && mv "$part" "$2"
+)
+
+# build_missing DIRECTORY FUNCTION: calls the function with the name of each missing program. The function builds it into the directory.
+build_missing() {
+  local directory=$1 build=$2 name
+  ((${#missing[@]} > 0)) || return 0
+  if ! command -v go >/dev/null; then
+    say "failed to build ${missing[*]}: install Go (https://go.dev/dl/). make demo and make test can also use micromamba or KUBEBUILDER_ASSETS"
+    exit 2
+  fi
+  mkdir -p "$directory"
+  exec 9>"$directory/.lock"
+  flock -n 9 || step "wait for another build" flock 9
+  for name in "${missing[@]}"; do
+    [[ -x $directory/$name ]] || "$build" "$name"
+  done
+  exec 9>&-
+  look_in "$directory"
+}
+
+# Prints a directory that contains all found programs: the directory of the builds, or one with links.
+print_directory() {
+  local built=$1 name links=() is_built=true directory staging
+  for name in "${!found[@]}"; do
+    links+=("$name ${found[$name]}")
+    [[ ${found[$name]} == "$built/$name" ]] || is_built=false
+  done
+  if $is_built; then
+    echo "$built"
+    return
+  fi
+  directory=$cache/links-$(printf '%s\n' "${links[@]}" | sort | sha256sum | cut -c1-12)
+  if [[ ! -d $directory ]]; then
+    mkdir -p "$cache"
+    staging=$(mktemp -d "$cache/.links.XXXXXX")
+    for name in "${!found[@]}"; do ln -s "${found[$name]}" "$staging/$name"; done
+    # Another caller with the same settings may have been faster, with the same links.
+    mv -T "$staging" "$directory" 2>/dev/null || rm -rf "$staging"
+  fi
+  echo "$directory"
+}

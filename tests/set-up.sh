@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Compiles, and provides programs at the same time. Prints the directory of the control plane, if one of its programs is named.
+#
+#   set-up.sh [PROGRAM...] -- COMMAND...
+#
+# PROGRAM is helm, or a program of tests/control-plane/build.sh. COMMAND is the call of cargo.
+set -euo pipefail
+
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source=tests/steps.sh
+source "$here/steps.sh"
+
+programs=()
+needs_helm=false
+while (($# > 0)) && [[ $1 != -- ]]; do
+  if [[ $1 == helm ]]; then needs_helm=true; else programs+=("$1"); fi
+  shift
+done
+if (($# < 2)); then
+  echo "usage: ${0##*/} [PROGRAM...] -- COMMAND..." >&2
+  exit 2
+fi
+shift
+
+provide() {
+  ((${#programs[@]} == 0)) || "$here/control-plane/build.sh" --download "${programs[@]}"
+  if $needs_helm; then "$here/helm/build.sh" --download >/dev/null; fi
+}
+
+# Ctrl-C ends both parts of a pipeline. A job in the background would ignore it.
+{ provide >&3 3>&- | step "compile the Rust code (some minutes the first time)" "$@" 3>&-; } 3>&1
