@@ -7,14 +7,19 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-helm=$("$here/../tests/helm/build.sh")/helm4
-template=("$helm" template sriov-network-operator "$here/chart" --namespace sriov-network-operator)
+helm=$("$here/../tests/helm/build.sh" --download)/helm4
+
+# Renders the chart without the blank lines at the end of each object, because they differ between versions of Helm.
+render() {
+  "$helm" template sriov-network-operator "$here/chart" --namespace sriov-network-operator "$@" |
+    awk '/^ *$/ { blank = blank $0 "\n"; next } $0 != "---" { printf "%s", blank } { blank = ""; print }'
+}
 
 echo "# Generated from deploy/chart by \`make generate\`. Do not edit."
 case ${1:-} in
-  operator) "${template[@]}" --no-hooks ;;
+  operator) render --no-hooks ;;
   namespace-and-crds)
-    "${template[@]}" --show-only templates/namespace.yaml --set namespace.create=true
+    render --show-only templates/namespace.yaml --set namespace.create=true
     for crd in "$here"/chart/crds/*.yaml; do cat "$crd"; done
     ;;
   *)

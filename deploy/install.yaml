@@ -30,7 +30,6 @@ spec:
           podSelector:
             matchLabels:
               app.kubernetes.io/name: prometheus
-
 ---
 # Source: sriov-operator/templates/operator/poddisruptionbudget.yaml
 # A drain evicts one replica at a time. The operator drains nodes itself.
@@ -50,7 +49,6 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: sriov-operator
-
 ---
 # Source: sriov-operator/templates/config-daemon/serviceaccount.yaml
 # The chart creates the account of the config daemon, because the operator must not give rights on nodes.
@@ -63,7 +61,6 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
-
 ---
 # Source: sriov-operator/templates/operator/serviceaccount.yaml
 apiVersion: v1
@@ -75,7 +72,6 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
     app.kubernetes.io/version: "0.1.0"
-
 ---
 # Source: sriov-operator/templates/supported-nics.yaml
 # The NICs that policies can select: vendor, device id of the physical function, device id of its virtual functions. Each key is only a
@@ -138,7 +134,6 @@ data:
   Marvell_octep_b900: "177d b900 b903"
   Marvell_octep_ba00: "177d ba00 ba03"
   Amazon_ena_ec20: "1d0f ec20 ec20"
-
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 # The roles of the webhook servers exist in both serving modes, because a dedicated server still answers calls when the mode changes.
@@ -158,7 +153,6 @@ rules:
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     resourceNames: [sriov-operator-webhook-config]
     verbs: [list, watch]
-
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -186,7 +180,6 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [network-resources-injector-config]
     verbs: [list, watch]
-
 ---
 # Source: sriov-operator/templates/config-daemon/rbac.yaml
 # The rights that the config daemon uses, from version 1.5 on.
@@ -203,7 +196,6 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, patch]
-
 ---
 # Source: sriov-operator/templates/operator/clusterrole.yaml
 # The operator's rights in the cluster. Each rule names its use. Writes have the names of the objects where these are known.
@@ -348,7 +340,6 @@ rules:
   - apiGroups: [machineconfiguration.openshift.io]
     resources: [machineconfigpools, machineconfigs]
     verbs: [get, list]
-
 ---
 # Source: sriov-operator/templates/config-daemon/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -367,7 +358,6 @@ subjects:
   - kind: ServiceAccount
     name: sriov-network-config-daemon
     namespace: sriov-network-operator
-
 ---
 # Source: sriov-operator/templates/operator/clusterrole.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -386,7 +376,6 @@ subjects:
   - kind: ServiceAccount
     name: sriov-network-operator
     namespace: sriov-network-operator
-
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 # The roles of the components that the operator deploys. The operator binds them, and has no right to change a role. Their names
@@ -405,7 +394,6 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
-
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 # Prometheus finds the metrics exporter by its Service.
@@ -422,7 +410,6 @@ rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
     verbs: [get, list, watch]
-
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -450,7 +437,6 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
-
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -479,7 +465,6 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
-
 ---
 # Source: sriov-operator/templates/config-daemon/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -513,7 +498,6 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]
-
 ---
 # Source: sriov-operator/templates/operator/role.yaml
 # The operator's rights in its namespace. Each rule names its use. Writes have the names of the objects where these are known.
@@ -789,7 +773,6 @@ rules:
     resources: [leases]
     resourceNames: [sriov-operator]
     verbs: [get, list, watch, update, delete]
-
 ---
 # Source: sriov-operator/templates/config-daemon/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -809,7 +792,6 @@ subjects:
   - kind: ServiceAccount
     name: sriov-network-config-daemon
     namespace: sriov-network-operator
-
 ---
 # Source: sriov-operator/templates/operator/role.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -829,7 +811,6 @@ subjects:
   - kind: ServiceAccount
     name: sriov-network-operator
     namespace: sriov-network-operator
-
 ---
 # Source: sriov-operator/templates/operator/deployment.yaml
 apiVersion: apps/v1
@@ -999,7 +980,6 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-
 ---
 # Source: sriov-operator/templates/operator/flowcontrol.yaml
 apiVersion: flowcontrol.apiserver.k8s.io/v1
@@ -1037,7 +1017,6 @@ spec:
       nonResourceRules:
         - nonResourceURLs: ["*"]
           verbs: ["*"]
-
 ---
 # Source: sriov-operator/templates/operator/flowcontrol.yaml
 # Slow lists can fill the operator's own level. The Lease must not wait for them.
@@ -1066,7 +1045,6 @@ spec:
           resources: [leases]
           verbs: [get, create, update]
           namespaces: ["sriov-network-operator"]
-
 ---
 # Source: sriov-operator/templates/operator/flowcontrol.yaml
 # By default, all ServiceAccounts outside of kube-system share one priority level of the API server, and every pod can fill it.
@@ -1091,7 +1069,6 @@ spec:
         queues: 64
         handSize: 6
         queueLengthLimit: 50
-
 ---
 # Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
 # The tokens of the config daemon and of the device plugin are on every node. With this policy, an attacker on one node cannot
@@ -1172,7 +1149,6 @@ spec:
         variables.oldAnnotations.all(key, key in variables.ownAnnotations || key in variables.annotations))
       message: the config daemon and the device plugin can only change their own annotations, and the status of a node state
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
 # The config daemon copies the ids of the supported NICs into udev rules of its node, without a check. Other text could run as root there.
@@ -1209,7 +1185,6 @@ spec:
       messageExpression: >-
         'data[' + variables.invalidKeys[0] + ']: must be the PCI ids of the vendor, the PF and the VF, such as "8086 158b 154c"'
       reason: Invalid
-
 ---
 # Source: sriov-operator/templates/networks/admissionpolicy.yaml
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it
@@ -1309,7 +1284,6 @@ spec:
         'to set the annotation operator.sriovnetwork.openshift.io/last-network-namespace, you need the right to delete network-attachment-definitions.k8s.cni.cncf.io in namespace '
         + variables.lastNamespace
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # Webhooks see and change the objects that they are called for. With this policy, the token of the operator cannot register a
@@ -1359,7 +1333,6 @@ spec:
         'kube-system' in requirement.?values.orValue([]))))
       message: the operator can only register webhooks for new pods outside of kube-system
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # RBAC lets everybody bind a role whose rights they have. Without this policy, the token of the operator could give its own role to
@@ -1390,7 +1363,6 @@ spec:
         object.roleRef.name in ["sriov-operator-device-plugin","sriov-operator-injector","sriov-operator-metrics-exporter","sriov-operator-prometheus","sriov-operator-webhook","system:auth-delegator"]
       message: the operator can only bind the roles of its components
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # A compromised node can create mirror pods with any labels and addresses. This policy denies them in the namespace of the operator.
@@ -1426,7 +1398,6 @@ spec:
     - expression: request.namespace == 'kube-system'
       message: a node cannot create mirror pods in the namespace of the operator
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # A node writes the status of its pods, and can change their metadata with it. A compromised node could make a replica too large to
@@ -1481,7 +1452,6 @@ spec:
     - expression: "!'%s'.format([dyn(object.metadata.?managedFields.orValue([]))]).contains('\\uFFFD')"
       message: in the namespace of the operator, the managedFields of a pod must be valid UTF-8
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # A server-side apply can create an object with a deletion time. With some times, the API server then fails to list or watch the kind
@@ -1516,7 +1486,6 @@ spec:
     - expression: "!has(object.metadata.deletionTimestamp) || object.metadata.deletionTimestamp == null"
       message: a new object cannot have metadata.deletionTimestamp
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # kube-proxy sends the connections for an external address of a Service to the pods of this Service (CVE-2020-8554). Without this
@@ -1569,7 +1538,6 @@ spec:
       messageExpression: >-
         'an external address of this Service is the cluster IP of the Service sriov-network-operator/' + params.metadata.name
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 # The node of a replica also translates the address of the replica, if a Service has it as an external address. Nobody knows the
@@ -1608,7 +1576,6 @@ spec:
         to use spec.externalIPs with the port of the SR-IOV webhooks (6443) or with more than 1000 ports,
         you need the right to update services in namespace sriov-network-operator
       reason: Forbidden
-
 ---
 # Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1625,7 +1592,6 @@ metadata:
 spec:
   policyName: config-daemon.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/config-daemon/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1639,7 +1605,6 @@ metadata:
 spec:
   policyName: supported-nics.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/networks/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1656,7 +1621,6 @@ metadata:
 spec:
   policyName: networks.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1670,7 +1634,6 @@ metadata:
 spec:
   policyName: webhooks.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1684,7 +1647,6 @@ metadata:
 spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1701,7 +1663,6 @@ metadata:
 spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1718,7 +1679,6 @@ metadata:
 spec:
   policyName: pod-status.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1735,7 +1695,6 @@ metadata:
 spec:
   policyName: new-objects.sriovnetwork.openshift.io
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1753,7 +1712,6 @@ spec:
     selector: {}
     parameterNotFoundAction: Allow
   validationActions: [Deny]
-
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
 apiVersion: admissionregistration.k8s.io/v1
