@@ -1,11 +1,15 @@
 //! The binaries of the control plane. They are in `CONTROL_PLANE_ASSETS`, which the Makefile sets, or in the directory of
 //! `tests/control-plane/build.sh`.
 
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
 use anyhow::{Context, Result, anyhow, ensure};
+
+/// The first minor version of Kubernetes with `resource.k8s.io/v1`.
+const FIRST_WITH_DRA: u32 = 34;
 
 /// Returns the path of a binary, such as `etcd`.
 pub(crate) fn binary(name: &str) -> Result<PathBuf> {
@@ -33,12 +37,35 @@ pub(crate) fn kubernetes_minor() -> Result<u32> {
     minor.with_context(|| format!("failed to read the version {version:?} of kube-apiserver"))
 }
 
+/// Returns the flags with which the API server has all features of DRA that the tests use.
+pub(crate) fn dra_flags() -> Result<&'static [&'static str]> {
+    Ok(match kubernetes_minor()? {
+        FIRST_WITH_DRA..36 => &["--feature-gates=DRAExtendedResource=true"],
+        _ => &[],
+    })
+}
+
+/// Returns true if the API server lacks `resource.k8s.io/v1`, and names the test that therefore skips its checks.
+pub(crate) fn skips_dra() -> Result<bool> {
+    let minor = kubernetes_minor()?;
+    if minor < FIRST_WITH_DRA {
+        // The test harness would hide the output of `eprintln!`, because the test passes.
+        writeln!(
+            std::io::stderr(),
+            "SKIPPED: the checks of DRA in {}, because Kubernetes 1.{minor} lacks its API",
+            std::thread::current().name().unwrap_or("a test")
+        )?;
+    }
+    Ok(minor < FIRST_WITH_DRA)
+}
+
 fn directory() -> Result<PathBuf> {
     if let Some(set) = std::env::var_os("CONTROL_PLANE_ASSETS") {
         return Ok(set.into());
     }
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/control-plane/build.sh");
     let output = Command::new(&script)
+        .arg("--download")
         .stdin(Stdio::null())
         .stderr(Stdio::inherit())
         .output()

@@ -15,7 +15,7 @@ use super::control_plane::ControlPlane;
 use super::etcd::{Etcd, Snapshot};
 use super::user::User;
 use super::wait::{PATIENCE, eventually};
-use super::{manifests, world};
+use super::{assets, manifests, world};
 
 /// The time in which the last requests and listeners of a test end.
 const REST: Duration = Duration::from_millis(200);
@@ -129,7 +129,7 @@ impl Drop for Loan {
 
 impl Idle {
     async fn boot() -> Result<Self> {
-        let plane = ControlPlane::boot(false, &[]).await?;
+        let plane = ControlPlane::boot(false, assets::dra_flags()?).await?;
         let (admin, etcd) = (plane.admin().await?, Etcd::new(plane.addresses.etcd())?);
         manifests::install(&admin).await?;
         let installed = etcd.snapshot().await?;

@@ -83,11 +83,6 @@ fn names(pods: &Value) -> Vec<&str> {
     pods.map(|pod| text(pod, "/name")).collect()
 }
 
-/// Returns true if the API server has `resource.k8s.io/v1`.
-fn has_api() -> Result<bool> {
-    Ok(assets::kubernetes_minor()? >= 34)
-}
-
 fn claim_requests(scene: &Scene) -> Result<Vec<String>> {
     let uris = scene.cluster.calls()?.into_iter().map(|call| call.uri);
     Ok(uris.filter(|uri| uri.contains("resource.k8s.io")).collect())
@@ -97,8 +92,7 @@ fn claim_requests(scene: &Scene) -> Result<Vec<String>> {
 async fn a_drain_and_the_commands_find_the_pods_with_claimed_vfs() -> Result<()> {
     let scene = configured(&["one"], &[]).await?;
     let admin = scene.admin();
-    if !has_api()? {
-        println!("skipped, because this Kubernetes has no claims");
+    if assets::skips_dra()? {
         return Ok(());
     }
     create_claiming_pods(admin).await?;
@@ -172,7 +166,7 @@ async fn the_injector_and_check_leave_out_claimed_vfs() -> Result<()> {
         })
         .await
     };
-    if !has_api()? {
+    if assets::skips_dra()? {
         return is_admitted("2", "").await;
     }
     is_admitted(

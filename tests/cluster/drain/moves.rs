@@ -139,14 +139,6 @@ async fn prints(scene: &Scene, arguments: &[&str], expected: &str) -> Result<()>
     .await
 }
 
-fn lacks_feature() -> Result<bool> {
-    let is_old = assets::kubernetes_minor()? < 36;
-    if is_old {
-        println!("skipped, because this Kubernetes lacks DRAExtendedResource");
-    }
-    Ok(is_old)
-}
-
 /// Asks for DRA with one canary. First the gate holds the move, and then a pause.
 async fn hold_the_move(scene: &Scene) -> Result<()> {
     let admin = scene.admin();
@@ -183,7 +175,7 @@ async fn hold_the_move(scene: &Scene) -> Result<()> {
 
 #[tokio::test]
 async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result<()> {
-    if lacks_feature()? {
+    if assets::skips_dra()? {
         return Ok(());
     }
     let mut scene = with_dra().await?;
@@ -272,7 +264,7 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
 
 #[tokio::test]
 async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest() -> Result<()> {
-    if lacks_feature()? {
+    if assets::skips_dra()? {
         return Ok(());
     }
     let mut scene = with_dra().await?;
