@@ -247,6 +247,47 @@ fn other_forms_of_a_value_render_the_same_objects() -> Result<()> {
 }
 
 #[test]
+fn the_notes_say_if_the_image_has_no_registry() -> Result<()> {
+    for (image, has_registry) in [
+        ("", false),
+        ("sriov-operator:1.2", false),
+        ("team/sriov-operator:1.2", false),
+        ("localhost/sriov-operator:1", true),
+        ("registry:5000/sriov-operator:1", true),
+        ("registry.example.com/team/sriov-operator:1", true),
+    ] {
+        let notes = notes(&json!({ "images": { "operator": image } }))?;
+        ensure!(
+            notes.contains("has no registry") != has_registry,
+            "{image}: {notes}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn the_notes_say_that_the_webhooks_are_off_unless_the_values_are_the_recommended_ones() -> Result<()>
+{
+    for values in [
+        json!({}),
+        json!({ "sriovOperatorConfig": { "deploy": true } }),
+    ] {
+        ensure!(notes(&values)?.contains("webhooks are off"), "{values}");
+    }
+    let file = std::fs::read_to_string(format!("{}/values-recommended.yaml", chart()))?;
+    let recommended: Value = serde_saphyr::from_str(&file)?;
+    let notes = notes(&recommended)?;
+    ensure!(
+        !notes.contains("webhooks are off") && !notes.contains("no effect"),
+        "{notes}"
+    );
+    let objects = Helm::Four.render(&recommended)?;
+    let config = &objects.get("SriovOperatorConfig", "default")?["spec"];
+    ensure!(config["enableInjector"] == true && config["enableOperatorWebhook"] == true);
+    Ok(())
+}
+
+#[test]
 fn the_notes_name_the_keys_that_had_no_effect() -> Result<()> {
     ensure!(ignored_keys(&json!({}))?.is_empty());
     let unknown = [

@@ -1,0 +1,11 @@
+# Values for a new installation: `helm install -f deploy/chart/values-recommended.yaml`. The defaults of the chart are those of the
+# upstream chart, so that a migration changes nothing.
+
+sriovOperatorConfig:
+  # Without the SriovOperatorConfig, the operator deploys no component.
+  deploy: true
+
+operator:
+  admissionControllers:
+    # The injector adds the requests for virtual functions to pods, and the operator webhook denies invalid policies.
+    enabled: true
