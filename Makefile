@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-oldest e2e bench fuzz soak long lint deny generate images image bundle release
+.PHONY: help site tools install control-plane helm demo test test-oldest e2e bench fuzz soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -16,6 +16,13 @@ help: ## list the targets
 
 install: ## install sriov-operator and the kubectl plugin into ~/.cargo/bin, or into bin of the directory INSTALL_ROOT
 	$(CARGO) install --path . --locked $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
+
+deploy: export CONTAINER_ENGINE := $(CONTAINER_ENGINE)
+deploy: ## install or upgrade the operator on the cluster of kubectl; IMAGE=registry.example.com/sriov-operator is built and pushed, unless it has a tag
+	@deploy/deploy.sh install
+
+undeploy: ## uninstall the operator from the cluster of kubectl; the CRDs and your resources stay
+	@deploy/deploy.sh uninstall
 
 demo: tools ## show the operator on a real API server; KEEP=1 waits before the end, KUBECONFIG_DEMO=file uses that cluster, DEMO_SVG=file records it
 	@programs=; \

@@ -2,6 +2,7 @@
 
 mod argocd;
 pub(crate) mod chart;
+mod deploy;
 pub(crate) mod docs;
 mod image;
 mod layers;

@@ -1,0 +1,120 @@
+#!/usr/bin/env bash
+# Runs the commands of docs/install on the cluster of the current context of kubectl.
+#
+#   deploy.sh install     `make deploy`: installs or upgrades the operator. If IMAGE has no tag, builds and pushes the image first.
+#   deploy.sh uninstall   `make undeploy`: uninstalls the operator. The CRDs, your resources and the namespace stay.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+release=sriov-network-operator
+namespace=sriov-network-operator
+recommended=deploy/chart/values-recommended.yaml
+
+say() { echo "deploy: $*"; }
+fail() {
+  say "$1" >&2
+  exit "${2:-1}"
+}
+
+# The build takes minutes. If you switch the context meanwhile, the commands must not follow.
+kubectl() { command kubectl --context "$context" "$@"; }
+helm() { command helm --kube-context "$context" --namespace "$namespace" "$@"; }
+
+choose_context() {
+  type -P kubectl >/dev/null || fail "failed to find kubectl: https://kubernetes.io/docs/tasks/tools/" 2
+  type -P helm >/dev/null || fail "failed to find helm: https://helm.sh/docs/intro/install/" 2
+  context=$(command kubectl config current-context) || fail "failed to find a cluster: set KUBECONFIG, or run kubectl config use-context" 2
+  say "the context is $context, and the namespace is $namespace"
+}
+
+# Sets `chart` to the chart of the release, or to nothing. Fails if the cluster has an installation that is not this release.
+find_release() {
+  local operators place name
+  # `kubectl sriov preflight` finds operators by the same variable and label.
+  local variable='{.spec.template.spec.containers[*].env[?(@.name=="SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")].name}'
+  local fields='{.metadata.namespace}/{.metadata.name} {.spec.template.metadata.labels.app\.kubernetes\.io/name}'
+  operators=$(kubectl get deployments --all-namespaces --output "jsonpath={range .items[*]}$variable=$fields{\"\\n\"}{end}" |
+    sed -n 's/^SRIOV[^=]*=//p')
+  chart=$(helm list --deployed --failed --pending --filter "^$release\$" --output yaml | sed -n 's/^[ -] chart: //p')
+  while read -r place name; do
+    [[ -n $place ]] || continue
+    [[ $name == sriov-operator ]] || fail "the Deployment $place runs the upstream operator. To replace it, follow docs/install/migrate.md"
+    [[ -n $chart && $place == "$namespace"/* ]] ||
+      fail "the Deployment $place runs the operator without the Helm release $namespace/$release. Follow $1"
+  done <<<"$operators"
+  [[ $chart != sriov-network-operator-* ]] || fail "the release has the upstream chart. To replace it, follow docs/install/migrate.md"
+  [[ -z $chart || $chart == sriov-operator-[0-9]* ]] || fail "the release $release has another chart, $chart. Follow $1"
+}
+
+has_tag() { [[ ${1##*/} == *:* ]]; }
+
+check_image() {
+  local word='[a-z0-9]+([._-]+[a-z0-9]+)*' example="such as IMAGE=registry.example.com/sriov-operator"
+  local pattern="^([A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?/)?$word(/$word)*(:[A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?(@sha256:[0-9a-f]{64})?\$"
+  [[ -n $1 ]] || fail "IMAGE is missing. Name an image in a registry from which your nodes can pull, $example" 2
+  [[ $1 =~ $pattern ]] || fail "IMAGE is \"$1\", but must be the name of an image, $example" 2
+  has_tag "$1" || [[ $1 == */* ]] || fail "IMAGE is \"$1\", but must have a registry or a tag, $example" 2
+}
+
+# Pushes the image with a new tag, and adds the tag to `image`. With a tag that it has already, the Deployment would replace no pod.
+build_and_push() {
+  local version engine
+  version=$(awk -F '"' '/^version = / { print $2; exit }' Cargo.toml)
+  read -ra engine <<<"${CONTAINER_ENGINE:-docker}"
+  type -P "${engine[0]}" >/dev/null ||
+    fail "failed to find ${engine[0]}: install docker, podman or buildah, set CONTAINER_ENGINE, or add the tag of a pushed image to IMAGE" 2
+  image=$image:$version-$(date -u +%Y%m%d-%H%M%S)
+  say "building and pushing $image"
+  make --no-print-directory image
+  "${engine[@]}" tag "sriov-operator:$version" "$image"
+  "${engine[@]}" push "$image" || fail "failed to push $image. Log in to the registry, and run make deploy again"
+}
+
+wait_until_ready() {
+  local help="Look at the pods: kubectl -n $namespace describe pods" deployment config
+  deployment=$(kubectl -n "$namespace" get deployments --selector app.kubernetes.io/name=sriov-operator --output name)
+  kubectl -n "$namespace" rollout status "$deployment" --timeout=5m || fail "failed to start the replicas. $help"
+  config=$(kubectl -n "$namespace" get sriovoperatorconfig default --ignore-not-found --output name)
+  [[ -n $config ]] || fail "the operator runs, but has no SriovOperatorConfig. Create one, or upgrade the release with -f $recommended"
+  kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=5m ||
+    fail "failed to wait for the condition Ready. To see the reason, run: kubectl sriov status"
+}
+
+install() {
+  local image=${IMAGE:-} values=(--reset-then-reuse-values) groups existing
+  check_image "$image"
+  choose_context
+  find_release docs/install/upgrade.md
+  if [[ -z $chart ]]; then
+    values=(--values "$recommended")
+    groups=$(kubectl api-versions)
+    [[ $groups != *config.openshift.io/* ]] || fail "the cluster is OpenShift, which needs other values. Follow docs/install/openshift.md"
+  fi
+  has_tag "$image" || build_and_push
+
+  existing=$(kubectl get namespace "$namespace" --ignore-not-found --output name)
+  [[ -n $existing ]] || kubectl create namespace "$namespace"
+  kubectl label namespace "$namespace" --overwrite pod-security.kubernetes.io/enforce=privileged
+  kubectl apply --server-side --force-conflicts -f deploy/chart/crds
+  kubectl wait --for=condition=Established --timeout=1m -f deploy/chart/crds >/dev/null
+  helm upgrade --install "$release" deploy/chart "${values[@]}" --set-string "images.operator=$image"
+  wait_until_ready
+  say "the operator is ready, with the image $image"
+}
+
+uninstall() {
+  choose_context
+  find_release docs/install/uninstall.md
+  if [[ -z $chart ]]; then
+    say "the operator is not installed"
+    return
+  fi
+  helm uninstall "$release" || fail "failed to uninstall the release. docs/install/uninstall.md shows how to do it without the Job"
+  say "the operator is uninstalled. docs/install/uninstall.md lists the objects that stay"
+}
+
+case ${1:-} in
+  install) install ;;
+  uninstall) uninstall ;;
+  *) fail "usage: ${0##*/} install|uninstall" 2 ;;
+esac

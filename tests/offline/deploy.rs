@@ -1,0 +1,192 @@
+//! `make deploy` and `make undeploy`, with stand-ins for kubectl, Helm and the container engine.
+
+use anyhow::{Context, Result, ensure};
+
+use crate::support::stand_ins::StandIns;
+
+const REPOSITORY: &str = "registry.example.com:5000/sriov-operator";
+const TAGGED: &str = "registry.example.com:5000/sriov-operator:7";
+const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
+const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
+
+/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG` and `FAILS` describe.
+fn tools() -> Result<StandIns> {
+    let tools = StandIns::new()?;
+    let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
+    let kubectl = r#"case $* in
+        "config current-context") echo "my lab" ;;
+        *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
+        *api-versions) echo "v1 $API" ;;
+        *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
+    esac"#;
+    let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n' "$CHART""#;
+    for (name, script) in [("kubectl", kubectl), ("helm", helm), ("docker", "")] {
+        tools.add(name, &format!("{fails}\n{script}"))?;
+    }
+    Ok(tools)
+}
+
+/// Returns the first call that contains a text, and its position.
+fn call<'a>(calls: &'a str, part: &str) -> Result<(usize, &'a str)> {
+    let found = calls
+        .lines()
+        .enumerate()
+        .find(|(_, line)| line.contains(part));
+    found.with_context(|| format!("{part:?} is missing in {calls}"))
+}
+
+fn changes_nothing(calls: &str) -> bool {
+    let changes = [" create ", " label ", " apply ", " upgrade ", " uninstall "];
+    !changes.iter().any(|change| calls.contains(change))
+}
+
+#[test]
+fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Result<()> {
+    let tools = tools()?;
+    let said = tools.run(&format!("make deploy IMAGE={REPOSITORY}"), &[])?;
+    ensure!(
+        said.succeeded()?
+            .starts_with("deploy: the context is my lab")
+    );
+    let calls = tools.take_calls()?;
+    let steps = [
+        "docker build",
+        "docker tag",
+        "docker push",
+        "create namespace",
+        "enforce=privileged",
+        "apply --server-side",
+        "upgrade --install",
+        "rollout status",
+        "condition=Ready",
+    ];
+    let positions = steps.map(|step| call(&calls, step).ok().map(|(position, _)| position));
+    ensure!(positions[0].is_some() && positions.is_sorted(), "{calls}");
+    let image = call(&calls, "docker push")?
+        .1
+        .trim_start_matches("docker push ");
+    ensure!(image.starts_with(&format!("{REPOSITORY}:{}-", env!("CARGO_PKG_VERSION"))));
+    let (_, install) = call(&calls, "upgrade --install")?;
+    ensure!(install.contains("values-recommended.yaml") && install.ends_with(image));
+    for line in calls.lines().skip(1).filter(|it| !it.starts_with("docker")) {
+        ensure!(line.contains("context my lab "), "{line}");
+    }
+
+    tools
+        .run("sleep 1; make deploy", &[("IMAGE", REPOSITORY)])?
+        .succeeded()?;
+    let calls = tools.take_calls()?;
+    ensure!(!call(&calls, "docker push")?.1.ends_with(image), "{calls}");
+    Ok(())
+}
+
+#[test]
+fn an_upgrade_to_a_pushed_image_builds_nothing_and_keeps_the_values() -> Result<()> {
+    let tools = tools()?;
+    let digest = format!("{REPOSITORY}@sha256:{}", "0".repeat(64));
+    for image in [TAGGED, &digest, "sriov-operator:7"] {
+        let variables = [("IMAGE", image), OWN_CHART, OWN_OPERATOR];
+        tools.run("make deploy", &variables)?.succeeded()?;
+        let calls = tools.take_calls()?;
+        let (_, upgrade) = call(&calls, "--reset-then-reuse-values")?;
+        ensure!(upgrade.ends_with(image), "{calls}");
+        ensure!(
+            !calls.contains("docker") && !calls.contains("recommended"),
+            "{calls}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn an_invalid_image_is_named_before_any_call() -> Result<()> {
+    let tools = tools()?;
+    for image in [
+        "",
+        "sriov-operator",
+        "a/b:",
+        "a/B",
+        "https://a/b",
+        "-a/b",
+        "a/b c",
+        "a/b:1,operator.replicas=0",
+    ] {
+        let failed = tools.run("deploy/deploy.sh install", &[("IMAGE", image)])?;
+        ensure!(
+            failed.code == Some(2) && failed.err.contains("IMAGE is"),
+            "{failed:?}"
+        );
+    }
+    ensure!(tools.take_calls()?.is_empty());
+    Ok(())
+}
+
+#[test]
+fn other_installations_stay_untouched() -> Result<()> {
+    let tools = tools()?;
+    let clusters: [(&[(&str, &str)], &str); 6] = [
+        (&[("OPERATOR", "old/op ")], "migrate.md"),
+        (&[("CHART", "sriov-network-operator-1.6.0")], "migrate.md"),
+        (&[("CHART", "platform-1.0.0")], "another chart"),
+        (&[OWN_OPERATOR], "without the Helm release"),
+        (
+            &[("OPERATOR", "other/op sriov-operator"), OWN_CHART],
+            "other/op",
+        ),
+        (&[("FAILS", "list")], ""),
+    ];
+    for (cluster, said) in clusters {
+        for line in [&format!("make deploy IMAGE={REPOSITORY}"), "make undeploy"] {
+            let error = tools.run(line, cluster)?.failed()?;
+            ensure!(error.contains(said), "{line}: {error}");
+            let calls = tools.take_calls()?;
+            ensure!(
+                changes_nothing(&calls) && !calls.contains("docker"),
+                "{calls}"
+            );
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_failed_step_ends_the_installation_with_advice() -> Result<()> {
+    let tools = tools()?;
+    for (variable, said, is_early) in [
+        (("FAILS", "current-context"), "set KUBECONFIG", true),
+        (("API", "config.openshift.io/v1"), "openshift.md", true),
+        (
+            ("CONTAINER_ENGINE", "missing"),
+            "set CONTAINER_ENGINE",
+            true,
+        ),
+        (("FAILS", "push"), "failed to push", true),
+        (("FAILS", "rollout"), "describe pods", false),
+        (("NO_CONFIG", "1"), "no SriovOperatorConfig", false),
+        (
+            ("FAILS", "--for=condition=Ready"),
+            "kubectl sriov status",
+            false,
+        ),
+    ] {
+        let variables = [("IMAGE", REPOSITORY), variable];
+        let error = tools.run("make deploy", &variables)?.failed()?;
+        ensure!(error.contains(said), "{variable:?}: {error}");
+        ensure!(
+            changes_nothing(&tools.take_calls()?) == is_early,
+            "{variable:?}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn undeploy_uninstalls_the_release_if_it_exists() -> Result<()> {
+    let tools = tools()?;
+    let said = tools.run("make undeploy", &[])?.succeeded()?;
+    ensure!(said.contains("not installed") && changes_nothing(&tools.take_calls()?));
+    tools
+        .run("make undeploy", &[OWN_CHART, OWN_OPERATOR])?
+        .succeeded()?;
+    call(&tools.take_calls()?, " uninstall sriov-network-operator").map(drop)
+}
