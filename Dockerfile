@@ -45,8 +45,12 @@ COPY deploy/chart/values.yaml deploy/chart/values.yaml
 COPY deploy/licenses.sh deploy/licenses.sh
 
 # Builds the same bytes from the same sources: without paths and times, and with the locked dependencies.
+# The next build reuses the compiled dependencies. Cargo compares only the times of our own files, so without `touch`, it could take
+# the program of another checkout for current.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
+    --mount=type=cache,target=/src/target,id=sriov-operator-target-${TARGETARCH},sharing=locked \
     set -eu; \
+    find build.rs src templates deploy -exec touch {} +; \
     machine=$(cat /machine); \
     target=$machine-unknown-linux-gnu; \
     variable=$(echo "$target" | tr 'a-z-' 'A-Z_'); \

@@ -91,7 +91,7 @@ images: ## set the images of the chart to the newest releases of their projects
 	@deploy/update-images.sh
 
 image: ## build the container image for this machine, with docker, podman or buildah, or with what CONTAINER_ENGINE names
-	$(CONTAINER_ENGINE) build --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
+	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
 
 bundle: tools ## make the bundle for the Operator Lifecycle Manager in target/olm-bundle, and validate it
 	@deploy/olm/bundle.sh target/olm-bundle
