@@ -44,6 +44,9 @@ COPY templates templates
 COPY deploy/chart/values.yaml deploy/chart/values.yaml
 COPY deploy/licenses.sh deploy/licenses.sh
 
+# `sriov-operator version` prints this commit.
+ARG SRIOV_OPERATOR_COMMIT=
+
 # Builds the same bytes from the same sources: without paths and times, and with the locked dependencies.
 # The next build reuses the compiled dependencies. Cargo compares only the times of our own files, so without `touch`, it could take
 # the program of another checkout for current.

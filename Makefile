@@ -10,12 +10,14 @@ CONTAINER_ENGINE ?= $(or $(firstword $(foreach engine,docker podman buildah,$(sh
 # $(call set_up,PROGRAMS,ARGUMENTS) runs cargo with the arguments, and provides the programs at the same time.
 set_up = CONTROL_PLANE_ASSETS=$$(tests/set-up.sh $(1) -- $(CARGO) $(2)); export CONTROL_PLANE_ASSETS
 all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
+# `sriov-operator version` prints the commit. Only install, image and release set it, because a new value compiles the crate again.
+commit = SRIOV_OPERATOR_COMMIT=$(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=8 --exclude '*'))
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 install: ## install sriov-operator and the kubectl plugin into ~/.cargo/bin, or into bin of the directory INSTALL_ROOT
-	$(CARGO) install --path . --locked $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
+	$(commit) $(CARGO) install --path . --locked $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
 
 deploy: export CONTAINER_ENGINE := $(CONTAINER_ENGINE)
 deploy: ## install or upgrade the operator on the cluster of kubectl; IMAGE=registry.example.com/sriov-operator is built and pushed, unless it has a tag
@@ -91,13 +93,13 @@ images: ## set the images of the chart to the newest releases of their projects
 	@deploy/update-images.sh
 
 image: ## build the container image for this machine, with docker, podman or buildah, or with what CONTAINER_ENGINE names
-	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
+	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
 
 bundle: tools ## make the bundle for the Operator Lifecycle Manager in target/olm-bundle, and validate it
 	@deploy/olm/bundle.sh target/olm-bundle
 
 release: tools ## make the files of a release in target/release-files, without a registry
-	@deploy/release.sh
+	@$(commit) deploy/release.sh
 
 helm: tools ## build Helm 3 and 4 for the tests of the chart (cached)
 	@tests/helm/build.sh

@@ -59,6 +59,7 @@ jobs:
           # Build the checkout, which contains the new name of the image, and not the commit.
           context: .
           platforms: linux/amd64,linux/arm64
+          build-args: SRIOV_OPERATOR_COMMIT=${{ github.sha }}
           push: true
           sbom: true
           provenance: mode=max
@@ -98,6 +99,7 @@ jobs:
         env:
           IMAGE: ${{ needs.version.outputs.registry }}/sriov-operator:${{ needs.version.outputs.version }}
           TARGET: ${{ matrix.target }}
+          SRIOV_OPERATOR_COMMIT: ${{ github.sha }}
       - name: Start the program on RHEL 8
         if: runner.os == 'Linux'
         run: |

@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::support::helm::{Helm, Objects, RELEASE, path};
 use crate::support::kinds::text;
 use crate::support::manifests::root;
+use crate::support::stand_ins::StandIns;
 
 fn run(folder: &Path, script: &str) -> Result<Output> {
     Ok(Command::new("bash")
@@ -127,6 +128,26 @@ fn a_released_chart_replaces_the_upstream_operator_by_the_released_image() -> Re
         let rendered = Helm::Four.run(&["template", RELEASE, &chart, "--set", value])?;
         let objects = Objects::parse(&rendered)?;
         ensure!(text(objects.pod()?, "/spec/containers/0/image") == released);
+    }
+    Ok(())
+}
+
+#[test]
+fn only_the_builds_for_users_get_the_commit() -> Result<()> {
+    let tools = StandIns::new()?;
+    tools.add("git", "echo 1d5c0fa3")?;
+    let commit = if root().join(".git").exists() {
+        "1d5c0fa3"
+    } else {
+        ""
+    };
+    for target in ["install", "image", "release", "demo", "test", "lint"] {
+        let commands = tools
+            .run(&format!("make --dry-run {target}"), &[])?
+            .succeeded()?;
+        let is_for_users = ["install", "image", "release"].contains(&target);
+        let has_commit = commands.contains(&format!("SRIOV_OPERATOR_COMMIT={commit} "));
+        ensure!(has_commit == is_for_users, "{commands}");
     }
     Ok(())
 }

@@ -15,8 +15,11 @@ use crate::{
     process,
 };
 
+/// The commit of the build. Only the builds for users set the variable, because a new value compiles the crate again.
+const COMMIT: Option<&str> = option_env!("SRIOV_OPERATOR_COMMIT");
+
 const TEMPLATE: &str = "\
-Plugin:\t{{ plugin.version }}
+Plugin:\t{{ plugin.version }}{{ (\", commit \" ~ plugin.commit) if plugin.commit is defined else \"\" }}
 {% if operator is none %}
 Operator:\tnot installed in namespace {{ namespace }}
 {% elif operator.unreadable %}
@@ -59,6 +62,25 @@ struct VersionReport {
 #[derive(Serialize)]
 struct PluginVersion {
     version: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    commit: Option<&'static str>,
+}
+
+impl VersionReport {
+    /// Returns the report about this program. A build outside of a clone has an empty commit.
+    fn new(commit: Option<&'static str>) -> Self {
+        Self {
+            plugin: PluginVersion {
+                version: PLUGIN_VERSION,
+                commit: commit.filter(|commit| !commit.is_empty()),
+            },
+            cluster: None,
+        }
+    }
+
+    fn text(&self) -> Result<String> {
+        Ok(output::render(&output::templates(false)?, TEMPLATE, self)?)
+    }
 }
 
 impl VersionCommand {
@@ -73,22 +95,11 @@ impl VersionCommand {
     }
 
     fn print(&self) -> Result<()> {
-        let mut report = VersionReport {
-            plugin: PluginVersion {
-                version: PLUGIN_VERSION,
-            },
-            cluster: None,
-        };
+        let mut report = VersionReport::new(COMMIT);
         if !self.client {
             report.cluster = Some(process::runtime()?.block_on(Box::pin(self.read())));
         }
-        let text = || {
-            Ok(output::render(
-                &output::templates(false)?,
-                TEMPLATE,
-                &report,
-            )?)
-        };
+        let text = || report.text();
         output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
     }
 
@@ -103,6 +114,33 @@ impl VersionCommand {
                     kubernetes: Readable::from_failure(reason),
                 }
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_commit_is_printed_if_the_build_has_one() {
+        let report = VersionReport::new(Some("1d5c0fa3"));
+        let text = report.text().unwrap();
+        assert!(
+            text.ends_with(&format!(" {PLUGIN_VERSION}, commit 1d5c0fa3\n")),
+            "{text:?}"
+        );
+        assert_eq!(json!(report)["plugin"]["commit"], "1d5c0fa3");
+        for commit in [None, Some("")] {
+            let report = VersionReport::new(commit);
+            let text = report.text().unwrap();
+            assert!(text.ends_with(&format!(" {PLUGIN_VERSION}\n")), "{text:?}");
+            assert_eq!(
+                json!(report),
+                json!({"plugin": {"version": PLUGIN_VERSION}})
+            );
         }
     }
 }
