@@ -48,16 +48,20 @@ pub(crate) async fn first_network(
         })
         .await?;
     transcript
-        .step("you see what the file does, and apply it", async || {
+        .step("you read the plan before you apply the file", async || {
             let path = file.to_str().context("the path is not UTF-8")?;
             let plan = cli::run(&kubeconfig, &["plan", "-f", path]).await?;
             let plan = plan.succeeded()?;
             ensure!(plan.contains("worker-1"), "the plan is {plan}");
+            Ok(vec!["$ kubectl sriov plan -f fast.yaml".to_owned(), plan])
+        })
+        .await?;
+    transcript
+        .step("you apply the file", async || {
             for object in manifests::read_yaml(&file)? {
                 admin.apply(&object).await?;
             }
-            let command = "$ kubectl sriov plan -f fast.yaml && kubectl apply -f fast.yaml";
-            Ok(vec![command.to_owned(), plan])
+            Ok(vec!["$ kubectl apply -f fast.yaml".to_owned()])
         })
         .await?;
     transcript
