@@ -17,7 +17,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 install: ## install sriov-operator and the kubectl plugin into ~/.cargo/bin, or into bin of the directory INSTALL_ROOT
-	$(commit) $(CARGO) install --path . --locked $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
+	$(commit) $(CARGO) install --path . --locked --profile cli $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
 
 deploy: export CONTAINER_ENGINE := $(CONTAINER_ENGINE)
 deploy: ## install or upgrade the operator on the cluster of kubectl; IMAGE=registry.example.com/sriov-operator is built and pushed, unless it has a tag
