@@ -1,4 +1,4 @@
-//! The names of release 0.1.0 that programs and scripts use. `tests/data/released` lists them, and none of them may disappear.
+//! The released names that programs and scripts use. `tests/data/released` lists them, and none of them may disappear.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -46,15 +46,27 @@ pub(crate) fn add_paths(path: &str, value: &Value, paths: &mut BTreeSet<String>)
     }
 }
 
+/// Fails if the report of a command lacks a released field. Such a command has its own list, because it needs its own cluster.
+pub(crate) fn ensure_fields_kept(command: &str, report: &Value) -> Result<()> {
+    let mut paths = BTreeSet::new();
+    add_paths(command, report, &mut paths);
+    ensure_kept(&format!("json-fields-of-{command}"), &paths)
+}
+
 #[test]
 fn commands_flags_and_variables_stay() -> Result<()> {
     let (mut flags, mut variables) = (BTreeSet::new(), BTreeSet::new());
     let (mut program, plugin) = (Cli::command(), KubectlPlugin::command());
     program.build();
-    for command in program.get_subcommands() {
+    let commands = program.get_subcommands().flat_map(|command| {
         let name = command.get_name();
+        let parts = command.get_subcommands();
+        let parts = parts.map(move |part| (format!("{name} {}", part.get_name()), part));
+        std::iter::once((name.to_owned(), command)).chain(parts)
+    });
+    for (name, command) in commands {
         let mut add = |word: String| flags.insert(format!("{name} {word}"));
-        if plugin.find_subcommand(name).is_some() {
+        if plugin.find_subcommand(&name).is_some() {
             add("in the plugin".to_owned());
         }
         for alias in command.get_all_aliases() {

@@ -1,4 +1,4 @@
-//! The JSON fields that the commands of release 0.1.0 print for this cluster. None of them may disappear.
+//! The released JSON fields that the commands print for this cluster. None of them may disappear.
 
 use std::collections::BTreeSet;
 
@@ -57,7 +57,7 @@ async fn the_json_fields_of_the_release_stay() -> Result<()> {
         ],
     )?;
     let denied = write("denied.json", &[policy("missing", "ens9f9#1-0")])?;
-    let commands: [&[&str]; 7] = [
+    let commands: [&[&str]; 13] = [
         &["status"],
         &["explain", "node/worker-0"],
         &["explain", "pod/default/db"],
@@ -65,6 +65,12 @@ async fn the_json_fields_of_the_release_stay() -> Result<()> {
         &["check", "--offline", &denied],
         &["plan", &valid],
         &["diff", "--injector-timeout=7s"],
+        &["preflight"],
+        &["nics"],
+        &["vfs"],
+        &["rollout", "status", "--watch=false"],
+        &["images"],
+        &["version"],
     ];
     let kubeconfig = scene.cluster.admin_kubeconfig();
     // Some fields appear only after the operator has written a status.

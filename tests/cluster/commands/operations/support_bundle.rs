@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::operator_deployment;
+use crate::offline::released_names::ensure_fields_kept;
 use crate::support::{cli, kinds::POLICY, scene::Scene, world::custom};
 
 #[tokio::test]
@@ -26,6 +27,7 @@ async fn a_bundle_replaces_the_cluster_for_check_and_plan() -> Result<()> {
     let summary = cli::run(&kubeconfig, &arguments).await?.succeeded()?;
     let summary: Value = serde_json::from_str(&summary)?;
     ensure!(summary["notRead"] == json!([]), "{summary}");
+    ensure_fields_kept("support-bundle", &summary)?;
     let written = std::fs::read(&bundle)?;
     let second = cli::run(&kubeconfig, &arguments).await?.failed()?;
     ensure!(second.contains("exists already"), "{second}");

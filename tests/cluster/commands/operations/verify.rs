@@ -11,6 +11,7 @@ use super::{
     kubelet::{Kubelet, list_pods},
     operator_deployment,
 };
+use crate::offline::released_names::ensure_fields_kept;
 use crate::support::{
     account::Account,
     cli,
@@ -37,6 +38,7 @@ async fn restricted_pods_exchange_packets_on_two_nodes_or_on_one() -> Result<()>
     ensure!(report["pods"][1]["node"] == "worker-1", "{report}");
     ensure!(report["paths"][0]["largestSent"].as_u64() >= Some(1500));
     ensure!(report["notCovered"] == json!([]), "{report}");
+    ensure_fields_kept("verify", &report)?;
     ensure!(kubelet.started.len() == 2);
     for pod in &kubelet.started {
         let container = &pod["spec"]["containers"][0];
