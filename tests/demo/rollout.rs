@@ -22,7 +22,7 @@ pub(crate) async fn rollout(
     let admin = &stage.admin;
     let kubeconfig = cluster.admin_kubeconfig();
     transcript
-        .step(
+        .main_step(
             "you want 16 VFs: `kubectl sriov plan -f more-vfs.yaml` shows that both nodes will be drained",
             async || {
                 let file = manifests::root().join("tests/demo/more-vfs.yaml");

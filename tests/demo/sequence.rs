@@ -48,7 +48,7 @@ pub(crate) async fn first_network(
         })
         .await?;
     transcript
-        .step("you read the plan before you apply the file", async || {
+        .main_step("you read the plan before you apply the file", async || {
             let path = file.to_str().context("the path is not UTF-8")?;
             let plan = cli::run(&kubeconfig, &["plan", "-f", path]).await?;
             let plan = plan.succeeded()?;
@@ -57,7 +57,7 @@ pub(crate) async fn first_network(
         })
         .await?;
     transcript
-        .step("you apply the file", async || {
+        .main_step("you apply the file", async || {
             for object in manifests::read_yaml(&file)? {
                 admin.apply(&object).await?;
             }
@@ -65,7 +65,7 @@ pub(crate) async fn first_network(
         })
         .await?;
     transcript
-        .step(
+        .main_step(
             "you wait for the nodes: the demo acts as their config daemons, because they have no real NICs",
             async || {
                 let lines = tokio::select! {

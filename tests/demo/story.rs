@@ -111,7 +111,7 @@ pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Res
         )
         .await?;
     transcript
-        .step(
+        .main_step(
             "you create an invalid policy: it is denied, with every reason",
             async || {
                 let answer = stage
@@ -136,7 +136,7 @@ pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Res
         )
         .await?;
     transcript
-        .step(
+        .main_step(
             "you create a pod that names the network fast twice: it gets two VFs",
             async || {
                 let pod = stage.admin.create(&manifest("pod.yaml")?).await?;

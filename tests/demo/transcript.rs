@@ -1,8 +1,8 @@
 //! Prints the demo: one line for each step with the time since the start, and details below it.
 //!
-//! `DEMO_SVG=file` also writes the transcript as an animated picture.
+//! `DEMO_SVG=file` also writes the main steps as an animated picture.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::fmt::Write as _;
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -53,6 +53,9 @@ type Line = Vec<(Style, String)>;
 pub(crate) struct Transcript {
     start: Instant,
     has_colors: bool,
+    /// True while the printed lines also go into the picture.
+    is_recording: Cell<bool>,
+    /// The lines of the picture.
     lines: RefCell<Vec<(Duration, Line)>>,
 }
 
@@ -63,6 +66,7 @@ impl Transcript {
         Self {
             start: Instant::now(),
             has_colors: std::io::stdout().is_terminal() && !no_color,
+            is_recording: Cell::new(false),
             lines: RefCell::default(),
         }
     }
@@ -70,8 +74,22 @@ impl Transcript {
     /// Prints the heading.
     pub(crate) fn title(&self, text: &str) {
         self.print(vec![]);
+        self.is_recording.set(true);
         self.print(vec![(Style::Bold, text.to_owned())]);
         self.print(vec![]);
+        self.is_recording.set(false);
+    }
+
+    /// Does a step that the picture shows too. The picture has room for about 30 lines.
+    pub(crate) async fn main_step(
+        &self,
+        text: &str,
+        work: impl AsyncFnOnce() -> Result<Vec<String>>,
+    ) -> Result<()> {
+        self.is_recording.set(true);
+        let result = self.step(text, work).await;
+        self.is_recording.set(false);
+        result
     }
 
     /// Does a step, and prints the lines that `work` returns.
@@ -142,10 +160,12 @@ impl Transcript {
             }
         }
         println!("{text}");
-        self.lines.borrow_mut().push((self.start.elapsed(), line));
+        if self.is_recording.get() {
+            self.lines.borrow_mut().push((self.start.elapsed(), line));
+        }
     }
 
-    /// Draws the transcript as an SVG. Each line is hidden until its time has come.
+    /// Draws the main steps as an SVG. Each line is hidden until its time has come.
     fn picture(&self) -> Result<String> {
         let lines = self.lines.borrow();
         let height = 20 + 18 * lines.len();
