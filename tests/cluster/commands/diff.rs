@@ -1,41 +1,22 @@
 //! `sriov-operator diff` with read permissions only: beside an idle operator, with other settings, and beside the upstream operator.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 use sriov_operator::k8s::apply::{AdoptedFields, Preview};
 
+use super::reader::reader;
 use crate::cluster::install::adoption::create_upstream_objects;
 use crate::cluster::install::migration::upstream_installation;
-use crate::support::account::Account;
 use crate::support::cli::{self, Outcome};
 use crate::support::kinds::{
     CONFIG, DAEMON_SET, DEPLOYMENT, Kind, NETWORK, NODE_STATE, POLICY, POOL, text,
 };
-use crate::support::rights::has_right;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
-use crate::support::{NAMESPACE, manifests, world};
-
-/// The name of the account that runs the command.
-const READER: &str = "reader";
-
-/// Creates a kubeconfig of a user who has only the role from the documentation.
-async fn reader(scene: &Scene) -> Result<PathBuf> {
-    let page = std::fs::read_to_string(manifests::root().join("docs/operate/preview.md"))?;
-    let role = page
-        .split("```yaml role\n")
-        .nth(1)
-        .and_then(|rest| rest.split("```").next());
-    let role: Value = serde_saphyr::from_str(role.context("the page has no role")?)?;
-    scene.admin().ask_create(&role).await?.object()?;
-    let account = Account::create(&scene.cluster, READER).await?;
-    account.grant(READER, &role["rules"], None).await?;
-    has_right(scene.admin(), READER, "list", CONFIG).await?;
-    account.write_kubeconfig().await
-}
+use crate::support::{NAMESPACE, world};
 
 async fn diff(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
     cli::run(kubeconfig, &[&["diff"], arguments].concat()).await

@@ -8,5 +8,6 @@ mod inventory;
 mod kubectl;
 mod operations;
 mod plan;
+mod reader;
 mod released_fields;
 mod status;

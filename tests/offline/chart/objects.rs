@@ -19,6 +19,7 @@ fn the_defaults_create_the_operator_its_roles_and_the_supported_nics() -> Result
                 "ClusterRole sriov-network-operator",
                 "ClusterRole sriov-network-operator-cleanup",
                 "ClusterRole sriov-operator-injector",
+                "ClusterRole sriov-operator-reader",
                 "ClusterRole sriov-operator-webhook",
                 "ClusterRoleBinding sriov-network-config-daemon",
                 "ClusterRoleBinding sriov-network-operator",
