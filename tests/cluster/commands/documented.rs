@@ -1,13 +1,14 @@
 //! The blocks of the documentation with the mark `on-cluster` run in their order on a real API server with a running operator.
 
 use crate::offline::docs::pages;
-use crate::support::assets;
-use crate::support::kinds::CONFIG;
+use crate::support::kinds::{CONFIG, MUTATING, VALIDATING};
 use crate::support::manifests::root;
 use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
+use crate::support::{NAMESPACE, assets};
 use anyhow::{Context, Result, ensure};
+use serde_json::json;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -15,10 +16,7 @@ use std::time::Duration;
 #[tokio::test]
 async fn documented_commands_work_on_a_cluster() -> Result<()> {
     let mut scene = Scene::registered().await?;
-    let home = tempfile::tempdir()?;
-    std::fs::create_dir(home.path().join(".kube"))?;
-    let kubeconfig = home.path().join(".kube/config");
-    std::fs::copy(scene.cluster.admin_kubeconfig(), kubeconfig)?;
+    let home = home_of_admin(&scene)?;
     for page in pages::all()? {
         for block in page.blocks()? {
             if block.marks().any(|mark| mark == "on-cluster") {
@@ -38,6 +36,58 @@ async fn documented_commands_work_on_a_cluster() -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// An entry that keeps a leaked CA lets its owner answer the calls of the API server.
+#[tokio::test]
+async fn the_removal_of_a_leaked_ca_reaches_every_webhook() -> Result<()> {
+    // The CAs are "old" and "new" in base64.
+    let (old, new) = ("b2xk", "bmV3");
+    let scene = Scene::empty().await?;
+    let admin = scene.admin();
+    for name in ["operator-webhook-cert", "network-resources-injector-cert"] {
+        let metadata = json!({ "name": name, "namespace": NAMESPACE });
+        let data = json!({ "ca.crt": new });
+        let secret =
+            json!({ "apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data });
+        admin.create(&secret).await?;
+    }
+    let configurations = [
+        (MUTATING, "sriov-operator-webhook-config"),
+        (VALIDATING, "sriov-operator-webhook-config"),
+        (MUTATING, "network-resources-injector-config"),
+    ];
+    let entries = ["first.example.com", "second.example.com"].map(|name| {
+        json!({
+            "name": name, "admissionReviewVersions": ["v1"], "sideEffects": "None",
+            "clientConfig": { "caBundle": old, "service": { "namespace": NAMESPACE, "name": "unused" } },
+        })
+    });
+    for (kind, name) in configurations {
+        let object = json!({ "apiVersion": kind.api_version, "kind": kind.name, "metadata": { "name": name }, "webhooks": entries });
+        admin.create(&object).await?;
+    }
+
+    let blocks = pages::Page::read("certs/cert-manager/README.md")?.blocks()?;
+    let mut blocks = blocks.iter();
+    let block = blocks.find(|block| block.marks().any(|mark| mark == "e2e:replace-bundles"));
+    let script = &block.context("the page has no commands")?.text;
+    run(script, home_of_admin(&scene)?.path()).await?;
+
+    for (kind, name) in configurations {
+        let entries = admin.must_get(kind, name).await?["webhooks"].to_string();
+        ensure!(entries.matches(new).count() == 2, "{name}: {entries}");
+    }
+    Ok(())
+}
+
+/// Creates a home directory with the kubeconfig of an administrator.
+fn home_of_admin(scene: &Scene) -> Result<tempfile::TempDir> {
+    let home = tempfile::tempdir()?;
+    std::fs::create_dir(home.path().join(".kube"))?;
+    let kubeconfig = home.path().join(".kube/config");
+    std::fs::copy(scene.cluster.admin_kubeconfig(), kubeconfig)?;
+    Ok(home)
 }
 
 /// Runs a script as a user in the repository, whose home directory contains a kubeconfig. There are no other variables.
