@@ -55,7 +55,7 @@ endif
 bench: tools ## measure speed and memory and compare them with the limits (15 minutes); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
 	@CONTROL_PLANE_ASSETS=$$(tests/control-plane/build.sh); export CONTROL_PLANE_ASSETS; \
 	$(CARGO) bench --profile dist --bench bench --no-run; \
-	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/bench}; fi; \
+	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/images}; fi; \
 	exec tests/on-loopback.sh $(CARGO) bench --profile dist --quiet --bench bench
 
 fuzz: tools ## test every parser with random changes of recorded inputs; FUZZ_CASES=10000 for each

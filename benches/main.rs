@@ -1,7 +1,7 @@
 //! `make bench` measures the speed, the memory and the requests of the operator, and compares each result with its limit.
 //!
 //! ```text
-//! report       prints the results, as text and as JSON (BENCH_JSON=file), and writes plots into BENCH_PLOTS
+//! report       prints the results, as text and as JSON (BENCH_JSON=file), and writes the plot into BENCH_PLOTS
 //! pure         measures the time of pure functions
 //! answered     answers a complete review without a socket, as one of these functions
 //! instructions counts the instructions of these functions

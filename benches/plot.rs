@@ -1,97 +1,83 @@
-//! Draws a plot of a cost against a size as an SVG, with a line for the limit.
+//! Draws the memory and the start time of a replica by the size of the cluster, as one SVG with two bar charts.
 
 use std::{fmt::Write as _, path::Path};
 
 use anyhow::{Context, Result};
 
-const WIDTH: f64 = 560.0;
-const HEIGHT: f64 = 300.0;
-const LEFT: f64 = 70.0;
-const BOTTOM: f64 = 40.0;
-const TOP: f64 = 40.0;
+const WIDTH: usize = 720;
+/// The room for the titles.
+const TOP: usize = 48;
+const ROW: usize = 32;
+/// The length of the longest bar of a chart. Its label needs the rest of the room.
+const BAR: f64 = 200.0;
 
-/// A plot with one curve.
-pub(crate) struct Plot {
-    /// The name of the file without its extension.
-    pub(crate) file: &'static str,
-    pub(crate) title: &'static str,
-    /// The unit of the values.
-    pub(crate) unit: &'static str,
-    /// The unit of the sizes.
-    pub(crate) size: &'static str,
-    /// The sizes in ascending order, with their values.
-    pub(crate) points: Vec<(f64, f64)>,
-    /// The highest allowed value.
-    pub(crate) limit: Option<f64>,
+/// The results for one size of the cluster.
+#[derive(Clone, Copy)]
+pub(crate) struct SizeResult {
+    pub(crate) nodes: usize,
+    pub(crate) memory_mib: f64,
+    pub(crate) start_ms: f64,
 }
 
-/// Writes each plot to a file in the directory.
-pub(crate) fn write_all(plots: &[Plot], directory: &Path) -> Result<()> {
+/// Writes the file `sizing.svg` into the directory.
+pub(crate) fn write(sizes: &[SizeResult], directory: &Path) -> Result<()> {
     std::fs::create_dir_all(directory)?;
-    for plot in plots {
-        let path = directory.join(format!("{}.svg", plot.file));
-        std::fs::write(&path, plot.svg())
-            .with_context(|| format!("failed to write {}", path.display()))?;
+    let path = directory.join("sizing.svg");
+    std::fs::write(&path, svg(sizes)?)
+        .with_context(|| format!("failed to write {}", path.display()))
+}
+
+fn svg(sizes: &[SizeResult]) -> Result<String> {
+    let height = TOP + ROW * sizes.len() + 8;
+    let mut svg = format!(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" viewBox=\"0 0 {WIDTH} {height}\" \
+         font-family=\"sans-serif\" font-size=\"14\" fill=\"#222\">\n<rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n"
+    );
+    for (row, size) in sizes.iter().enumerate() {
+        let y = TOP + ROW * row + 15;
+        let nodes = match (size.nodes / 1_000, size.nodes % 1_000) {
+            (0, rest) => rest.to_string(),
+            (thousands, rest) => format!("{thousands},{rest:03}"),
+        };
+        writeln!(
+            svg,
+            "<text x=\"116\" y=\"{y}\" text-anchor=\"end\">{nodes} nodes</text>"
+        )?;
+    }
+    let memory: Vec<f64> = sizes.iter().map(|size| size.memory_mib).collect();
+    chart(&mut svg, 132.0, "Memory of a replica", &memory, |mib| {
+        format!("{mib:.0} MiB")
+    })?;
+    let start: Vec<f64> = sizes.iter().map(|size| size.start_ms).collect();
+    chart(&mut svg, 440.0, "Start until ready", &start, |ms| {
+        format!("{:.1} s", ms / 1_000.0)
+    })?;
+    Ok(svg + "</svg>\n")
+}
+
+/// Adds a title, and a bar with a label for each value. The bars begin at `left`.
+fn chart(
+    svg: &mut String,
+    left: f64,
+    title: &str,
+    values: &[f64],
+    label: fn(f64) -> String,
+) -> Result<()> {
+    writeln!(
+        svg,
+        "<text x=\"{left}\" y=\"30\" font-weight=\"bold\">{title}</text>"
+    )?;
+    let largest = values.iter().copied().fold(f64::EPSILON, f64::max);
+    for (row, &value) in values.iter().enumerate() {
+        let (y, length) = (TOP + ROW * row, value / largest * BAR);
+        writeln!(
+            svg,
+            "<rect x=\"{left}\" y=\"{y}\" width=\"{length:.1}\" height=\"20\" fill=\"#326ce5\"/>\n\
+             <text x=\"{:.1}\" y=\"{}\">{}</text>",
+            left + length + 8.0,
+            y + 15,
+            label(value)
+        )?;
     }
     Ok(())
-}
-
-impl Plot {
-    fn svg(&self) -> String {
-        let most = |values: &mut dyn Iterator<Item = f64>| values.fold(0.0_f64, f64::max);
-        let widest = most(&mut self.points.iter().map(|(size, _)| *size)).max(1.0);
-        let values = self.points.iter().map(|(_, value)| *value);
-        let tallest = most(&mut values.chain(self.limit)).max(f64::EPSILON) * 1.1;
-        let x = |size: f64| LEFT + size / widest * (WIDTH - LEFT - 20.0);
-        let y = |value: f64| HEIGHT - BOTTOM - value / tallest * (HEIGHT - BOTTOM - TOP);
-        let mut svg = format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" font-family=\"sans-serif\" \
-             font-size=\"12\">\n<rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n\
-             <text x=\"{LEFT}\" y=\"20\" font-size=\"14\">{} ({})</text>\n\
-             <path d=\"M{LEFT} {TOP} V{} H{}\" fill=\"none\" stroke=\"black\"/>\n",
-            self.title,
-            self.unit,
-            HEIGHT - BOTTOM,
-            WIDTH - 20.0
-        );
-        if let Some(limit) = self.limit {
-            let at = y(limit);
-            let _ = writeln!(
-                svg,
-                "<path d=\"M{LEFT} {at:.1} H{}\" stroke=\"#c33\" stroke-dasharray=\"6 4\"/>\n\
-                 <text x=\"{LEFT}\" y=\"{:.1}\" dx=\"6\" fill=\"#c33\">limit {limit}</text>",
-                WIDTH - 20.0,
-                at - 5.0
-            );
-        }
-        let path: Vec<String> = self
-            .points
-            .iter()
-            .map(|(size, value)| format!("{:.1} {:.1}", x(*size), y(*value)))
-            .collect();
-        let _ = writeln!(
-            svg,
-            "<path d=\"M{}\" fill=\"none\" stroke=\"#36c\" stroke-width=\"2\"/>",
-            path.join(" L")
-        );
-        for (size, value) in &self.points {
-            let (x, y) = (x(*size), y(*value));
-            let _ = writeln!(
-                svg,
-                "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3\" fill=\"#36c\"/>\n\
-                 <text x=\"{x:.1}\" y=\"{:.1}\" text-anchor=\"middle\">{value:.3}</text>\n\
-                 <text x=\"{x:.1}\" y=\"{:.1}\" text-anchor=\"middle\">{size}</text>",
-                y - 8.0,
-                HEIGHT - BOTTOM + 16.0
-            );
-        }
-        let _ = writeln!(
-            svg,
-            "<text x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"end\">{}</text>\n</svg>",
-            WIDTH - 20.0,
-            HEIGHT - 6.0,
-            self.size
-        );
-        svg
-    }
 }

@@ -23,7 +23,6 @@ use sriov_operator::{
 
 use crate::{
     answered::{self, Injector},
-    plot::Plot,
     report::{Limit, Report},
     support::NAMESPACE,
     world,
@@ -50,11 +49,9 @@ const TIME: Duration = Duration::from_millis(400);
 
 /// Measures all functions.
 pub(crate) fn measure(report: &mut Report) -> Result<()> {
-    let mut times = BTreeMap::new();
     for name in PATHS {
         let micros = time(&*path(name)?);
         report.add_without_limit(format!("{name}, one call"), micros, "us");
-        times.insert(name, micros);
     }
     let (large, small) = (path("validate-among-10000")?, path("validate-among-1000")?);
     // In turns, because the speed of the processor can change.
@@ -67,21 +64,6 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
         "times",
         Limit::AtMost(1.5),
     );
-    report.plot(Plot {
-        file: "validation",
-        title: "One validation that selects 125 nodes",
-        unit: "us",
-        size: "nodes",
-        points: [100_u32, 1_000, 5_000, 10_000]
-            .map(|nodes| {
-                (
-                    nodes.into(),
-                    times[format!("validate-among-{nodes}").as_str()],
-                )
-            })
-            .into(),
-        limit: None,
-    });
     Ok(())
 }
 

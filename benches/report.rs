@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-use crate::plot::{self, Plot};
+use crate::plot::{self, SizeResult};
 
 /// The limit of a result.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +37,7 @@ struct Figure {
 pub(crate) struct Report {
     section: String,
     figures: Vec<Figure>,
-    plots: Vec<Plot>,
+    sizes: Vec<SizeResult>,
 }
 
 impl Report {
@@ -90,9 +90,9 @@ impl Report {
         });
     }
 
-    /// Adds a plot, which is written at the end.
-    pub(crate) fn plot(&mut self, plot: Plot) {
-        self.plots.push(plot);
+    /// Adds a size to the plot, which is written at the end.
+    pub(crate) fn plot(&mut self, size: SizeResult) {
+        self.sizes.push(size);
     }
 
     /// Returns true if every result is within its limit.
@@ -126,8 +126,10 @@ impl Report {
             std::fs::write(&path, text + "\n")
                 .with_context(|| format!("failed to write {}", path.display()))?;
         }
-        if let Some(directory) = std::env::var_os("BENCH_PLOTS") {
-            plot::write_all(&self.plots, directory.as_ref())?;
+        if let Some(directory) = std::env::var_os("BENCH_PLOTS")
+            && !self.sizes.is_empty()
+        {
+            plot::write(&self.sizes, directory.as_ref())?;
         }
         Ok(())
     }

@@ -13,7 +13,7 @@ use crate::{
     fill, leases,
     load::{Target, count},
     operator::{self, SETTLES, Webhook, forget_peak, memory, target},
-    plot::Plot,
+    plot::SizeResult,
     report::{Limit, Report},
     served::{self, Comparison, Endpoint},
     support::{
@@ -68,16 +68,6 @@ pub(crate) async fn measure(report: &mut Report, extent: Extent) -> Result<()> {
     networks(report, &scene, extent.networks).await
 }
 
-/// The plots against the number of nodes.
-#[derive(Default)]
-struct Curves {
-    memory: Vec<(f64, f64)>,
-    peak: Vec<(f64, f64)>,
-    start: Vec<(f64, f64)>,
-    median: Vec<(f64, f64)>,
-    cpu: Vec<(f64, f64)>,
-}
-
 /// Lets the cluster grow, and measures at each size.
 async fn grow(
     report: &mut Report,
@@ -87,9 +77,7 @@ async fn grow(
 ) -> Result<()> {
     let empty = memory(scene.operator.process_id()?)?.0;
     report.add_without_limit("memory, empty cluster", empty, MIB);
-    let mut curves = Curves::default();
     let mut cpu = BTreeMap::new();
-    curves.memory.push((0.0, empty));
     let mut loaded = 0;
     for &size in extent.sizes {
         // The policies select only some of the first thousand nodes.
@@ -100,17 +88,20 @@ async fn grow(
             fill::wait_until_idle(scene).await?;
         }
         loaded = size;
-        measure_memory(report, scene, size, &mut curves).await?;
+        let memory_mib = measure_memory(report, scene, size).await?;
         let compared = validation(report, scene, baseline, size, extent).await?;
         let cost = compared.operator;
-        curves.median.push((count(size), cost.p50));
-        curves.cpu.push((count(size), cost.cpu));
         // Minutes pass between two sizes, and the speed of the processor can change meanwhile.
         cpu.insert(size, cost.cpu / compared.baseline.cpu);
         if size == LARGE.min(extent.sizes.last().copied().unwrap_or(LARGE)) {
             leases::measure(report, scene).await?;
         }
-        restart(report, scene, size, &mut curves).await?;
+        let start_ms = restart(report, scene, size).await?;
+        report.plot(SizeResult {
+            nodes: size,
+            memory_mib,
+            start_ms,
+        });
     }
     if let Some((large, small)) = cpu.get(&10_000).zip(cpu.get(&1_000)) {
         report.figure(
@@ -120,17 +111,11 @@ async fn grow(
             Limit::AtMost(1.5),
         );
     }
-    draw(report, curves);
     Ok(())
 }
 
-/// Measures the memory of a replica, and its highest memory during reviews.
-async fn measure_memory(
-    report: &mut Report,
-    scene: &Scene,
-    size: usize,
-    curves: &mut Curves,
-) -> Result<()> {
+/// Returns the memory of a replica. Also measures its highest memory during reviews.
+async fn measure_memory(report: &mut Report, scene: &Scene, size: usize) -> Result<f64> {
     let limit = match size {
         ..=LARGE => Limit::AtMost(64.0),
         _ => Limit::None,
@@ -138,7 +123,6 @@ async fn measure_memory(
     let process = scene.operator.process_id()?;
     let (resident, _) = memory(process)?;
     report.figure(format!("{size} nodes: memory"), resident, MIB, limit);
-    curves.memory.push((count(size), resident));
     forget_peak(process)?;
     let validating = target(scene, Webhook::Validating).await?;
     let review = world::review(&world::asked_policy());
@@ -149,7 +133,7 @@ async fn measure_memory(
     let (_, most) = memory(process)?;
     let name = format!("{size} nodes: highest memory during 16 reviews");
     report.figure(name, most, MIB, limit);
-    Ok(())
+    Ok(resident)
 }
 
 /// Compares a validation with the baseline.
@@ -174,13 +158,8 @@ async fn validation(
     served::compare(report, &endpoint, baseline, process, extent).await
 }
 
-/// Restarts the operator. Measures the time until it is ready, and the memory during the first list.
-async fn restart(
-    report: &mut Report,
-    scene: &mut Scene,
-    size: usize,
-    curves: &mut Curves,
-) -> Result<()> {
+/// Restarts the operator. Returns the time until it is ready, and also measures the memory during the first list.
+async fn restart(report: &mut Report, scene: &mut Scene, size: usize) -> Result<f64> {
     let most = |limit| match size {
         ..=LARGE => Limit::AtMost(limit),
         _ => Limit::None,
@@ -196,12 +175,10 @@ async fn restart(
     let before = pages(scene)?;
     let ready = start(scene).await?;
     report.add_without_limit(format!("{size} nodes: start-up to ready"), ready, "ms");
-    curves.start.push((count(size), ready));
     let process = scene.operator.process_id()?;
     let (_, peak) = memory(process)?;
     let name = format!("{size} nodes: highest memory during the first list");
     report.figure(name, peak, MIB, most(128.0));
-    curves.peak.push((count(size), peak));
     report.figure(
         format!("{size} nodes: pages of nodes in the first list"),
         count(pages(scene)? - before),
@@ -212,50 +189,7 @@ async fn restart(
     let (resident, _) = memory(process)?;
     let name = format!("{size} nodes: memory after the first list");
     report.figure(name, resident, MIB, most(64.0));
-    Ok(())
-}
-
-fn draw(report: &mut Report, curves: Curves) {
-    for (file, title, unit, points, limit) in [
-        (
-            "memory",
-            "Memory of one replica",
-            MIB,
-            curves.memory,
-            Some(64.0),
-        ),
-        (
-            "first-list",
-            "Memory, most during the first list",
-            MIB,
-            curves.peak,
-            Some(128.0),
-        ),
-        ("start-up", "Start-up to ready", "ms", curves.start, None),
-        (
-            "served-validation",
-            "One of 8 validations over TLS, median",
-            "us",
-            curves.median,
-            None,
-        ),
-        (
-            "served-validation-cpu",
-            "Processor time of a validation over TLS",
-            "us",
-            curves.cpu,
-            None,
-        ),
-    ] {
-        report.plot(Plot {
-            file,
-            title,
-            unit,
-            size: "nodes",
-            points,
-            limit,
-        });
-    }
+    Ok(ready)
 }
 
 /// Measures the memory of this number of networks.
