@@ -1,19 +1,35 @@
-//! The examples of `docs/reference/admission.md` and `docs/operate/preview.md`: `sriov-operator` checks each YAML block for the recorded nodes, and the
-//! next text block contains the output.
+//! Examples with their output: the manifests in `tests/data/admission`, and the YAML blocks of two pages. `sriov-operator` checks each
+//! example for the recorded nodes.
 
+use std::fmt::Write as _;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
 use super::pages::Page;
+use crate::support::generated;
 use crate::support::manifests::root;
 use crate::support::operator::binary;
 
+const CHECK: [&str; 4] = ["check", "--cluster-state", "tests/data/seed.yaml", "-"];
+/// The line of an example after which `make generate` writes the output, as comments.
+const OUTPUT: &str = "\n# Output:\n";
+
 #[test]
 fn every_admission_rule_has_the_shown_output() -> Result<()> {
-    let check = ["check", "--cluster-state", "tests/data/seed.yaml", "-"];
-    let seen = settle_examples("docs/reference/admission.md", &check)?;
+    let mut seen = settle_examples("docs/reference/admission.md", &CHECK)?;
+    for file in std::fs::read_dir(root().join("tests/data/admission"))? {
+        let path = format!("tests/data/admission/{}", file?.file_name().display());
+        let text = std::fs::read_to_string(root().join(&path))?;
+        let objects = text.split(OUTPUT).next().unwrap_or_default();
+        let mut wanted = format!("{objects}{OUTPUT}");
+        for line in output_for(objects, &CHECK)?.lines() {
+            writeln!(wanted, "# {line}")?;
+        }
+        generated::check(&path, &wanted)?;
+        seen += 1;
+    }
     ensure!(seen >= 20, "only {seen} examples were found");
     Ok(())
 }

@@ -1,14 +1,16 @@
 //! The generated parts of the documentation: the command line, the settings, the feature gates, the metrics, the images, the NICs and the errors
 //! of the config daemon.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use clap::CommandFactory as _;
+use clap::builder::PossibleValue;
+use clap::{Arg, CommandFactory as _};
 use sriov_operator::api::features::Feature;
+use sriov_operator::cli::KubectlPlugin;
 use sriov_operator::cli::images::DeployedImage;
-use sriov_operator::cli::{Cli, KubectlPlugin};
 use sriov_operator::observe::metrics::Metrics;
 use sriov_operator::rules::node::config_daemon::known_errors::KNOWN_ERRORS;
 use sriov_operator::settings::{Settings, WebhookSettings};
@@ -37,43 +39,126 @@ const NICS: [(&str, &str); 10] = [
     ("Virtio_net", "virtio, in virtual machines"),
 ];
 
-#[test]
-fn the_command_line() -> Result<()> {
-    let (plugin, program) = (KubectlPlugin::command(), Cli::command());
-    // The commands for administrators come first. Only pods run the other commands.
-    let for_administrators = plugin.get_subcommands().map(|it| ("kubectl sriov", it));
-    let for_pods = program
-        .get_subcommands()
-        .filter(|it| plugin.find_subcommand(it.get_name()).is_none() && !it.is_hide_set())
-        .map(|it| ("sriov-operator", it));
-    let mut text = String::new();
-    let mut summary = String::from("| Command | Task |\n| --- | --- |\n");
-    for (caller, command) in for_administrators.chain(for_pods) {
-        let name = command.get_name();
-        let file = caller.replace(' ', "-");
-        let about = command.get_about().unwrap_or_default();
-        writeln!(summary, "| [`{caller} {name}`](#{file}-{name}) | {about} |")?;
-        let inner = command
-            .get_subcommands()
-            .map(|it| format!("{name} {}", it.get_name()));
-        for name in [name.to_owned()].into_iter().chain(inner) {
-            // Runs the program, because it adapts the examples to the name by which it is called.
-            let output = Command::new(binary()?.with_file_name(&file))
-                .args(name.split(' '))
-                .arg("--help")
-                .env_clear()
-                .output()?;
-            ensure!(output.status.success(), "{caller} {name}: {output:?}");
-            let help: String = String::from_utf8(output.stdout)?
-                .lines()
-                .flat_map(|line| [line.trim_end(), "\n"])
-                .collect();
-            write!(text, "\n## `{caller} {name}`\n\n```text\n{help}```\n")?;
+/// A flag that so many commands have with the same description is described only once.
+const SHARED_FROM: usize = 3;
+
+/// A flag or a positional argument of a command.
+#[derive(PartialEq)]
+struct Argument {
+    name: String,
+    /// The item of a Markdown list that describes the argument.
+    item: String,
+}
+
+/// Returns a flag with the name of its value, as a user must write it.
+fn usage(argument: &Arg) -> String {
+    let value = argument.get_value_names().unwrap_or_default().join(" ");
+    match argument.get_long() {
+        None => value,
+        Some(flag) if !argument.get_action().takes_values() => format!("--{flag}"),
+        Some(flag) if argument.is_require_equals_set() => format!("--{flag}={value}"),
+        Some(flag) => format!("--{flag} {value}"),
+    }
+}
+
+fn describe(argument: &Arg) -> Result<Argument> {
+    let mut item = String::from("- ");
+    if let Some(short) = argument.get_short() {
+        write!(item, "`-{short}`, ")?;
+    }
+    write!(item, "`{}`", usage(argument))?;
+    if argument.is_required_set() {
+        item.push_str(" (required)");
+    }
+    item.push(':');
+    if let Some(help) = argument.get_help() {
+        write!(item, " {}.", help.to_string().trim_end_matches('.'))?;
+    }
+    let values = argument.get_possible_values();
+    if argument.get_action().takes_values() && !values.is_empty() {
+        let values = values.iter().filter(|value| !value.is_hide_set());
+        let values: Vec<&str> = values.map(PossibleValue::get_name).collect();
+        write!(item, " Values: `{}`.", values.join("`, `"))?;
+    }
+    if let [default] = argument.get_default_values()
+        && !default.is_empty()
+    {
+        write!(item, " Default: `{}`.", default.display())?;
+    }
+    if let Some(variable) = argument.get_env() {
+        write!(item, " Variable: `{}`.", variable.display())?;
+    }
+    let name = argument.get_long().unwrap_or_default().to_owned();
+    Ok(Argument { name, item })
+}
+
+/// Returns the name, the description and the arguments of each command of the plugin.
+fn plugin_commands() -> Result<Vec<(String, String, Vec<Argument>)>> {
+    let mut commands = Vec::new();
+    for outer in KubectlPlugin::command().get_subcommands() {
+        let inner = outer.get_subcommands();
+        let inner = inner.map(|it| (format!("{} {}", outer.get_name(), it.get_name()), it));
+        let own = (!outer.has_subcommands()).then(|| (outer.get_name().to_owned(), outer));
+        for (name, command) in own.into_iter().chain(inner) {
+            let about = command.get_long_about().or(command.get_about());
+            let about = about.context("no description")?.to_string();
+            let arguments = command.get_arguments().filter(|it| !it.is_hide_set());
+            let arguments = arguments.map(describe).collect::<Result<_>>()?;
+            commands.push((name, format!("{}.", about.trim_end_matches('.')), arguments));
         }
     }
-    let mut page = Page::read("docs/reference/commands.md")?;
-    page.settle("summary", &summary)?;
-    page.settle("commands", &text)
+    Ok(commands)
+}
+
+#[test]
+fn the_command_line() -> Result<()> {
+    let commands = plugin_commands()?;
+    let all = || commands.iter().flat_map(|(_, _, arguments)| arguments);
+    // `--output` has another description for most commands, so the name would not identify a shared one.
+    let is_shared = |argument: &&Argument| {
+        argument.name != "output" && all().filter(|it| it == argument).count() >= SHARED_FROM
+    };
+    let shared: BTreeMap<&str, &str> = all()
+        .filter(is_shared)
+        .map(|it| (it.name.as_str(), it.item.as_str()))
+        .collect();
+    let mut text = String::from("\n## Shared flags\n\n");
+    for item in shared.values() {
+        writeln!(text, "{item}")?;
+    }
+    for (name, about, arguments) in &commands {
+        write!(text, "\n## `{name}`\n\n{about}\n\n")?;
+        let (shared, own): (Vec<_>, Vec<_>) = arguments
+            .iter()
+            .partition(|it| shared.get(it.name.as_str()) == Some(&it.item.as_str()));
+        for argument in own {
+            writeln!(text, "{}", argument.item)?;
+        }
+        if !shared.is_empty() {
+            let names: Vec<&str> = shared.iter().map(|it| it.name.as_str()).collect();
+            writeln!(text, "- Shared: `--{}`", names.join("`, `--"))?;
+        }
+    }
+    text.push('\n');
+    Page::read("docs/reference/commands.md")?.settle("commands", &text)
+}
+
+/// The program adapts the examples of its help to the name by which it is called.
+#[test]
+fn each_command_has_a_help_text() -> Result<()> {
+    for (name, _, _) in plugin_commands()? {
+        let output = Command::new(binary()?.with_file_name("kubectl-sriov"))
+            .args(name.split(' '))
+            .arg("--help")
+            .env_clear()
+            .output()?;
+        ensure!(output.status.success(), "{name}: {output:?}");
+        let help = String::from_utf8(output.stdout)?;
+        let examples = help.split_once("Examples:").unwrap_or_default().1;
+        let example = format!("kubectl sriov {name}");
+        ensure!(examples.contains(&example), "{name}: {help}");
+    }
+    Ok(())
 }
 
 #[test]
@@ -108,14 +193,11 @@ fn the_settings() -> Result<()> {
     let mut text = String::new();
     for heading in headings {
         write!(text, "\n## {heading}\n\n")?;
-        text.push_str(
-            "| Flag and variable | Default | Description | Commands |\n| --- | --- | --- | --- |\n",
-        );
+        text.push_str("| Flag and variable | Default | Description |\n| --- | --- | --- |\n");
         let settings = run.get_arguments().filter(|setting| !setting.is_hide_set());
         for setting in settings.filter(|setting| setting.get_help_heading() == Some(heading)) {
             let flag = setting.get_long().context("no flag")?;
             let variable = setting.get_env().context("no variable")?.display();
-            let value = setting.get_value_names().context("no name of the value")?;
             let default = match setting.get_default_values() {
                 [default] if !default.is_empty() => format!("`{}`", default.display()),
                 _ if setting.is_required_set() => "required".to_owned(),
@@ -131,15 +213,11 @@ fn the_settings() -> Result<()> {
             }
             let mut served = webhook.get_arguments();
             let is_served = served.any(|setting| setting.get_long() == Some(flag));
-            let commands = if is_served {
-                "`run`, `webhook`"
-            } else {
-                "`run`"
-            };
+            let mark = if is_served { "†" } else { "" };
             writeln!(
                 text,
-                "| `--{flag} {}`<br>`{variable}` | {default} | {help} | {commands} |",
-                value.join(" ")
+                "| `{}`{mark}<br>`{variable}` | {default} | {help} |",
+                usage(setting)
             )?;
         }
     }

@@ -1,0 +1,16 @@
+apiVersion: v1
+kind: Pod
+metadata:
+  name: app
+  namespace: default
+  annotations:
+    k8s.v1.cni.cncf.io/networks: slow
+spec:
+  containers:
+    - name: app
+      image: example.com/app:1
+
+# Output:
+# -: Pod default/app: denied
+#   line 7: metadata.annotations[k8s.v1.cni.cncf.io/networks]: Invalid value: "slow": network attachment definition default/slow does not exist
+# 1 checked, 1 denied, 0 skipped
