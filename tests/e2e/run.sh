@@ -192,17 +192,17 @@ advertise_vfs() {
   done
 }
 begin 'create a policy and a network'
-documented create-policy 'kubernetes.io/hostname: worker-0' 'kubernetes.io/os: linux'
-documented create-network
+kubectl apply -f "$here/policy.yaml"
+kubectl apply -f "$here/network.yaml"
 advertise_vfs 8
-documented wait-for-policy worker-0 "$(kubectl get nodes -o 'jsonpath={.items[0].metadata.name}')"
+kubectl -n "$namespace" wait sriovnetworknodepolicy example --for=condition=Ready --timeout=30m
 eventually have_vfs 8
 eventually kubectl get network-attachment-definitions.k8s.cni.cncf.io example
 finish
 
 begin 'start pods with VFs'
 advertise_vfs
-documented create-pod 'image: busybox' "image: $node_image"
+documented create-pod 'image: busybox' "image: $node_image" 'networks: fast' 'networks: example'
 # Without Multus, the pod has no second interface.
 documented wait-for-pod net1 eth0
 documented show-limits | grep -Fx '{"openshift.io/example":"1"}'
@@ -458,7 +458,7 @@ if [[ -n ${UPSTREAM_CHART:-} ]]; then
     kubectl -n "$namespace" rollout status "daemonset/$name" --timeout "${patience}s"
   done
   eventually have_vfs 0
-  documented create-policy 'kubernetes.io/hostname: worker-0' 'kubernetes.io/os: linux'
+  kubectl apply -f "$here/policy.yaml"
   eventually have_vfs 8
   daemons() { get pods '{range .items[?(@.metadata.labels.app=="sriov-network-config-daemon")]}{.metadata.uid}{"\n"}{end}' | sort; }
   before=$(daemons)

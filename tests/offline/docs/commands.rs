@@ -115,6 +115,22 @@ fn documented_commands_are_valid() -> Result<()> {
     Ok(())
 }
 
+/// `plan` exits with 0 whatever it predicts, so a block that also applies the file can reboot nodes before anybody has read the plan.
+#[test]
+fn no_block_applies_what_it_plans() -> Result<()> {
+    for page in pages::all()? {
+        for block in page.blocks()? {
+            ensure!(
+                !(block.text.contains("sriov plan") && block.text.contains("kubectl apply")),
+                "{}, line {}: put plan and apply into separate blocks",
+                page.path.display(),
+                block.lines.start
+            );
+        }
+    }
+    Ok(())
+}
+
 /// Without a cluster, Helm 3.14 assumes Kubernetes 1.29, and rejects the chart.
 #[test]
 fn documented_commands_tell_helm_the_version_of_kubernetes() -> Result<()> {
