@@ -22,6 +22,8 @@
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only the part `fleet`, with 1000 nodes.
 //! `-- endpoints` runs only that part, and `-- offline` the parts without an API server.
 
+#![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
+
 #[allow(
     dead_code,
     reason = "the benchmark uses only parts of the test support"

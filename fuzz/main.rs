@@ -5,6 +5,7 @@
 //!
 //! If a target fails, add a unit test with the input beside the wrong code.
 
+#![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 #![allow(
     clippy::unwrap_used,
     clippy::panic,

@@ -130,6 +130,10 @@ impl ReviewTurns {
     }
 
     /// Runs the steps until the queue is empty.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "virtual time does not count CPU time"
+    )]
     fn run_steps(&self) {
         loop {
             let next = self.0.lock().take();

@@ -1,8 +1,43 @@
-//! Computes with points in time, without overflows.
+//! Reads the clock, and computes with points in time without overflows.
+//!
+//! [`now`] and `tokio::time::Instant` are the only clocks, so that a test can run all code in tokio's virtual time.
 
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+
+/// Returns the current time.
+#[cfg(not(test))]
+#[expect(clippy::disallowed_methods, reason = "this is the one clock")]
+pub(crate) fn now() -> Timestamp {
+    Timestamp::now()
+}
+
+/// Returns the current time, which follows tokio's clock.
+#[cfg(test)]
+pub(crate) fn now() -> Timestamp {
+    let (instant, time) = ORIGIN.get();
+    let now = tokio::time::Instant::now();
+    before(after(time, now - instant), instant - now)
+}
+
+/// Sets the clock of this thread.
+#[cfg(test)]
+pub(crate) fn set_now(time: Timestamp) {
+    ORIGIN.set((tokio::time::Instant::now(), time));
+}
+
+#[cfg(test)]
+thread_local! {
+    /// One moment on both clocks.
+    static ORIGIN: std::cell::Cell<(tokio::time::Instant, Timestamp)> = real_origin().into();
+}
+
+#[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "this is the one clock")]
+fn real_origin() -> (tokio::time::Instant, Timestamp) {
+    (std::time::Instant::now().into(), Timestamp::now())
+}
 
 /// Returns the time from `from` to `to`. It is zero if `to` is earlier, for example because the clock of another process is ahead.
 pub fn span(from: Timestamp, to: Timestamp) -> Duration {
@@ -26,4 +61,16 @@ fn signed(duration: Duration) -> SignedDuration {
 /// Returns a time as annotations contain it: RFC 3339 with whole seconds.
 pub fn annotation_text(at: Timestamp) -> String {
     at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_time_follows_the_paused_clock() {
+        set_now(Timestamp::UNIX_EPOCH);
+        tokio::time::sleep(Duration::from_secs(3600)).await;
+        assert_eq!(annotation_text(now()), "1970-01-01T01:00:00Z");
+    }
 }

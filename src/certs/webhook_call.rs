@@ -18,7 +18,6 @@ use http::{
 };
 use hyper::client::conn::http1::handshake;
 use hyper_util::rt::TokioIo;
-use jiff::Timestamp;
 use rustls::{
     AlertDescription, CertificateError, ClientConfig, Error,
     client::danger::{ServerCertVerified, ServerCertVerifier},
@@ -33,6 +32,7 @@ use super::{
     bundle::Bundle, certificate::Certificate, names::ServiceName,
     serving_certificate::CertificateChain, signatures::verify_signatures,
 };
+use crate::base::time;
 
 /// The time limit of a call. If no node knows the endpoints yet, there is no answer.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
@@ -170,7 +170,7 @@ impl ServerCertVerifier for ApiServerVerifier {
             .collect();
         let certificates = certificates.map_err(|_| CertificateError::BadEncoding)?;
         CertificateChain::new(certificates)
-            .and_then(|chain| chain.verify(&self.service, self.bundle.as_ref(), Timestamp::now()))
+            .and_then(|chain| chain.verify(&self.service, self.bundle.as_ref(), time::now()))
             .map_err(|error| Error::General(error.to_string()))?;
         Ok(ServerCertVerified::assertion())
     }
@@ -197,7 +197,7 @@ mod tests {
     async fn serve(ca: &CertificateWithKey, answer: &'static str) -> SocketAddr {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
-        let certificate = ca.issue(&operator_service(), Timestamp::now(), HOUR);
+        let certificate = ca.issue(&operator_service(), time::now(), HOUR);
         let key = Arc::clone(certificate.unwrap().certified_key());
         let config = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
             .with_safe_default_protocol_versions()
@@ -218,7 +218,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_call_succeeds_only_with_a_trusted_certificate_and_an_answer() {
-        let new = || CertificateWithKey::new_ca(Timestamp::now(), HOUR).unwrap();
+        let new = || CertificateWithKey::new_ca(time::now(), HOUR).unwrap();
         let (ca, untrusted_ca) = (new(), new());
         let bundle = |ca: &CertificateWithKey| [ca.certificate().clone()].into_iter().collect();
         let call = async |address, bundle| {

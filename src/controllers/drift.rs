@@ -3,9 +3,10 @@
 //! An object has drifted if it differs from the desired state that this leader wrote or found. Controllers use this for objects whose
 //! content they compare themselves. [`crate::k8s::apply::Applier`] does the same for objects that come from templates.
 
-use std::{collections::HashMap, hash::Hash, sync::Arc, time::Instant};
+use std::{collections::HashMap, hash::Hash, sync::Arc};
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::{
     k8s::apply::{FieldManagerConflict, Repairs},
@@ -58,7 +59,9 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         if self.last_wanted.lock().get(what) != Some(wanted) {
             return Ok(WriteCause::Wanted);
         }
-        self.repairs.lock().check_repair(what, Instant::now())?;
+        self.repairs
+            .lock()
+            .check_repair(what, Instant::now().into_std())?;
         Ok(WriteCause::Drifted)
     }
 
@@ -75,7 +78,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         if change == WriteCause::Drifted {
             self.repairs
                 .lock()
-                .record_repair(what, manager, Instant::now());
+                .record_repair(what, manager, Instant::now().into_std());
             self.metrics.drift_repairs.with([self.component]).inc();
         }
     }

@@ -1,16 +1,16 @@
 //! Runs a controller while this replica is the leader, and reconciles the keys in its queue.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use futures::{
     StreamExt,
     future::{self, Either},
     stream::FuturesUnordered,
 };
-use tokio::sync::{OnceCell, watch};
+use tokio::{
+    sync::{OnceCell, watch},
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 

@@ -19,7 +19,6 @@ use std::{
     time::Duration,
 };
 
-use jiff::Timestamp;
 use k8s_openapi::{
     api::{core::v1::ObjectReference, events::v1::Event},
     apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta},
@@ -32,7 +31,10 @@ use tracing::warn;
 use super::call::{CallError, call_within};
 use crate::{
     api::event_reason::Reason,
-    base::text::{escape_control, shorten},
+    base::{
+        text::{escape_control, shorten},
+        time,
+    },
 };
 
 /// The number of Events that can wait to be sent. Further Events are dropped.
@@ -109,7 +111,7 @@ impl Events {
         note: &str,
     ) -> Result<(), EventQueueFull> {
         let [name, type_, action] = reason.fields();
-        let now = Timestamp::now();
+        let now = time::now();
         let about = object.name.as_deref().unwrap_or(CONTROLLER);
         let about = about.get(..MAX_NAME_PREFIX).unwrap_or(about);
         let about = about.trim_end_matches(['-', '.']);

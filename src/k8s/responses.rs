@@ -152,7 +152,7 @@ mod tests {
         let page = |list: &str| {
             format!(r#"{{"managedFields":{list}}},"#).repeat(50_000) + &" ".repeat(20 << 20)
         };
-        let (text, started) = (page("[1]"), std::time::Instant::now());
+        let (text, started) = (page("[1]"), tokio::time::Instant::now());
         assert!(clean(text.into()) == page("[]"));
         assert!(started.elapsed().as_secs() < 20, "{:?}", started.elapsed());
     }

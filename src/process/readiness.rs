@@ -11,13 +11,13 @@ use std::{
     time::Duration,
 };
 
-use jiff::Timestamp;
 use tokio::{net::TcpStream, time::timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::start::AdmissionStores;
 use crate::{
     api::SriovOperatorConfigSpec,
+    base::time,
     certs::{
         names::TlsEndpoint,
         published::{PublishedWebhooks, WebhookConfiguration},
@@ -97,7 +97,7 @@ impl Readiness {
         let Some(config) = self.stores.caches.config().current() else {
             return Ok(());
         };
-        let now = Timestamp::now();
+        let now = time::now();
         for service in &self.services {
             if !service.is_enabled(&config.spec) {
                 continue;

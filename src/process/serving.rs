@@ -3,7 +3,6 @@
 use std::{
     net::SocketAddr,
     sync::{Arc, atomic::Ordering},
-    time::{SystemTime, UNIX_EPOCH},
 };
 
 use anyhow::{Context, Result};
@@ -25,6 +24,7 @@ use crate::{
     admission::{
         self, AdmissionWebhook, DefaultingWebhook, PodWebhook, ReviewLimits, ValidatingWebhook,
     },
+    base::time,
     certs::{
         names,
         published::{PublishedWebhooks, WebhookConfiguration},
@@ -230,9 +230,7 @@ fn observe(readiness: &Readiness, metrics: &Metrics) {
     let caches = readiness.stores.caches.clone();
     let certificates = Arc::clone(&readiness.certificates);
     metrics.before_scrape(move |metrics| {
-        let now = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
+        let now = time::span(Timestamp::UNIX_EPOCH, time::now());
         for cache in caches.status() {
             let store = || [cache.name.clone()];
             let objects = i64::try_from(cache.objects).unwrap_or(i64::MAX);
@@ -301,7 +299,7 @@ async fn follow_bundles(
         for service in &services {
             let bundle = published.common_bundle(service.configurations);
             let service = &service.endpoint.service;
-            serving_certificates.update_live_bundle(service, bundle.as_ref(), Timestamp::now());
+            serving_certificates.update_live_bundle(service, bundle.as_ref(), time::now());
         }
     };
     published.follow(update).await;

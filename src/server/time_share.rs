@@ -27,6 +27,10 @@ pub(super) struct TimeShare {
 
 impl TimeShare {
     /// Runs the `work` of a connection. While it waits for a slice, it cannot notice its time limits, so `give_up` can end it.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "virtual time does not count CPU time"
+    )]
     pub(super) async fn run<T>(
         &self,
         mut work: Pin<&mut impl Future<Output = T>>,

@@ -3,6 +3,8 @@
 //! The demo fails if a step fails, and leaves nothing behind. `KEEP=1` waits before the end, so that you can try your own
 //! commands. `KUBECONFIG_DEMO` names a cluster to use instead of a new one.
 
+#![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
+
 /// The messages of the harness, such as each moment in which the operator is not ready. They matter only if a step fails.
 static HARNESS_LOG: parking_lot::Mutex<Vec<String>> = parking_lot::Mutex::new(Vec::new());
 

@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 type ModulePath = Vec<String>;
 
 /// The names with which code could wait, reach a cluster, or read a file, a variable or a clock.
-const IMPURE: [&str; 14] = [
+const IMPURE: [&str; 15] = [
     "tokio",
     "futures",
     "Client",
@@ -27,6 +27,7 @@ const IMPURE: [&str; 14] = [
     "Instant::now",
     "Timestamp::now",
     "Zoned::now",
+    "time::now",
     "TimeZone::get",
 ];
 

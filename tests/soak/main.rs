@@ -16,6 +16,8 @@
 //!
 //! `SOAK_SEED` is the seed of the random numbers (default 1).
 
+#![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
+
 #[allow(
     dead_code,
     reason = "the soak test uses only parts of the test support"

@@ -27,7 +27,7 @@ use super::{
     key::CertificateWithKey,
     names::{ServiceName, TlsEndpoint},
 };
-use crate::caches::Caches;
+use crate::{base::time, caches::Caches};
 
 /// The interval between two checks of the certificates, because they become valid, expire, or stay unusable.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -85,14 +85,14 @@ impl ServingStore {
             let secret = caches.secret(name);
             let update = |secret: Option<&Secret>| {
                 let data = secret.map(|secret| secret.data.clone().unwrap_or_default());
-                self.update_secret(name, data.as_ref(), Timestamp::now());
+                self.update_secret(name, data.as_ref(), time::now());
             };
             secret.follow(caches.namespace(), name, update).await;
         }));
         let dates = async {
             loop {
                 sleep(CHECK_INTERVAL).await;
-                self.recheck(Timestamp::now());
+                self.recheck(time::now());
             }
         };
         tokio::join!(secrets, dates);

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    base::time::after,
+    base::time::{self, after},
     certs::{
         serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate},
         testing::{
@@ -234,7 +234,7 @@ fn handshake(
 #[test]
 fn a_tls_client_gets_the_certificate_of_the_service_that_it_calls() {
     // rustls uses the real clock.
-    let now = Timestamp::now();
+    let now = time::now();
     let ca = CertificateWithKey::new_ca(now, HOUR).unwrap();
     let bundle = bundle_of([&ca]);
     let store = Arc::new(store());

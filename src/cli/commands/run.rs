@@ -7,6 +7,7 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{
+    base::time,
     caches::Caches,
     certs::serving::ServingStore,
     controllers::{self, NodeDelays},
@@ -175,6 +176,6 @@ fn identity(settings: &Settings) -> String {
     format!(
         "{name}_{}_{:x}",
         std::process::id(),
-        jiff::Timestamp::now().as_nanosecond()
+        time::now().as_nanosecond()
     )
 }

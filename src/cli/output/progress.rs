@@ -3,8 +3,10 @@
 use std::{
     env,
     io::{IsTerminal, Write, stderr},
-    time::{Duration, Instant},
+    time::Duration,
 };
+
+use tokio::time::Instant;
 
 use super::print_to_stderr;
 use crate::settings::format_duration;

@@ -16,6 +16,7 @@ use crate::{
         DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
         SriovNetworkPoolConfig, SriovOperatorConfig,
     },
+    base::time,
     rules::{
         model::ParsedPolicy,
         node_state::{hash_spec, refusal::NOT_APPLIED},
@@ -84,7 +85,7 @@ pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
     snapshot
         .for_each(&parts, |object| state.insert(&object))
         .await?;
-    Ok(find(&state, Timestamp::now()))
+    Ok(find(&state, time::now()))
 }
 
 /// Returns true if the condition of a policy says that a node does not get it.

@@ -1,6 +1,8 @@
 //! Deploys one component: renders its objects, applies them in order, and deletes those that it no longer has.
 
-use std::{sync::Arc, time::Instant};
+use std::sync::Arc;
+
+use tokio::time::Instant;
 
 use super::{
     caches::ConfigCaches,

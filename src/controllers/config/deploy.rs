@@ -2,7 +2,6 @@
 
 use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
-use jiff::Timestamp;
 use tracing::{Instrument, info_span};
 
 use super::{
@@ -10,7 +9,7 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
-    base::finalizers::FinalizerChange,
+    base::{finalizers::FinalizerChange, time},
     controllers::Error,
     k8s::apply::ObjectRef,
     rules::render::{Component, inventory},
@@ -122,7 +121,7 @@ impl ConfigController {
                 &owner_of_secrets(config),
                 &self.context.published,
                 features.is_enabled(Feature::MetricsExporter),
-                Timestamp::now(),
+                time::now(),
                 &mut report,
             )
             .await;

@@ -3,8 +3,10 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
+
+use tokio::time::Instant;
 
 use super::{ConfigKey, certificates::IssuedCertificates, report::KeyReport};
 use crate::api::SriovOperatorConfig;

@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     api::{Condition, SriovOperatorConfig, condition::READY, event_reason::Reason},
+    base::time,
     controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
     k8s::{apply::FIELD_MANAGER, call::CallError},
 };
@@ -45,7 +46,7 @@ impl ConfigStatusWriter {
         self.events
             .publish_current(config, Reason::FieldManagerConflict, report.conflicts());
         let was_ready = is_ready(config);
-        let pods = self.pods.check(was_ready, Timestamp::now()).await;
+        let pods = self.pods.check(was_ready, time::now()).await;
         for (component, text) in pods.failing {
             report.add_lasting_error(component, text);
         }
@@ -98,7 +99,7 @@ impl ConfigStatusWriter {
     ) -> Result<(), CallError> {
         let readiness = report.readiness();
         let before = stored_conditions(config);
-        let (generation, now) = (config.metadata.generation, Timestamp::now());
+        let (generation, now) = (config.metadata.generation, time::now());
         let conditions = conditions(before, &readiness, report.warnings(), generation, now);
         if conditions
             .iter()

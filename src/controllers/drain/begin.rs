@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
-
 use super::{
     DrainController,
     key::{BATCH_DELAY, DrainKey},
 };
 use crate::{
     api::event_reason::Reason,
-    base::time::span,
+    base::time::{self, span},
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{drain::DrainRequest, rollout::stored::NodeStateSummary},
@@ -35,7 +33,7 @@ impl DrainController {
             self.caches.release_slot(name);
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
-        let now = Timestamp::now();
+        let now = time::now();
         if let Some((hold, until)) = self.caches.hold(name, now) {
             self.caches.record_held(name);
             self.events

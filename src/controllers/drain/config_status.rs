@@ -1,7 +1,5 @@
 //! Reports drains and stalled nodes in the status of the config.
 
-use jiff::Timestamp;
-
 use super::{
     DrainController,
     conditions::{changed_conditions, has_blocked_drain},
@@ -9,6 +7,7 @@ use super::{
 };
 use crate::{
     api::event_reason::Reason,
+    base::time,
     controllers::{Error, ReconcileOutcome},
     rules::{drain::protocol, rollout::tracker::RolloutTracker},
 };
@@ -28,7 +27,7 @@ impl DrainController {
             self.new_leader.catch_up().await?;
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
-        let now = Timestamp::now();
+        let now = time::now();
         let stalled = self.stalled_nodes.find(now).await;
         for node in &stalled.listed {
             let (state, note) = (&node.state, &node.description);

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
-
 use super::{
     DrainController,
     evictions::{self, EvictionProgress, Evictions},
@@ -11,6 +9,7 @@ use super::{
 };
 use crate::{
     api::event_reason::Reason,
+    base::time,
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
@@ -64,9 +63,7 @@ impl DrainController {
         if !node.view().unschedulable {
             self.writer.cordon(name, node).await?;
         }
-        let left = limit
-            .as_ref()
-            .map(|limit| limit.remaining(Timestamp::now()));
+        let left = limit.as_ref().map(|limit| limit.remaining(time::now()));
         let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
         let mut evictions = self.take_evictions(name, node, state);
         let progress = evictions

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::{DrainController, history::DrainHistory};
 use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
-    base::fingerprint::fingerprint,
+    base::{fingerprint::fingerprint, time},
     caches::Cached,
     controllers::Error,
     k8s::pod::why_not_running,
@@ -71,7 +71,7 @@ impl DrainController {
         let history = match histories.get(name) {
             Some(known) if known.facts == facts => *known,
             known => DrainHistory {
-                seen: known.map_or_else(Timestamp::now, |known| known.seen),
+                seen: known.map_or_else(time::now, |known| known.seen),
                 facts,
                 stable_since: Instant::now(),
                 checked: Instant::now(),

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use super::{DrainController, key::DrainKey};
 use crate::{
     api::event_reason::Reason,
+    base::time,
     caches::Cached,
     controllers::{
         Error, ReconcileOutcome,
@@ -60,7 +61,7 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
     ) -> Option<Duration> {
         let limit = self.time_limit(name, state.drain_given_up())?;
-        let left = limit.remaining(Timestamp::now());
+        let left = limit.remaining(time::now());
         // A node does not wait after an administrator has chosen another action.
         if left.is_zero() || limit.timeout.action != TimeoutAction::GiveUp {
             return None;

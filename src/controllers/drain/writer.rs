@@ -5,7 +5,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use jiff::Timestamp;
 use kube::{
     Api, Client, Resource,
     api::{DynamicObject, Patch},
@@ -16,7 +15,7 @@ use serde_json::{Value, json};
 use super::caches::DrainCaches;
 use crate::{
     api::{Condition, SriovNetworkNodeState, SriovOperatorConfig},
-    base::time::annotation_text,
+    base::time::{self, annotation_text},
     caches::Cached,
     controllers::{
         ControllerContext, Error,
@@ -332,7 +331,7 @@ impl DrainWriter {
 
 /// Returns the time in the format of an annotation.
 fn time_now() -> String {
-    annotation_text(Timestamp::now())
+    annotation_text(time::now())
 }
 
 /// Returns a merge patch of annotations that fails if the object is not the version that the operator read.

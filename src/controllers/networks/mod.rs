@@ -13,7 +13,6 @@ mod key;
 mod turns;
 mod writer;
 
-use jiff::Timestamp;
 use tracing::info;
 
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
@@ -26,7 +25,7 @@ use super::{
 };
 use crate::{
     api::{Condition, condition::READY, event_reason::Reason},
-    base::{finalizers::FinalizerChange, fingerprint::fingerprint},
+    base::{finalizers::FinalizerChange, fingerprint::fingerprint, time},
     k8s::{apply::RepairReason, cache::Cached, call::Deletion, events::Events},
     rules::network::{
         NetworkRef, NetworkSettings, WantedNad,
@@ -309,7 +308,7 @@ impl NetworkController {
             ready.reason,
             &ready.message,
             object.generation,
-            Timestamp::now(),
+            time::now(),
         );
         let is_stored = stored.is_some_and(|stored| {
             (&stored.status, &stored.reason, stored.observed_generation)

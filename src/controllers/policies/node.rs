@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
 use tracing::warn;
 
 use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
     api::{SriovNetworkNodeStateSpec, event_reason::Reason},
-    base::fingerprint::fingerprint,
+    base::{fingerprint::fingerprint, time},
     caches::{Cached, ObjectKey},
     controllers::drift::WriteCause,
     k8s::apply::{FieldManagerConflict, RepairReason},
@@ -126,7 +125,7 @@ impl PolicyController {
             let written = WrittenState {
                 canary: match release {
                     ChangeRelease::Normal => known.and_then(|known| known.written.canary),
-                    ChangeRelease::Canary => Some(CanaryMark::new(Timestamp::now())),
+                    ChangeRelease::Canary => Some(CanaryMark::new(time::now())),
                 },
                 ..WrittenState::new(&plan.spec, spec_hash, Some(owner.clone()))
             };

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
-    base::time::span,
+    base::time::{self, span},
     caches::{Cached, ObjectKey},
     controllers::calls::{POOL, ResourceRef},
     rules::{
@@ -92,7 +92,7 @@ impl PolicyController {
         let (config, pools) = (self.config(), self.pools.node_pools());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let can_hold = config.can_hold() || pools.iter().any(Pool::can_hold);
-        let now = Timestamp::now();
+        let now = time::now();
         let names = self.relevant_nodes(can_hold);
         if names.is_empty() && !self.delays.read(RolloutTracker::has_decisions) {
             return Ok(ReconcileOutcome::Done);

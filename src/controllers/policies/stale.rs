@@ -10,7 +10,7 @@ use jiff::Timestamp;
 
 use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
-    base::time::{after, span},
+    base::time::{self, after, span},
     caches::Cached,
     k8s::call::Deletion,
     rules::{
@@ -97,7 +97,7 @@ impl PolicyController {
         };
         let node = self.nodes.get("", name);
         let node = node.as_ref().map(|node| &node.body);
-        match next_step(state, node, Timestamp::now(), self.stale_after) {
+        match next_step(state, node, time::now(), self.stale_after) {
             StaleStep::Delete => {
                 if self.writer.delete_state(name, state).await? == Deletion::Finished {
                     self.states

@@ -19,7 +19,6 @@ mod writer;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use jiff::Timestamp;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::Instant;
@@ -37,6 +36,7 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
+    base::time,
     caches::{Cache, ClusterStores, ObjectKey},
     rules::rollout::{
         hold::Hold,
@@ -228,7 +228,7 @@ impl RolloutStatusController {
             .node_progress(name)
             .conditions_with(&view.trouble, hold, blocked);
         let stored = &node.state.conditions;
-        let conditions = stored.next(&wanted, node.state.generation, Timestamp::now());
+        let conditions = stored.next(&wanted, node.state.generation, time::now());
         let pause = self.nodes.pause(name);
         if !stored.is_equal_to(&conditions) && pause.is_none() {
             // The specs come first, because a write of conditions costs the API server as much as a write of a spec.

@@ -5,9 +5,11 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
+    base::time,
     caches::{Cache, CacheChange, Cached, Caches},
     k8s::apply::Repairs,
     rules::{
@@ -89,7 +91,7 @@ impl NodeTable {
             && before.uid == after.uid
         {
             if after.conditions.is_empty() && !before.conditions.is_empty() {
-                let now = std::time::Instant::now();
+                let now = Instant::now().into_std();
                 self.lost.lock().record_repair(name, None, now);
             }
         } else {
@@ -115,7 +117,7 @@ impl NodeTable {
         let node = self.nodes.get("", name);
         if let Some(FollowedNode { state, history, .. }) = self.followed.lock().get_mut(name) {
             match (&mut *history, node) {
-                (Some(history), Some(node)) => history.record(&node, state, Timestamp::now()),
+                (Some(history), Some(node)) => history.record(&node, state, time::now()),
                 (_, node) => *history = node.map(|node| NodeHistory::start(&node, state)),
             }
         }
@@ -170,7 +172,7 @@ impl NodeTable {
     /// Returns how long the conditions of a node state wait, because others keep removing them.
     pub(super) fn pause(&self, name: &str) -> Option<Duration> {
         let lost = self.lost.lock();
-        let conflict = lost.check_repair(&name.into(), std::time::Instant::now());
+        let conflict = lost.check_repair(&name.into(), Instant::now().into_std());
         conflict.err().map(|conflict| conflict.retry_in)
     }
 
@@ -206,7 +208,7 @@ impl NodeTable {
         let state = self.states.get(&self.namespace, name)?;
         let node = self.nodes.get("", name)?;
         let mut history = history.unwrap_or_else(|| NodeHistory::start(&node, &state));
-        let now = Timestamp::now();
+        let now = time::now();
         history.record(&node, &state, now);
         if state.is_in_progress && self.hides_attempts() {
             history.forget_attempts();

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
+    base::time,
     caches::Cached,
     controllers::calls::{POLICY, POOL},
     k8s::apply::Kind,
@@ -205,7 +205,7 @@ impl RolloutStatusController {
         if let (Some(awaited), None) = (&selection.awaited, &config_error) {
             awaited.adjust(&mut wanted);
         }
-        let now = Timestamp::now();
+        let now = time::now();
         let conditions = stored.conditions.next(&wanted, stored.generation, now);
         let status = stored.with(nodes, &conditions);
         if stored.conditions.is_equal_to(&conditions)

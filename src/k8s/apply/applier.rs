@@ -1,10 +1,11 @@
 //! Applies, creates and deletes objects.
 
-use std::{collections::BTreeMap, sync::Arc, time::Instant};
+use std::{collections::BTreeMap, sync::Arc};
 
 use kube::{Client, api::DynamicObject};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 use tracing::{debug, info};
 
 use super::{
@@ -240,7 +241,10 @@ impl Applier {
         }
         let is_repair = self.known.has_drifted(object, rendering);
         if is_repair {
-            let allowed = self.repairs.lock().check_repair(object, Instant::now());
+            let allowed = self
+                .repairs
+                .lock()
+                .check_repair(object, Instant::now().into_std());
             allowed.map_err(
                 |FieldManagerConflict { manager, retry_in }| Error::Conflict {
                     object: object.clone(),
@@ -267,7 +271,7 @@ impl Applier {
             (true, _) => {
                 let manager = live.and_then(|live| last_other_manager(&live.metadata));
                 let mut repairs = self.repairs.lock();
-                repairs.record_repair(object, manager.clone(), Instant::now());
+                repairs.record_repair(object, manager.clone(), Instant::now().into_std());
                 ApplyOutcome::Repaired(match live {
                     Some(_) => RepairReason::Changed(manager),
                     None => RepairReason::Deleted,

@@ -96,7 +96,7 @@ mod tests {
     #[test]
     fn repeated_repairs_are_backed_off_until_the_object_is_left_alone() {
         let mut repairs = Repairs::default();
-        let start = Instant::now();
+        let start = tokio::time::Instant::now().into_std();
         for _ in 0..REPAIRS_AT_ONCE {
             assert_eq!(repairs.check_repair(&1, start), Ok(()));
             repairs.record_repair(&1, Some("other".into()), start);
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn failed_attempts_do_not_count() {
         let repairs = Repairs::default();
-        let start = Instant::now();
+        let start = tokio::time::Instant::now().into_std();
         for _ in 0..REPAIRS_AT_ONCE * 2 {
             assert_eq!(repairs.check_repair(&1, start), Ok(()));
         }

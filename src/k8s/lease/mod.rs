@@ -34,7 +34,7 @@ use super::{
     call::{CallError, call, call_within},
     collection::Collection,
 };
-use crate::settings::LeaderElection;
+use crate::{base::time, settings::LeaderElection};
 
 /// The time for which the process waits for its ServiceAccount. Without it, the Lease has no owner reference.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -235,7 +235,7 @@ impl LeaseCandidate {
             .lease()
             .filter(|_| step != ElectionStep::Create);
         let mut lease = known.cloned().unwrap_or_default();
-        lease.spec = Some(self.election.claim(Timestamp::now()));
+        lease.spec = Some(self.election.claim(time::now()));
         if let Some(account) = &self.account {
             lease.metadata.owner_references = Some(vec![account.clone()]);
         }
@@ -291,7 +291,7 @@ impl LeaseCandidate {
 
     /// Removes this replica from the Lease, so that another one does not have to wait for its expiry.
     async fn release(&mut self) -> Result<(), CallError> {
-        while let Some(lease) = self.election.release(Timestamp::now()) {
+        while let Some(lease) = self.election.release(time::now()) {
             let params = PostParams::default();
             let released = self.api.replace(LEASE_NAME, &params, &lease);
             match call("release", LEASE, released).await {

@@ -16,7 +16,6 @@ use http::{
     header::{AUTHORIZATION, CONTENT_TYPE},
 };
 use http_body_util::{BodyExt, Limited};
-use jiff::Timestamp;
 use kube::{Config, client::Body, config::Kubeconfig};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
@@ -27,7 +26,7 @@ use super::{
     identity::read_authorities,
     proxy::find_proxy,
 };
-use crate::base::text::one_line;
+use crate::base::{text::one_line, time};
 
 const ID_TOKEN: &str = "id-token";
 const REFRESH_TOKEN: &str = "refresh-token";
@@ -135,7 +134,7 @@ fn is_current(token: &str) -> bool {
         let claims = BASE64_URL_SAFE_NO_PAD.decode(claims).ok()?;
         serde_json::from_slice::<Value>(&claims).ok()?["exp"].as_f64()
     };
-    let now = Timestamp::now().as_duration().as_secs_f64();
+    let now = time::now().as_duration().as_secs_f64();
     end().is_some_and(|end| now + f64::from(MARGIN) < end)
 }
 

@@ -88,7 +88,10 @@ mod tests {
     /// Records reports of a node whose spec has the NIC `a`. Each step has the minute, the NICs, and if the node is down.
     fn doubts(steps: &[(u64, &Value, bool)]) -> Vec<Option<DoubtedReport>> {
         let spec = serde_json::from_value(json!({"interfaces": [{"pciAddress": "a"}]})).unwrap();
-        let (mut reports, start) = (NicReports::default(), Instant::now());
+        let (mut reports, start) = (
+            NicReports::default(),
+            tokio::time::Instant::now().into_std(),
+        );
         let record = |(minute, nics, is_down): &(u64, &Value, bool)| {
             let nics: Vec<Nic> = serde_json::from_value((*nics).clone()).unwrap();
             let now = start + Duration::from_secs(minute * 60);

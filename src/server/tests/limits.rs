@@ -1,17 +1,13 @@
 //! Slow, silent, invalid and too many clients do not block others.
 
-use std::{
-    io::ErrorKind,
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::{io::ErrorKind, net::SocketAddr, time::Duration};
 
 use rustls::ClientConfig;
 use tokio::{
     io::AsyncReadExt,
     net::{TcpSocket, TcpStream},
     task::JoinSet,
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 
 use super::support::*;

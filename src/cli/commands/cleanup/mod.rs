@@ -18,7 +18,6 @@ use std::{collections::BTreeSet, fmt, time::Duration};
 
 use anyhow::{Result, bail};
 use futures::future::join_all;
-use jiff::Timestamp;
 use k8s_openapi::{
     api::coordination::v1::Lease, apimachinery::pkg::apis::meta::v1::OwnerReference,
 };
@@ -37,6 +36,7 @@ use tokio_util::sync::CancellationToken;
 use self::problem::CleanupProblem;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
+    base::time,
     certs::secrets::removal,
     cli::{
         output,
@@ -345,7 +345,7 @@ impl Cleaner {
         let Ok(Some(lease)) = self.lease().await else {
             return;
         };
-        let is_held = lease::current_holder(&lease, Timestamp::now()).is_some();
+        let is_held = lease::current_holder(&lease, time::now()).is_some();
         let api: Api<Lease> = self.namespaced();
         if !is_held && self.delete(&api, "Lease", &lease.metadata).await.is_ok() {
             self.print_step(&format!("remove Lease {LEASE_NAME}"));

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
-    base::text::ShortList,
+    base::{text::ShortList, time},
     cli::snapshot::{held_nodes, planner::NodeStatePlanner},
     k8s::apply::Preview,
     rules::{
@@ -43,7 +42,7 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     let mut names: BTreeSet<&str> = configured.iter().map(AsRef::as_ref).collect();
     names.extend(cluster.state.cluster.nodes().names());
     names.extend(cluster.all_live(NODE_STATE).map(|(_, name, _)| name));
-    let held = held_nodes::find(&cluster.state, Timestamp::now());
+    let held = held_nodes::find(&cluster.state, time::now());
     for group in &held {
         let nodes: ShortList = group.nodes.iter().collect();
         let nodes = nodes.join(", ");

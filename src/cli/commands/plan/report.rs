@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
 use minijinja::Error;
 use serde::Serialize;
 
@@ -13,7 +12,7 @@ use super::{
 };
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    base::text::ShortList,
+    base::{text::ShortList, time},
     cli::{
         output,
         snapshot::{
@@ -77,7 +76,7 @@ struct PlannedDrains {
 impl RolloutReport {
     /// Compares all nodes with their future states.
     pub(crate) fn new(state: &ClusterState, before: &Baseline) -> Self {
-        let mut comparison = NodeComparison::new(state, before, Timestamp::now());
+        let mut comparison = NodeComparison::new(state, before, time::now());
         let mut names: Vec<&str> = state.cluster.nodes().names().collect();
         names.sort_unstable();
         let mut notes = state.ignored.clone();
@@ -108,7 +107,7 @@ impl RolloutReport {
             summary,
             drains: drains(state, &nodes),
             nodes,
-            held: held_nodes::find(state, Timestamp::now()),
+            held: held_nodes::find(state, time::now()),
             protected_pods: Vec::new(),
             daemon_set_pods: Vec::new(),
             notes,
@@ -150,7 +149,7 @@ impl RolloutReport {
 
 /// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
 fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
-    let now = Timestamp::now();
+    let now = time::now();
     let is_draining_or_drained = |node: &&&str| {
         let view = state.view(node, now);
         view.is_some_and(|view| view.is_draining_or_drained())

@@ -4,7 +4,6 @@ use std::{io::stdout, process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use clap::ArgAction;
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt;
 use tokio::time::Instant;
@@ -14,6 +13,7 @@ use crate::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
     },
+    base::time,
     cli::{
         output::{self, ColorArgs, ReportFormat, progress::ProgressLines},
         reports::rollout::{ObjectProgress, RolloutPhase, RolloutReport, by_name},
@@ -163,7 +163,7 @@ impl RolloutStatusCommand {
             lists::for_each(client, &Collection::of::<Node>(None), add).await?;
             let add = |state: SriovNetworkNodeState| {
                 if let Some(node) = nodes.get(&state.name_any()) {
-                    report.add_node(node, &state, &policies, Timestamp::now());
+                    report.add_node(node, &state, &policies, time::now());
                 }
             };
             let states = cluster.collection::<SriovNetworkNodeState>();

@@ -21,11 +21,11 @@ use std::{
 };
 
 use anyhow::{Context, Result, anyhow, bail};
-use jiff::Timestamp;
 use serde::Serialize;
 
 use self::collect::{BundleContents, Collector};
 use crate::{
+    base::time,
     cli::{
         output::{self, ReportFormat, print_error},
         snapshot::client::ClusterArgs,
@@ -95,7 +95,7 @@ impl SupportBundleCommand {
 
     async fn write(&self) -> Result<()> {
         let cluster = self.cluster.connect().await?;
-        let now = Timestamp::now();
+        let now = time::now();
         let default = || format!("sriov-support-{}.tar.gz", now.strftime("%Y%m%d-%H%M%S")).into();
         let path = self.file.clone().unwrap_or_else(default);
         let mut signals = stop_signals().context("failed to handle signals")?;

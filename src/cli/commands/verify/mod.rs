@@ -23,7 +23,6 @@ use std::{io::stdout, process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, bail, ensure};
 use ipnet::IpNet;
-use jiff::Timestamp;
 
 use self::{
     manifest::PodTemplate,
@@ -34,7 +33,7 @@ use self::{
 };
 use crate::{
     api::SriovNetworkNodePolicy,
-    base::fingerprint::fingerprint,
+    base::{fingerprint::fingerprint, time},
     cli::{
         output::{
             self, ColorArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
@@ -141,7 +140,7 @@ impl VerifyCommand {
         let template = PodTemplate {
             namespace: namespace.clone(),
             image: self.choose_image(image, &cluster.namespace)?,
-            test_id: fingerprint((Timestamp::now(), std::process::id())),
+            test_id: fingerprint((time::now(), std::process::id())),
             timeout: self.timeout,
         };
         let mut run = TestRun {

@@ -23,6 +23,7 @@ use crate::{
         API_VERSION, CA_SECRET, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovNetworkPoolConfig, SriovOperatorConfig,
     },
+    base::time,
     caches::nad_collection,
     certs::published::WebhookConfiguration,
     cli::snapshot::{
@@ -145,7 +146,7 @@ pub(crate) async fn gather(
     let node_states = snapshot.all(Part::NodeStates).await.into();
     let nodes = Readable::from(snapshot.all::<NamedNode>(Part::Nodes).await);
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
-    let now = Timestamp::now();
+    let now = time::now();
     StatusObjects {
         now,
         daemon_logs: read_logs(cluster, now, &node_states, &nodes, &pods).await,

@@ -1,10 +1,8 @@
 //! Creates a missing webhook configuration after a call through the Service has succeeded.
 
-use std::{
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::{net::SocketAddr, time::Duration};
 
+use tokio::time::Instant;
 use tracing::debug;
 
 use super::{

@@ -13,13 +13,10 @@ mod plan;
 mod registration;
 mod state;
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, time::Duration};
 
-use jiff::Timestamp;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 pub(crate) use self::plan::WebhookPlan;
@@ -34,6 +31,7 @@ use super::{
     certificates::{CaBundle, IssuedCertificates},
 };
 use crate::{
+    base::time,
     certs::{
         bundle::Bundle,
         names::{self, TlsEndpoint},
@@ -117,7 +115,7 @@ impl WebhookPlanner {
                 .map(|(configuration, live)| (*configuration, live.as_deref()))
                 .collect(),
             certificate: self.context.serving.certificate(&endpoint.service),
-            now: Timestamp::now(),
+            now: time::now(),
         };
         let state = self.states.lock().remove(&component);
         let mut state = state.unwrap_or_else(|| WebhookState::new(&webhook));

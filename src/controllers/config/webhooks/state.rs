@@ -1,6 +1,8 @@
 //! The facts about a webhook that no cache contains. They last for one leadership.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::registration::DeployedWebhook;
 use crate::certs::bundle::Bundle;

@@ -17,7 +17,7 @@ const DURATIONS: LeaderElection = LeaderElection {
 
 fn start() -> (Election, Clock) {
     let election = Election::new("us".to_owned(), DURATIONS);
-    (election, Clock(Instant::now()))
+    (election, Clock(tokio::time::Instant::now().into_std()))
 }
 
 fn wall(seconds: i64) -> Timestamp {

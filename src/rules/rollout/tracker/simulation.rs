@@ -3,7 +3,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use jiff::Timestamp;
@@ -91,7 +91,9 @@ impl World {
     }
 
     fn send(&mut self, event: RolloutEvent<'_>) {
-        let next = self.tracker.apply(event, Instant::now());
+        let next = self
+            .tracker
+            .apply(event, tokio::time::Instant::now().into_std());
         self.needs_decision |= next.needs_decision;
         let is_released = |name: &&str| next.released.contains(&(*name).into());
         self.queue.extend(NODES.into_iter().filter(is_released));

@@ -4,7 +4,7 @@ use super::{RolloutEvent::*, node::WITHDRAW_WITHIN, *};
 use crate::rules::rollout::hold::{CanaryProgress, Hold, PendingChange};
 
 fn send(tracker: &mut RolloutTracker, event: RolloutEvent<'_>) -> Requeues {
-    tracker.apply(event, Instant::now())
+    tracker.apply(event, tokio::time::Instant::now().into_std())
 }
 
 fn step(tracker: &mut RolloutTracker, node: Option<&str>, step: ReconcileStep) {
@@ -195,7 +195,7 @@ fn holds_and_blocked_drains_are_reported_once() {
 
 #[test]
 fn only_a_request_from_before_the_spec_waits_after_the_write() {
-    let (mut tracker, now) = (idle(), Instant::now());
+    let (mut tracker, now) = (idle(), tokio::time::Instant::now().into_std());
     for has_request in [false, true] {
         tracker.apply(
             SpecFound {
@@ -271,9 +271,9 @@ fn a_new_leader_awaits_each_node_whose_reconcile_has_not_failed() {
         RolloutEvent::NodesListed(&nodes),
         RolloutEvent::NoChange("b"),
     ] {
-        tracker.apply(event, Instant::now());
+        tracker.apply(event, tokio::time::Instant::now().into_std());
         assert!(tracker.awaits_nodes(), "{event:?}");
     }
-    tracker.apply(failure, Instant::now());
+    tracker.apply(failure, tokio::time::Instant::now().into_std());
     assert!(!tracker.awaits_nodes() && !tracker.is_complete());
 }

@@ -1,11 +1,11 @@
 //! Reads the objects that the answers about a node need.
 
 use anyhow::{Result, bail};
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
+    base::time,
     cli::{
         commands::explain::events::read_events,
         snapshot::{
@@ -48,7 +48,7 @@ impl NodeFacts {
             Vec::new()
         });
         let mut facts = Self {
-            now: Timestamp::now(),
+            now: time::now(),
             name: name.to_owned(),
             namespace: reader.cluster.namespace.clone(),
             node,
