@@ -103,9 +103,10 @@ pub async fn run<C: Controller>(
         let mut lost = leadership.clone();
         let lost = lost.wait_for(|leadership| *leadership != Leadership::Leading);
         tokio::select! {
-            () = lead(&controller, inputs, &metrics) => return,
+            biased;
             () = shutdown.cancelled() => return,
             _ = lost => info!(controller = C::NAME, "this replica is no longer the leader"),
+            () = lead(&controller, inputs, &metrics) => return,
         }
     }
 }
@@ -129,10 +130,11 @@ async fn lead<C: Controller>(controller: &C, inputs: ControllerInputs<C::Key>, m
         let mut running = FuturesUnordered::new();
         loop {
             tokio::select! {
+                biased;
+                Some(()) = running.next() => {}
                 key = queue.next(), if running.len() < C::WORKERS => {
                     running.push(reconcile(controller, key, &queue, metrics));
                 }
-                Some(()) = running.next() => {}
             }
         }
     };

@@ -107,6 +107,7 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
             };
             match first {
                 Some(due) => tokio::select! {
+                    biased;
                     () = sleep_until(due) => {}
                     () = added => {}
                 },

@@ -69,6 +69,7 @@ impl MissingKind {
             }
         };
         tokio::select! {
+            biased;
             () = changed => {}
             () = alive => {}
         }

@@ -50,6 +50,7 @@ impl Reflectors {
             let mut running = JoinSet::new();
             loop {
                 tokio::select! {
+                    biased;
                     Some(task) = started.recv() => drop(running.spawn(task)),
                     Some(_) = running.join_next() => return,
                     // All watches have ended, and no caller can start another one.

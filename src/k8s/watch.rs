@@ -7,11 +7,7 @@
 use std::{collections::HashSet, convert::Infallible, sync::Arc, time::Duration};
 
 use futures::{TryStreamExt, future::BoxFuture};
-use kube::{
-    Client,
-    api::WatchEvent,
-    runtime::{utils::Backoff, watcher::DefaultBackoff},
-};
+use kube::{Client, api::WatchEvent};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 
@@ -22,9 +18,14 @@ use super::{
     missing_kind::MissingKind,
     object::{ObjectKey, RawObject},
 };
+use crate::base::time;
 
 /// The pause between two lists, so that requests for lists cannot overload the API server.
 const LIST_PAUSE: Duration = Duration::from_millis(250);
+/// The first pause after a failure, before the jitter. It doubles with each failure.
+const FIRST_PAUSE: Duration = Duration::from_millis(800);
+/// After this time without a failure, the pauses begin again with the first one.
+const FORGET_AFTER: Duration = Duration::from_secs(120);
 /// The longest pause between two attempts, before the jitter.
 const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 /// A watch that ends sooner is short. Proxies that close idle connections wait longer.
@@ -32,15 +33,25 @@ const SHORT_WATCH: Duration = Duration::from_secs(15);
 
 /// The pauses between attempts. They are short, so that a cache notices the end of a long outage within seconds.
 #[derive(Default)]
-struct WatchBackoff(DefaultBackoff);
+struct WatchBackoff {
+    attempts: u32,
+    last: Option<Instant>,
+}
 
 impl WatchBackoff {
     fn pause(&mut self) -> Duration {
-        self.0.next().map_or(LONGEST_PAUSE, limit_pause)
+        if self.last.is_some_and(|last| last.elapsed() > FORGET_AFTER) {
+            self.reset();
+        }
+        let pause = FIRST_PAUSE * (1 << self.attempts.min(5));
+        (self.attempts, self.last) = (self.attempts.saturating_add(1), Some(Instant::now()));
+        // The jitter comes from the clock, so that a test in virtual time can repeat it.
+        let jitter = f64::from(time::now().subsec_microsecond() % 997) / 997.0;
+        limit_pause(pause.mul_f64(1.0 + jitter))
     }
 
     fn reset(&mut self) {
-        self.0.reset();
+        self.attempts = 0;
     }
 }
 
@@ -120,8 +131,9 @@ impl Reflector {
                     health.end_list(turn, Ok(()));
                     list_pauses.reset();
                     tokio::select! {
-                        () = self.watch(version, &mut watch_pauses) => watch_pauses.pause(),
+                        biased;
                         () = health.wait_for_list_request(turn) => continue,
+                        () = self.watch(version, &mut watch_pauses) => watch_pauses.pause(),
                     }
                 }
                 Err(error) if error.is_unknown_kind() && !self.collection.is_required => {
@@ -136,6 +148,7 @@ impl Reflector {
                         MissingKind::new(&self.client, &self.collection)
                     });
                     tokio::select! {
+                        biased;
                         () = missing.wait_until_kind_may_exist(health) => {}
                         () = health.wait_for_list_request(turn) => {}
                     }
@@ -148,6 +161,7 @@ impl Reflector {
                 }
             };
             tokio::select! {
+                biased;
                 () = sleep(pause) => {}
                 () = health.wait_for_list_request(turn) => {}
             }
