@@ -25,3 +25,7 @@ pub(crate) mod shared_call;
 mod transport;
 mod versions;
 pub mod watch;
+
+// The integration tests compile `fake_api` with their own clock.
+#[cfg(test)]
+use crate::base::time;

@@ -388,7 +388,7 @@ mod tests {
             let metadata = json!({"name": format!("p{index}"), "namespace": "ns"});
             api.put(
                 "/api/v1/pods",
-                json!({"metadata": metadata, "spec": {"containers": []}}),
+                json!({"metadata": metadata, "spec": {"nodeName": "a", "containers": []}}),
             );
         }
         api.set_delay(Duration::from_secs(15));
@@ -474,7 +474,7 @@ mod tests {
             json!({"name": name, "namespace": "ns", "uid": name, "ownerReferences": [owner]});
         api.put(
             "/api/v1/pods",
-            json!({"metadata": metadata, "spec": {"containers": []}}),
+            json!({"metadata": metadata, "spec": {"nodeName": "a", "containers": []}}),
         );
     }
 
@@ -497,7 +497,7 @@ mod tests {
             (Some(TimeoutAction::GiveUp), 0, 0),
         ] {
             let api = FakeApi::default();
-            let pod = json!({"metadata": {"name": "web", "namespace": "ns", "uid": "u"}, "spec": {"containers": []}});
+            let pod = json!({"metadata": {"name": "web", "namespace": "ns", "uid": "u"}, "spec": {"nodeName": "a", "containers": []}});
             api.put("/api/v1/pods", pod);
             let (calls, mut evictions) = started(&api).await;
             let progress = evictions.advance(&calls, DrainRequest::Reboot, action);
@@ -519,7 +519,7 @@ mod tests {
                     "name": name, "namespace": "ns", "uid": name, "finalizers": finalizers,
                     "deletionTimestamp": "2026-01-01T12:00:00Z", "deletionGracePeriodSeconds": 0,
                 },
-                "spec": {"containers": []},
+                "spec": {"nodeName": "a", "containers": []},
             })
         };
         api.put("/api/v1/pods", pod("interrupted", &[]));
@@ -545,7 +545,8 @@ mod tests {
 
     /// Creates a pod and its claim, which has a device of this driver.
     fn put_claiming_pod(api: &FakeApi, name: &str, driver: &str) {
-        let spec = json!({"resourceClaims": [{"name": "n", "resourceClaimName": name}]});
+        let spec =
+            json!({"nodeName": "a", "resourceClaims": [{"name": "n", "resourceClaimName": name}]});
         let metadata = json!({"name": name, "namespace": "ns", "uid": name});
         api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
         let mut claim = allocated(name, driver, "a", "0000-18-02-0");

@@ -165,7 +165,7 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
     ] {
         let container = json!({"name": "c", "resources": {"requests": requests}});
         let pod = json!({
-            "metadata": {"name": name, "namespace": "apps"},
+            "metadata": {"name": name, "namespace": "apps", "labels": {"app": "db"}},
             "spec": {"nodeName": node, "containers": [container]},
         });
         api.put("/api/v1/namespaces/apps/pods", pod);
