@@ -8,6 +8,8 @@ mod leading_flags;
 mod output;
 mod reports;
 mod snapshot;
+#[cfg(test)]
+pub(crate) mod testing;
 
 use std::{env, ffi::OsString, path::Path, process::ExitCode};
 

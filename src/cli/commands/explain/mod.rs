@@ -118,3 +118,19 @@ impl ExplainCommand {
         ))
     }
 }
+
+/// Returns the report of `explain node/NAME`.
+#[cfg(test)]
+pub(crate) async fn node_report(
+    cluster: &crate::cli::snapshot::client::ConnectedCluster,
+    name: &str,
+) -> Result<ExplainReport> {
+    let reader = FactReader::new(cluster);
+    let explanations = node::explain(&NodeFacts::read(&reader, name).await?);
+    let subject = ExplainTarget::Node(name.to_owned()).to_string();
+    Ok(ExplainReport::new(
+        subject,
+        explanations,
+        reader.unreadable(),
+    ))
+}

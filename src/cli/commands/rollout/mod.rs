@@ -5,6 +5,8 @@ mod status;
 
 use std::process::ExitCode;
 
+#[cfg(test)]
+pub(crate) use self::status::current_report;
 use self::{pause::PauseArgs, status::RolloutStatusCommand};
 use crate::{cli::output::print_error, process};
 

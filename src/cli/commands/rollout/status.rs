@@ -185,3 +185,14 @@ fn is_temporary(error: &CallError) -> bool {
     let is_throttled = error.status().is_some_and(|status| status.code == 429);
     error.is_result_unknown() || error.is_expired() || is_throttled
 }
+
+/// Returns the report of `rollout status --watch=false`.
+#[cfg(test)]
+pub(crate) async fn current_report(cluster: &ConnectedCluster) -> Result<RolloutReport> {
+    use clap::{Args, Command, FromArgMatches};
+    let matches =
+        RolloutStatusCommand::augment_args(Command::new("status")).get_matches_from(["status"]);
+    RolloutStatusCommand::from_arg_matches(&matches)?
+        .read(cluster)
+        .await
+}
