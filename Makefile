@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-oldest e2e bench fuzz soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-oldest e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -60,6 +60,9 @@ bench: tools ## measure speed and memory and compare them with the limits (15 mi
 
 fuzz: tools ## test every parser with random changes of recorded inputs; FUZZ_CASES=10000 for each
 	FUZZ_CASES=$${FUZZ_CASES:-10000} $(CARGO) test --test fuzz
+
+simulate: tools ## simulate rollouts with new seeds for five minutes; SIM_SECONDS=3600, SIM_SEEDS=0..1000, SIM_SEED=7 for all writes of one seed
+	$(CARGO) test --lib simulation::new_seeds -- --ignored --nocapture
 
 soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60, SOAK_JSON=file for machines, SOAK_SEED=1
 	@$(call set_up,etcd kube-apiserver,build --bin sriov-operator --example soak); \

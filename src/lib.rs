@@ -41,6 +41,8 @@ pub mod process;
 pub mod rules;
 pub mod server;
 pub mod settings;
+#[cfg(test)]
+mod simulation;
 
 #[doc(hidden)]
 pub use compat::top_level::*;

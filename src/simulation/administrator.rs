@@ -1,0 +1,317 @@
+//! The actions of the administrator. Each changes the intent, and an action that changes nothing does not count.
+
+use std::{rc::Rc, time::Duration};
+
+use jiff::{SignedDuration, Unit};
+
+use super::{
+    installation,
+    intent::{Holds, Intent, NicSettings, NodeChoice, Policy, Pool, Window},
+    machine_pool,
+    nic::MAX_MTU,
+    random::Random,
+    world::World,
+};
+use crate::base::time;
+
+pub(super) const ZONES: [&str; 2] = ["a", "b"];
+const MAX_POLICIES: usize = 5;
+
+type AdminAction = fn(&World, &mut Intent);
+
+/// The actions, each with its usual weight.
+pub(super) const ACTIONS: [(&str, u64, AdminAction); 17] = [
+    ("create a policy", 3, create_policy),
+    ("change a policy", 10, change_policy),
+    ("give a node its own policy", 3, split_policy),
+    ("revert the policies", 3, revert_policies),
+    ("delete a policy", 2, delete_policy),
+    ("create or change a pool", 2, change_pool),
+    ("delete a pool", 1, delete_pool),
+    ("revert the pools", 1, revert_pools),
+    ("move a pool to DRA or back", 4, move_pool),
+    ("move a node to another zone", 1, move_node),
+    ("toggle disableDrain", 1, |_, intent| {
+        intent.disables_drain ^= true
+    }),
+    ("toggle disablePlugins", 4, toggle_firmware_plugin),
+    ("pause or resume", 2, |world, intent| {
+        some_holds(world, intent).is_paused ^= true
+    }),
+    ("set canaries", 2, |world, intent| {
+        some_holds(world, intent).canaries = canaries(&world.random, 80)
+    }),
+    ("set a window", 2, set_window),
+    ("cordon or uncordon a node", 1, toggle_cordon),
+    (
+        "pause or resume the MachineConfigPool",
+        4,
+        toggle_machine_pool,
+    ),
+];
+
+/// Changes the intent and its objects. Returns false if nothing has changed.
+pub(super) fn act(world: &World, name: &str, action: impl FnOnce(&World, &mut Intent)) -> bool {
+    let before = world.intent();
+    let mut intent = Intent::clone(&before);
+    action(world, &mut intent);
+    if intent == *before {
+        return false;
+    }
+    world.journal.step(
+        "administrator",
+        format_args!("{name}: {}", difference(&before, &intent)),
+    );
+    world.push_intent(intent);
+    world.stay_active_for(Duration::ZERO);
+    installation::write_intent(world, &before, &world.intent());
+    if before.disables_drain != world.intent().disables_drain {
+        for server in &world.servers {
+            server.change_host(|_| {});
+        }
+    }
+    true
+}
+
+/// Returns the parts of an intent that another one lacks.
+pub(super) fn difference(before: &Intent, after: &Intent) -> String {
+    fn parts(intent: &Intent) -> Vec<(String, String)> {
+        let policies = intent
+            .policies
+            .iter()
+            .map(|(number, it)| (format!("p{number}"), format!("{it:?}")));
+        let pools = intent
+            .pools
+            .iter()
+            .map(|(name, it)| (format!("pool {name}"), format!("{it:?}")));
+        let others = [
+            ("config", format!("{:?}", intent.holds)),
+            ("disableDrain", intent.disables_drain.to_string()),
+            (
+                "disablePlugins",
+                intent.disables_firmware_plugin.to_string(),
+            ),
+            ("zones", format!("{:?}", intent.zones)),
+            ("cordoned", format!("{:?}", intent.cordoned)),
+            ("protected", format!("{:?}", intent.protected)),
+            (
+                "MachineConfigPool paused",
+                intent.pauses_machine_pool.to_string(),
+            ),
+        ];
+        policies
+            .chain(pools)
+            .chain(others.map(|(name, text)| (name.to_owned(), text)))
+            .collect()
+    }
+    let (old, new) = (parts(before), parts(after));
+    let changed = new.iter().filter(|part| !old.contains(part));
+    let deleted = old
+        .iter()
+        .filter(|(name, _)| new.iter().all(|(other, _)| other != name));
+    let changed = changed.map(|(name, text)| format!("{name} = {text}"));
+    let deleted = deleted.map(|(name, _)| format!("{name} is deleted"));
+    changed.chain(deleted).collect::<Vec<_>>().join("; ")
+}
+
+/// Removes everything from the objects that keeps a node from its settings.
+pub(super) fn remove_obstacles(_: &World, intent: &mut Intent) {
+    let pool_holds = intent.pools.values_mut().map(|pool| &mut pool.holds);
+    for holds in pool_holds.chain([&mut intent.holds]) {
+        (holds.is_paused, holds.window) = (false, None);
+    }
+    for pool in intent.pools.values_mut() {
+        pool.max_unavailable = pool.max_unavailable.map(|count| count.max(1));
+    }
+    if intent.pools.len() > 1 {
+        intent.pools.remove("all");
+    }
+    for policy in intent.policies.values_mut() {
+        policy.settings.mtu = policy.settings.mtu.map(|mtu| mtu.min(MAX_MTU));
+    }
+    intent.cordoned.clear();
+    intent.protected.clear();
+    (intent.disables_firmware_plugin, intent.pauses_machine_pool) = (false, false);
+}
+
+pub(super) fn new_policy(random: &Random, number: usize) -> Policy {
+    Policy {
+        nodes: random.weighted(&[
+            (3, NodeChoice::All),
+            (1, NodeChoice::Zone(random.pick(&ZONES))),
+        ]),
+        nic: random.weighted(&[(5, Some("ens1")), (2, Some("ens2")), (2, None)]),
+        settings: NicSettings {
+            num_vfs: random.number(2..=4),
+            mtu: random.percent(30).then_some(9000),
+            is_vfio: random.percent(10),
+            resource: format!("nics{number}"),
+        },
+    }
+}
+
+pub(super) fn new_pool(random: &Random) -> Pool {
+    Pool {
+        max_unavailable: random.weighted(&[(8, Some(1)), (6, Some(2)), (3, None), (1, Some(0))]),
+        holds: Holds {
+            canaries: canaries(random, 50),
+            ..Holds::default()
+        },
+        uses_dra: false,
+    }
+}
+
+pub(super) fn canaries(random: &Random, percent: u64) -> Option<(usize, &'static str)> {
+    let canaries = (random.pick(&[1, 1, 2]), random.pick(&["15s", "2m", "10m"]));
+    random.percent(percent).then_some(canaries)
+}
+
+fn create_policy(world: &World, intent: &mut Intent) {
+    let number = world.random.index(MAX_POLICIES);
+    intent
+        .policies
+        .entry(number)
+        .or_insert_with(|| new_policy(&world.random, number));
+}
+
+fn change_policy(world: &World, intent: &mut Intent) {
+    let random = &world.random;
+    let Some(number) = some_key(random, intent.policies.keys()) else {
+        return;
+    };
+    let policy = intent.policies.get_mut(&number).unwrap();
+    let settings = &mut policy.settings;
+    match random.number(1..=12) {
+        1..=5 => settings.num_vfs = random.number(2..=6),
+        6 => settings.mtu = random.pick(&[None, Some(1500), Some(9000)]),
+        7 => settings.mtu = Some(MAX_MTU + 500),
+        8..=10 => settings.is_vfio ^= true,
+        11 => settings.resource = format!("nics{number}{}", random.pick(&["", "x"])),
+        _ => policy.nodes = new_policy(random, number).nodes,
+    }
+}
+
+/// Copies a policy for one node, with a higher priority.
+fn split_policy(world: &World, intent: &mut Intent) {
+    let Some(original) = some_key(&world.random, intent.policies.keys()) else {
+        return;
+    };
+    if let Some(number) = (original..=MAX_POLICIES).find(|it| !intent.policies.contains_key(it)) {
+        let mut policy = intent.policies[&original].clone();
+        policy.nodes = NodeChoice::Node(some_node(world));
+        policy.settings.resource = format!("nics{number}");
+        intent.policies.insert(number, policy);
+    }
+}
+
+fn revert_policies(world: &World, intent: &mut Intent) {
+    if let Some(earlier) = earlier_intent(world, |it| it.policies != intent.policies) {
+        intent.policies.clone_from(&earlier.policies);
+    }
+}
+
+fn delete_policy(world: &World, intent: &mut Intent) {
+    if let Some(number) = some_key(&world.random, intent.policies.keys()) {
+        intent.policies.remove(&number);
+    }
+}
+
+fn change_pool(world: &World, intent: &mut Intent) {
+    let (name, new) = (
+        world.random.pick(&["a", "b", "all"]),
+        new_pool(&world.random),
+    );
+    let max_unavailable = new.max_unavailable;
+    intent.pools.entry(name).or_insert(new).max_unavailable = max_unavailable;
+}
+
+fn delete_pool(world: &World, intent: &mut Intent) {
+    if let Some(name) = some_key(&world.random, intent.pools.keys()) {
+        intent.pools.remove(name);
+    }
+}
+
+fn revert_pools(world: &World, intent: &mut Intent) {
+    if let Some(earlier) = earlier_intent(world, |it| it.pools != intent.pools) {
+        intent.pools.clone_from(&earlier.pools);
+    }
+}
+
+fn move_pool(world: &World, intent: &mut Intent) {
+    if let Some(name) = some_key(&world.random, intent.pools.keys()) {
+        intent.pools.get_mut(name).unwrap().uses_dra ^= world.platform.has_dra;
+    }
+}
+
+fn move_node(world: &World, intent: &mut Intent) {
+    intent
+        .zones
+        .insert(some_node(world), world.random.pick(&ZONES));
+}
+
+fn toggle_firmware_plugin(world: &World, intent: &mut Intent) {
+    let has_mellanox = |name: &String| {
+        world
+            .server(name)
+            .unwrap()
+            .truth()
+            .nics
+            .iter()
+            .any(|nic| nic.is_mellanox())
+    };
+    intent.disables_firmware_plugin ^= intent.zones.keys().any(has_mellanox);
+}
+
+/// Sets a window that opens or closes within the next half hour.
+fn set_window(world: &World, intent: &mut Intent) {
+    let random = &world.random;
+    let wait = random.seconds(60..=1800);
+    let edge = (time::now() + wait).round(Unit::Minute).unwrap();
+    let (opens, closes) = if random.percent(60) {
+        (edge, edge + SignedDuration::from_hours(22))
+    } else {
+        (edge - SignedDuration::from_hours(1), edge)
+    };
+    let holds_all = random.percent(50);
+    some_holds(world, intent).window = Some(Window {
+        opens,
+        closes,
+        holds_all,
+    });
+    world.stay_active_for(wait);
+}
+
+fn toggle_cordon(world: &World, intent: &mut Intent) {
+    if intent.cordoned.pop_first().is_none() {
+        intent.cordoned.insert(some_node(world));
+    }
+}
+
+fn toggle_machine_pool(world: &World, intent: &mut Intent) {
+    // A pause of a pool that the operator has paused would change no object.
+    let can_toggle = intent.pauses_machine_pool || !machine_pool::is_paused(world);
+    intent.pauses_machine_pool ^= world.platform.is_openshift && can_toggle;
+}
+
+/// Returns the annotations of the config or of a pool.
+fn some_holds<'a>(world: &World, intent: &'a mut Intent) -> &'a mut Holds {
+    let index = world.random.index(intent.pools.len() + 1);
+    let pool = intent.pools.values_mut().nth(index);
+    pool.map_or(&mut intent.holds, |pool| &mut pool.holds)
+}
+
+fn some_node(world: &World) -> String {
+    world.random.pick(&world.servers).name.clone()
+}
+
+fn some_key<'a, K: Copy + 'a>(random: &Random, keys: impl Iterator<Item = &'a K>) -> Option<K> {
+    let keys: Vec<K> = keys.copied().collect();
+    (!keys.is_empty()).then(|| random.pick(&keys))
+}
+
+fn earlier_intent(world: &World, differs: impl Fn(&Intent) -> bool) -> Option<Rc<Intent>> {
+    world
+        .intents_within(Duration::MAX)
+        .into_iter()
+        .find(|it| differs(it))
+}

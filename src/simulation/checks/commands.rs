@@ -1,0 +1,269 @@
+//! Calls `status`, `explain node` and `rollout status`, and compares their JSON with the truth and with the conditions.
+
+use std::{cell::RefCell, time::Duration};
+
+use serde_json::Value;
+use tokio::time::sleep;
+
+use super::{GRACE, HOLD_REASONS, readiness::unmet_policies};
+use crate::{
+    cli::testing::Commands,
+    simulation::{
+        activity::Activity,
+        installation, machine_pool,
+        objects::{
+            ALLOCATION_PROBLEM, DAEMON_LABEL, NAMESPACE, ObjectFields, POLICIES, POOLS, STATES,
+        },
+        server::Server,
+        world::World,
+    },
+};
+
+/// The check, the rule and the facts of a violation.
+type Violation = (u8, &'static str, String);
+
+/// Calls the commands if the cluster allows a judgment now. `explain` runs for the given servers.
+pub(in crate::simulation) async fn check(
+    world: &World,
+    activity: &RefCell<Activity>,
+    explained: &[&Server],
+) {
+    let is_calm = || activity.borrow().is_calm(world, GRACE);
+    if is_calm() {
+        let first = compare(world, activity, explained).await;
+        if first.is_empty() {
+            return;
+        }
+        // A time limit can end between two reconciles, so only a difference that lasts counts.
+        sleep(Duration::from_secs(10)).await;
+        if is_calm() {
+            for (check, rule, facts) in compare(world, activity, explained).await {
+                if first.iter().any(|earlier| earlier.1 == rule) {
+                    world.journal.fail(check, rule, facts);
+                }
+            }
+        }
+    } else if is_all_well(world) {
+        read_status(world).await;
+    }
+}
+
+/// Returns the report of `status`, and checks that a healthy cluster is not `Unhealthy`.
+async fn read_status(world: &World) -> Value {
+    installation::prepare_for_commands(world);
+    let status = commands(world).status().await;
+    world
+        .journal
+        .count(format!("command: status {}", status["verdict"].text()));
+    world.journal.detail(
+        "status",
+        format_args!("{} {}", status["verdict"], status["problems"]),
+    );
+    if status["verdict"] == "Unhealthy" && is_all_well(world) {
+        world.journal.fail(
+            5,
+            "status calls a healthy cluster Unhealthy",
+            &status["summary"],
+        );
+    }
+    status
+}
+
+/// Returns true if no server is disturbed, each policy has an effect, and nothing blocks a change.
+fn is_all_well(world: &World) -> bool {
+    let is_sound = world.intents_within(GRACE * 3).iter().all(|intent| {
+        let mut effective = Vec::new();
+        for server in &world.servers {
+            let nics = &server.truth().nics;
+            effective.extend(
+                nics.iter()
+                    .filter_map(|nic| Some(intent.wanted(&server.name, nic)?.0)),
+            );
+            if !intent.is_feasible(&server.name, nics) {
+                return false;
+            }
+        }
+        intent
+            .policies
+            .keys()
+            .all(|number| effective.contains(number))
+    });
+    let is_well = |server: &Server| {
+        server.truth().is_undisturbed() && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
+    };
+    is_sound
+        && world.servers.iter().all(|server| is_well(server))
+        && world.operator.is_current_for(GRACE)
+        && !machine_pool::has_pending_update(world)
+}
+
+async fn compare(
+    world: &World,
+    activity: &RefCell<Activity>,
+    explained: &[&Server],
+) -> Vec<Violation> {
+    let status = read_status(world).await;
+    let rollout = commands(world).rollout_status().await;
+    world.journal.count(format!(
+        "command: rollout status {}",
+        rollout["state"].text()
+    ));
+    world.journal.detail("rollout status", &rollout);
+    let mut found = compare_rollout(world, &status, &rollout);
+    for server in world.servers.iter().filter(|it| takes_part(world, it)) {
+        found.extend(compare_node(&world.state(server), &status, &rollout));
+    }
+    for server in &world.servers {
+        if rollout["state"] == "Complete"
+            && !unmet_policies(world, &activity.borrow(), server).is_empty()
+        {
+            found.push((
+                4,
+                "rollout status is Complete although a node lacks its VFs",
+                server.name.clone(),
+            ));
+        }
+    }
+    for server in explained.iter().filter(|it| takes_part(world, it)) {
+        let report = commands(world).explain_node(&server.name).await;
+        world.journal.count(format!(
+            "command: explain node hasProblems {}",
+            report["hasProblems"]
+        ));
+        world.journal.detail("explain node", &report);
+        found.extend(compare_explanation(world, server, &report));
+    }
+    found
+}
+
+fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violation> {
+    let mut found = Vec::new();
+    if rollout["state"] == "Failed" && status["verdict"] != "Unhealthy"
+        || rollout["state"] == "Waiting" && status["verdict"] == "Healthy"
+    {
+        let facts = format!("{} and {rollout}", status["verdict"]);
+        found.push((
+            8,
+            "status and rollout status give different verdicts",
+            facts,
+        ));
+    }
+    for entry in rollout["objects"].items() {
+        let object = match entry["object"].text().split_once('/') {
+            Some(("node", name)) => world.api.read(STATES, name),
+            Some(("policy", name)) => world.api.read(POLICIES, name),
+            Some(("pool", name)) => world.api.read(POOLS, name),
+            _ => continue,
+        };
+        let object = object.unwrap_or_default();
+        let has_reason = object["status"]["conditions"]
+            .items()
+            .iter()
+            .any(|it| it["reason"] == entry["reason"]);
+        // No condition has these reasons.
+        if !has_reason && !["NotReconciled", "NodeNotMoved"].contains(&entry["reason"].text()) {
+            found.push((
+                8,
+                "rollout status gives a reason that no condition has",
+                entry.to_string(),
+            ));
+        }
+    }
+    found
+}
+
+fn compare_node(state: &Value, status: &Value, rollout: &Value) -> Vec<Violation> {
+    let (name, hold) = (state.name(), hold_of(state));
+    let mut groups = status["heldNodes"].items().iter();
+    let shown = groups.find(|it| it["nodes"].items().iter().any(|node| node == name));
+    let shown = shown.map(|group| group["reason"].text());
+    let rules = [
+        (
+            shown != hold,
+            "status and the condition give different reasons for a hold",
+        ),
+        (
+            has_problem(state) && status["verdict"] != "Unhealthy",
+            "status misses the problem of a condition",
+        ),
+        (
+            state.is("Degraded") && rollout["state"] != "Failed",
+            "rollout status misses a Degraded node",
+        ),
+        (
+            (state.is("Progressing") || hold.is_some()) && rollout["state"] == "Complete",
+            "rollout status misses a node with work",
+        ),
+    ];
+    let facts = || {
+        format!(
+            "{name}: the conditions have {:?}, and status has {shown:?}",
+            reasons(state)
+        )
+    };
+    rules
+        .into_iter()
+        .filter(|rule| rule.0)
+        .map(|(_, rule)| (8, rule, facts()))
+        .collect()
+}
+
+fn compare_explanation(world: &World, server: &Server, report: &Value) -> Vec<Violation> {
+    let state = world.state(server);
+    // A reason counts only as a whole JSON value, and not as a part of a message.
+    let text = report.to_string();
+    let shown = HOLD_REASONS
+        .into_iter()
+        .find(|reason| text.contains(&format!(":\"{reason}\"")));
+    let has_problems = report["hasProblems"] == true;
+    let is_configured = state.is("Ready") && !state["spec"]["interfaces"].is_null();
+    let rules = [
+        (
+            shown != hold_of(&state),
+            "explain and the condition give different reasons for a hold",
+        ),
+        (
+            has_problem(&state) && !has_problems,
+            "explain misses the problem of a condition",
+        ),
+        (
+            has_problems && is_configured && is_all_well(world),
+            "explain finds a problem of a healthy and Ready node",
+        ),
+    ];
+    let first = &report["explanations"][0]["text"];
+    let facts = || {
+        format!(
+            "{}: the conditions have {:?}, and explain has {shown:?} and {first}",
+            server.name,
+            reasons(&state)
+        )
+    };
+    rules
+        .into_iter()
+        .filter(|rule| rule.0)
+        .map(|(_, rule)| (8, rule, facts()))
+        .collect()
+}
+
+fn takes_part(world: &World, server: &Server) -> bool {
+    world.node(server).label(DAEMON_LABEL) == "true" && !world.state(server).is_null()
+}
+
+fn hold_of(state: &Value) -> Option<&str> {
+    HOLD_REASONS
+        .into_iter()
+        .find(|reason| *reason == state.reason("Progressing"))
+}
+
+fn has_problem(state: &Value) -> bool {
+    state.is("Degraded") || state.is("DrainDegraded")
+}
+
+fn reasons(state: &Value) -> [&str; 3] {
+    ["Progressing", "Degraded", "DrainDegraded"].map(|type_| state.reason(type_))
+}
+
+fn commands(world: &World) -> Commands {
+    Commands::new(world.api.client(), NAMESPACE)
+}

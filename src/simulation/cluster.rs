@@ -1,0 +1,170 @@
+//! Chooses the cluster of a seed, and starts its actors.
+
+use std::{cell::RefCell, rc::Rc, time::Duration};
+
+use futures::StreamExt as _;
+use http::StatusCode;
+use tokio::{
+    runtime::Builder,
+    task::{LocalSet, spawn_local},
+    time::sleep,
+};
+
+use super::{
+    activity::{Activity, node_of},
+    administrator::{self, ZONES},
+    installation,
+    intent::Intent,
+    journal::Detail,
+    kubelet::Kubelet,
+    machine_pool,
+    nic::Nic,
+    operator::Platform,
+    random::Random,
+    server::{Server, ServerPace},
+    world::World,
+};
+use crate::{base::time, k8s::fake_api::ObjectChange};
+
+/// Runs a future in virtual time, which begins at the same moment in each run.
+pub(super) fn in_virtual_time<T>(run: impl Future<Output = T>) -> T {
+    let runtime = Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build()
+        .unwrap();
+    LocalSet::new().block_on(&runtime, async {
+        time::set_now("2030-01-07T00:00:00Z".parse().unwrap());
+        run.await
+    })
+}
+
+pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
+    let random = Random::new(seed).fork();
+    let has_old_daemons = random.percent(15);
+    let is_openshift = random.percent(25);
+    let has_dra = !is_openshift && !has_old_daemons && random.percent(30);
+    let has_mellanox = random.percent(30);
+    let count = random.weighted(&[(8, 2), (6, 3), (3, 4), (1, 5), (1, 6)]);
+    let servers: Vec<Server> = (0..count)
+        .map(|index| server(index, has_mellanox, random.fork()))
+        .collect();
+    let mut intent = Intent::default();
+    for server in &servers {
+        intent
+            .zones
+            .insert(server.name.clone(), random.pick(&ZONES));
+    }
+    for number in 0..random.pick(&[1, 1, 2]) {
+        intent
+            .policies
+            .insert(number, administrator::new_policy(&random, number));
+    }
+    let pools: [&[&str]; 4] = [&[], &["all"], &["a"], &ZONES];
+    for name in random.pick(&pools) {
+        intent.pools.insert(name, administrator::new_pool(&random));
+    }
+    intent.holds.canaries = administrator::canaries(&random, 30);
+    intent.disables_drain = random.percent(5);
+    let platform = Platform {
+        is_openshift,
+        has_old_daemons,
+        has_dra,
+    };
+    Rc::new(World::new(platform, servers, intent, random, detail))
+}
+
+fn server(index: usize, has_mellanox: bool, random: Random) -> Server {
+    let sometimes = |percent, seconds| {
+        if random.percent(percent) {
+            random.seconds(seconds)
+        } else {
+            Duration::ZERO
+        }
+    };
+    let nic_count = if index == 0 {
+        2
+    } else {
+        random.weighted(&[(16, 2), (1, 8), (2, 0)])
+    };
+    let pace = ServerPace {
+        boot: random.seconds(30..=180) + sometimes(10, 600..=720),
+        network_start: sometimes(30, 20..=90),
+        driver_start: sometimes(15, 60..=360),
+        reaction: random.seconds(0..=2) + sometimes(10, 10..=15),
+        per_nic: if nic_count == 8 {
+            Duration::from_secs(65)
+        } else {
+            random.seconds(2..=20)
+        },
+    };
+    let is_mellanox = has_mellanox && random.percent(80);
+    let nic = |slot: usize| {
+        Nic::new(
+            0x18 + slot,
+            format!("ens{}", slot + 1),
+            is_mellanox && slot == 0,
+        )
+    };
+    Server::new(
+        format!("n{index}"),
+        (0..nic_count).map(nic).collect(),
+        pace,
+        random,
+    )
+}
+
+/// Installs the operator and starts all actors. `check` gets each write, with the activity before it.
+pub(super) fn start(
+    world: &Rc<World>,
+    mut check: impl FnMut(&World, &Activity, &ObjectChange) + 'static,
+) -> Rc<RefCell<Activity>> {
+    let activity = Rc::new(RefCell::new(Activity::default()));
+    let mut changes = world.api.observe();
+    let (observed, seen) = (Rc::clone(world), Rc::clone(&activity));
+    spawn_local(async move {
+        while let Some(change) = changes.next().await {
+            observed.journal.write(&change);
+            check(&observed, &seen.borrow(), &change);
+            seen.borrow_mut().record(&observed, &change);
+            wake_servers(&observed, &change);
+        }
+    });
+    // The simulation has neither these objects nor logs, and the commands accept that they may not read them.
+    for part in ["validatingadmissionpolic", "/log?"] {
+        world.api.fail(part, Some(StatusCode::FORBIDDEN));
+    }
+    if world.platform.is_openshift {
+        machine_pool::install(world);
+        spawn_local(machine_pool::run(Rc::clone(world)));
+    } else {
+        world
+            .api
+            .set_unknown("machineconfiguration.openshift.io", true);
+    }
+    installation::install(world);
+    for server in &world.servers {
+        spawn_local(Kubelet::run(Rc::clone(world), Rc::clone(server)));
+    }
+    let api = world.api.clone();
+    spawn_local(async move {
+        loop {
+            // The operator ends a watch after 70 seconds of silence, which includes a delay of the watch.
+            sleep(Duration::from_secs(48)).await;
+            api.send_bookmarks();
+        }
+    });
+    let recorded = Rc::clone(world);
+    let record = move |step: &str| recorded.journal.step("operator", step);
+    spawn_local(world.operator.clone().run(world.platform, record));
+    activity
+}
+
+fn wake_servers(world: &World, change: &ObjectChange) {
+    let concerns_all = ["daemonsets", "deviceattributes"].contains(&change.path.plural());
+    for server in &world.servers {
+        if concerns_all || node_of(change) == Some(&server.name) {
+            server.wake();
+        }
+    }
+}

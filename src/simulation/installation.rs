@@ -1,0 +1,317 @@
+//! The objects that the administrator, the chart and the controller of the config write.
+
+use serde_json::{Value, json};
+
+use super::{
+    intent::{Holds, Intent, NodeChoice, Policy, Pool, policy_name},
+    machine_pool,
+    nic::INTEL,
+    objects::{
+        ALLOCATION, CONFIG_DAEMON, CONFIGS, CORDONED_BY, DAEMON_LABEL, DAEMON_SETS, DEVICE_PLUGIN,
+        HOSTNAME_LABEL, NAMESPACE, NODES, ObjectFields, PODS, POLICIES, POOLS, ZONE_LABEL,
+        now_text,
+    },
+    server::Server,
+    world::World,
+};
+use crate::base::time;
+
+const API_VERSION: &str = "sriovnetwork.openshift.io/v1";
+const BUDGETS: &str = "/apis/policy/v1/namespaces/apps/poddisruptionbudgets";
+const ADMIN: &str = "kubectl";
+
+/// Creates the cluster and the installation. The Nodes have been ready for hours.
+pub(super) fn install(world: &World) {
+    let ready_since = time::annotation_text(time::now() - jiff::SignedDuration::from_hours(5));
+    for server in &world.servers {
+        world
+            .api
+            .writer("kubelet")
+            .create(NODES, node(world, server, &ready_since));
+    }
+    let nics = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "supported-nic-ids" },
+        "data": { "Intel_i40e_25G_SFP28": "8086 158b 154c", "Nvidia_mlx5_ConnectX-5": "15b3 1017 1018" },
+    });
+    world
+        .api
+        .put_as("helm", "/api/v1/namespaces/sriov/configmaps", nics);
+    let selector =
+        json!({ DAEMON_LABEL: "true", "sriovnetwork.openshift.io/device-plugin": "Enabled" });
+    let mut plugin = daemon_set(DEVICE_PLUGIN, &selector, &[]);
+    if !world.platform.has_old_daemons {
+        plugin["spec"]["template"]["spec"]["initContainers"] =
+            json!([{ "name": "sriov-device-plugin-init", "image": "daemon" }]);
+    }
+    world.api.put_as("helm", DAEMON_SETS, plugin);
+    write_intent(world, &world.intent(), &world.intent());
+}
+
+/// Writes the objects of an intent, and deletes those that only the earlier intent has.
+pub(super) fn write_intent(world: &World, before: &Intent, intent: &Intent) {
+    write_config(world, intent);
+    let pools = intent.pools.iter().map(|(name, it)| pool(name, it));
+    replace_all(world, POOLS, pools.collect());
+    let policies = intent
+        .policies
+        .iter()
+        .map(|(number, it)| policy(*number, it));
+    replace_all(world, POLICIES, policies.collect());
+    replace_all(
+        world,
+        BUDGETS,
+        intent.protected.iter().map(|node| budget(node)).collect(),
+    );
+    let writer = world.api.writer(ADMIN);
+    for server in &world.servers {
+        let name = &server.name;
+        writer.merge(
+            NODES,
+            name,
+            &json!({ "metadata": { "labels": { ZONE_LABEL: intent.zones[name] } } }),
+        );
+        let cordons = intent.cordoned.contains(name);
+        if cordons != before.cordoned.contains(name)
+            && !world.node(server).has_annotation(CORDONED_BY)
+        {
+            writer.merge(
+                NODES,
+                name,
+                &json!({ "spec": { "unschedulable": cordons.then_some(true) } }),
+            );
+        }
+    }
+    if intent.pauses_machine_pool != before.pauses_machine_pool {
+        machine_pool::set_paused(world, intent.pauses_machine_pool);
+    }
+}
+
+fn replace_all(world: &World, collection: &str, objects: Vec<Value>) {
+    for live in world.api.list(collection) {
+        if objects.iter().all(|object| object.name() != live.name()) {
+            world
+                .api
+                .writer(ADMIN)
+                .delete(collection, live.name(), None);
+        }
+    }
+    for object in objects {
+        world.api.put_as(ADMIN, collection, object);
+    }
+}
+
+/// Writes the config, and does the work of its controller.
+fn write_config(world: &World, intent: &Intent) {
+    let disabled: &[&str] = if intent.disables_firmware_plugin {
+        &["mellanox"]
+    } else {
+        &[]
+    };
+    let config = json!({
+        "apiVersion": API_VERSION, "kind": "SriovOperatorConfig",
+        "metadata": { "name": "default", "annotations": hold_annotations(&intent.holds) },
+        "spec": {
+            "configDaemonNodeSelector": { DAEMON_LABEL: "true" }, "enableInjector": false, "enableOperatorWebhook": false,
+            "disableDrain": intent.disables_drain, "disablePlugins": disabled,
+            "featureGates": {
+                "blockDevicePluginUntilConfigured": !world.platform.has_old_daemons, "draPools": world.platform.has_dra,
+            },
+        },
+    });
+    world.api.put_as(ADMIN, CONFIGS, config);
+    let config = world.api.read(CONFIGS, "default").unwrap();
+    if config.condition("Ready")["observedGeneration"] != config.generation() {
+        let mut conditions = config["status"]["conditions"].items().to_vec();
+        conditions.retain(|condition| condition["type"] != "Ready");
+        conditions.push(json!({
+            "type": "Ready", "status": "True", "reason": "Ready", "message": "",
+            "lastTransitionTime": now_text(), "observedGeneration": config.generation(),
+        }));
+        world.api.writer("helm").merge_status(
+            CONFIGS,
+            "default",
+            json!({ "conditions": conditions }),
+        );
+    }
+    let mut arguments = vec!["start".to_owned()];
+    arguments.extend(
+        disabled
+            .iter()
+            .map(|plugin| format!("--disable-plugins={plugin}")),
+    );
+    let daemon = daemon_set(CONFIG_DAEMON, &json!({ DAEMON_LABEL: "true" }), &arguments);
+    world.api.put_as("helm", DAEMON_SETS, daemon);
+}
+
+/// Writes the objects that only the commands read: the Lease, and the status of each DaemonSet.
+pub(super) fn prepare_for_commands(world: &World) {
+    let lease = json!({
+        "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": { "name": "sriov-operator" },
+        "spec": { "holderIdentity": "leader", "leaseDurationSeconds": 15, "renewTime": format!("{:.6}", time::now()) },
+    });
+    world.api.put_as(
+        "elector",
+        "/apis/coordination.k8s.io/v1/namespaces/sriov/leases",
+        lease,
+    );
+    let (nodes, pods) = (world.api.list(NODES), world.api.list(PODS));
+    for daemon_set in world.api.list(DAEMON_SETS) {
+        let selected = || nodes.iter().filter(|node| selects(&daemon_set, node));
+        let own = pods.iter().filter(|pod| {
+            pod["metadata"]["ownerReferences"][0]["uid"] == daemon_set.uid()
+                && selected().any(|node| pod["spec"]["nodeName"] == node.name())
+        });
+        let (scheduled, ready) = (
+            own.clone().count(),
+            own.filter(|pod| pod.is("Ready")).count(),
+        );
+        let status = json!({
+            "desiredNumberScheduled": selected().count(), "currentNumberScheduled": scheduled, "updatedNumberScheduled": scheduled,
+            "numberReady": ready, "numberMisscheduled": 0, "observedGeneration": daemon_set.generation(),
+        });
+        world.api.writer("daemon-set-controller").merge_status(
+            DAEMON_SETS,
+            daemon_set.name(),
+            status,
+        );
+    }
+}
+
+fn hold_annotations(holds: &Holds) -> Value {
+    let mut annotations = json!({});
+    let mut set = |name: &str, value: String| {
+        annotations[format!("sriovnetwork.openshift.io/rollout-{name}")] = value.into();
+    };
+    if holds.is_paused {
+        set("paused", "true".to_owned());
+    }
+    if let Some((count, ready_for)) = holds.canaries {
+        set("canary-nodes", count.to_string());
+        set("canary-ready-for", ready_for.to_owned());
+    }
+    if let Some(window) = &holds.window {
+        let [opens, closes] = [window.opens, window.closes].map(|at| at.strftime("%H:%M"));
+        set("window", format!("{opens}-{closes}"));
+        set(
+            "window-applies-to",
+            if window.holds_all { "all" } else { "drains" }.to_owned(),
+        );
+    }
+    annotations
+}
+
+fn pool(name: &str, pool: &Pool) -> Value {
+    let selector = match name {
+        "all" => json!({ "matchExpressions": [{ "key": ZONE_LABEL, "operator": "Exists" }] }),
+        zone => json!({ "matchLabels": { ZONE_LABEL: zone } }),
+    };
+    let mut object = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetworkPoolConfig",
+        "metadata": { "name": name, "annotations": hold_annotations(&pool.holds) },
+        "spec": { "nodeSelector": selector },
+    });
+    if let Some(count) = pool.max_unavailable {
+        object["spec"]["maxUnavailable"] = count.into();
+    }
+    if pool.uses_dra {
+        object["metadata"]["annotations"][ALLOCATION] = "dra".into();
+    }
+    object
+}
+
+fn policy(number: usize, policy: &Policy) -> Value {
+    let nodes = match &policy.nodes {
+        NodeChoice::All => json!({ "kubernetes.io/os": "linux" }),
+        NodeChoice::Zone(zone) => json!({ ZONE_LABEL: zone }),
+        NodeChoice::Node(name) => json!({ HOSTNAME_LABEL: name }),
+    };
+    let nics = match policy.nic {
+        Some(name) => json!({ "pfNames": [name] }),
+        None => json!({ "vendor": INTEL }),
+    };
+    let settings = &policy.settings;
+    let mut spec = json!({
+        "nodeSelector": nodes, "nicSelector": nics, "priority": 99 - number, "resourceName": settings.resource,
+        "numVfs": settings.num_vfs, "deviceType": if settings.is_vfio { "vfio-pci" } else { "netdevice" },
+    });
+    if let Some(mtu) = settings.mtu {
+        spec["mtu"] = mtu.into();
+    }
+    policy_with_spec(&policy_name(number), &spec)
+}
+
+pub(super) fn policy_with_spec(name: &str, spec: &Value) -> Value {
+    json!({ "apiVersion": API_VERSION, "kind": "SriovNetworkNodePolicy", "metadata": { "name": name }, "spec": spec })
+}
+
+fn budget(node: &str) -> Value {
+    json!({
+        "apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": { "name": node },
+        "spec": { "maxUnavailable": 0, "selector": { "matchLabels": { "app": node } } },
+    })
+}
+
+pub(super) fn node(world: &World, server: &Server, ready_since: &str) -> Value {
+    let name = &server.name;
+    let labels = json!({
+        HOSTNAME_LABEL: name, ZONE_LABEL: world.intent().zones[name], DAEMON_LABEL: "false",
+        "kubernetes.io/os": "linux", "node-role.kubernetes.io/worker": "",
+    });
+    json!({
+        "apiVersion": "v1", "kind": "Node",
+        "metadata": { "name": name, "labels": labels, "annotations": machine_pool::node_annotations(world) },
+        "spec": {},
+        "status": {
+            "conditions": [{ "type": "Ready", "status": "True", "lastTransitionTime": ready_since }],
+            "nodeInfo": { "bootID": world.unique_name("boot") }, "allocatable": {},
+        },
+    })
+}
+
+fn daemon_set(name: &str, node_selector: &Value, arguments: &[String]) -> Value {
+    let container = json!({ "name": name, "image": name, "args": arguments });
+    json!({
+        "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": { "name": name },
+        "spec": {
+            "selector": { "matchLabels": { "app": name } },
+            "template": {
+                "metadata": { "labels": { "app": name } },
+                "spec": { "nodeSelector": node_selector, "tolerations": [{ "operator": "Exists" }], "containers": [container] },
+            },
+        },
+    })
+}
+
+pub(super) fn selects(daemon_set: &Value, node: &Value) -> bool {
+    let selector = daemon_set["spec"]["template"]["spec"]["nodeSelector"].as_object();
+    selector
+        .into_iter()
+        .flatten()
+        .all(|(key, value)| value == node.label(key))
+}
+
+pub(super) fn daemon_pod(daemon_set: &Value, name: &str, node: &str) -> Value {
+    let template = &daemon_set["spec"]["template"];
+    let owner = json!({ "apiVersion": "apps/v1", "kind": "DaemonSet", "name": daemon_set.name(), "uid": daemon_set.uid(), "controller": true });
+    let mut pod = json!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": { "name": name, "namespace": NAMESPACE, "labels": template["metadata"]["labels"], "ownerReferences": [owner] },
+        "spec": { "nodeName": node, "containers": template["spec"]["containers"] },
+        "status": { "phase": "Pending" },
+    });
+    if let Some(containers) = template["spec"].get("initContainers") {
+        pod["spec"]["initContainers"] = containers.clone();
+    }
+    pod
+}
+
+pub(super) fn workload_pod(name: &str, node: &str, resource: &str) -> Value {
+    let owner = json!({ "apiVersion": "apps/v1", "kind": "ReplicaSet", "name": node, "uid": node, "controller": true });
+    let resources = json!({ "requests": { resource: "1" }, "limits": { resource: "1" } });
+    json!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": { "name": name, "namespace": "apps", "labels": { "app": node }, "ownerReferences": [owner] },
+        "spec": { "nodeName": node, "terminationGracePeriodSeconds": 60, "containers": [{ "name": "app", "image": "app", "resources": resources }] },
+        "status": { "phase": "Pending" },
+    })
+}

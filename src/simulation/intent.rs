@@ -1,0 +1,178 @@
+//! What the administrator wants, as plain data. The checks compute from it what each server should get.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::nic::{INTEL, MAX_MTU, Nic};
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Intent {
+    /// The policies by number. A higher number overrides a lower one.
+    pub(super) policies: BTreeMap<usize, Policy>,
+    /// The pools by name. A pool selects the zone with its name, and the pool `all` selects every node.
+    pub(super) pools: BTreeMap<&'static str, Pool>,
+    /// The annotations of the config.
+    pub(super) holds: Holds,
+    pub(super) disables_drain: bool,
+    pub(super) disables_firmware_plugin: bool,
+    /// The zone of each node.
+    pub(super) zones: BTreeMap<String, &'static str>,
+    pub(super) cordoned: BTreeSet<String>,
+    /// The nodes whose pods a PodDisruptionBudget protects.
+    pub(super) protected: BTreeSet<String>,
+    pub(super) pauses_machine_pool: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Policy {
+    pub(super) nodes: NodeChoice,
+    /// The name of the PF. `None` selects all NICs of Intel.
+    pub(super) nic: Option<&'static str>,
+    pub(super) settings: NicSettings,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum NodeChoice {
+    All,
+    Zone(&'static str),
+    Node(String),
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct NicSettings {
+    pub(super) num_vfs: u64,
+    pub(super) mtu: Option<u64>,
+    pub(super) is_vfio: bool,
+    pub(super) resource: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Pool {
+    pub(super) max_unavailable: Option<usize>,
+    pub(super) holds: Holds,
+    pub(super) uses_dra: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Holds {
+    pub(super) is_paused: bool,
+    /// The number of canaries, and the time for which they must be ready.
+    pub(super) canaries: Option<(usize, &'static str)>,
+    pub(super) window: Option<Window>,
+}
+
+/// A daily maintenance window. A seed ends before its next day.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Window {
+    pub(super) opens: Timestamp,
+    pub(super) closes: Timestamp,
+    pub(super) holds_all: bool,
+}
+
+/// The nodes that share a budget of drains and their canaries.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum NodeGroup {
+    WithoutPool,
+    Pool(&'static str),
+    SeveralPools,
+}
+
+pub(super) fn policy_name(number: usize) -> String {
+    format!("p{number}")
+}
+
+impl Intent {
+    pub(super) fn group_of(&self, node: &str) -> NodeGroup {
+        let mut pools = self
+            .pools
+            .keys()
+            .filter(|name| ["all", self.zones[node]].contains(name));
+        match (pools.next(), pools.next()) {
+            (None, _) => NodeGroup::WithoutPool,
+            (Some(name), None) => NodeGroup::Pool(name),
+            (Some(_), Some(_)) => NodeGroup::SeveralPools,
+        }
+    }
+
+    pub(super) fn pool_of(&self, node: &str) -> Option<&Pool> {
+        match self.group_of(node) {
+            NodeGroup::Pool(name) => self.pools.get(name),
+            NodeGroup::WithoutPool | NodeGroup::SeveralPools => None,
+        }
+    }
+
+    /// Returns the number of nodes of this node's group that may drain at the same time.
+    pub(super) fn max_unavailable(&self, node: &str) -> usize {
+        match self.group_of(node) {
+            NodeGroup::WithoutPool => 1,
+            NodeGroup::Pool(name) => self.pools[name].max_unavailable.unwrap_or(usize::MAX),
+            NodeGroup::SeveralPools => 0,
+        }
+    }
+
+    /// Returns the number of canaries of this node's group.
+    pub(super) fn canaries(&self, node: &str) -> usize {
+        let canaries = match self.group_of(node) {
+            NodeGroup::WithoutPool => self.holds.canaries,
+            NodeGroup::Pool(name) => self.pools[name].holds.canaries,
+            NodeGroup::SeveralPools => None,
+        };
+        canaries.map_or(0, |(count, _)| count)
+    }
+
+    /// Returns true if a pause or a window forbids a new spec, or with `is_drain` a new drain.
+    pub(super) fn is_held(&self, node: &str, is_drain: bool, at: Timestamp) -> bool {
+        let is_closed =
+            |it: &Window| (is_drain || it.holds_all) && !(it.opens..it.closes).contains(&at);
+        let holds = |it: &Holds| it.is_paused || it.window.as_ref().is_some_and(is_closed);
+        holds(&self.holds) || self.pool_of(node).is_some_and(|pool| holds(&pool.holds))
+    }
+
+    pub(super) fn selects(&self, policy: &Policy, node: &str) -> bool {
+        match &policy.nodes {
+            NodeChoice::All => true,
+            NodeChoice::Zone(zone) => self.zones[node] == *zone,
+            NodeChoice::Node(name) => name == node,
+        }
+    }
+
+    /// Returns the policies that select a NIC. The last one applies.
+    fn policies_of<'a>(
+        &'a self,
+        node: &str,
+        nic: &Nic,
+    ) -> impl Iterator<Item = (usize, &'a NicSettings)> {
+        let selecting = self.policies.iter().filter(move |(_, policy)| {
+            self.selects(policy, node)
+                && policy
+                    .nic
+                    .map_or(nic.vendor == INTEL, |name| name == nic.name)
+        });
+        selecting.map(|(number, policy)| (*number, &policy.settings))
+    }
+
+    /// Returns the number and the settings of the policy that applies to a NIC.
+    pub(super) fn wanted(&self, node: &str, nic: &Nic) -> Option<(usize, &NicSettings)> {
+        self.policies_of(node, nic).last()
+    }
+
+    /// Returns true if a policy requests more VFs than a NIC can get.
+    pub(super) fn exceeds(&self, node: &str, nics: &[Nic]) -> bool {
+        let exceeds = |nic: &Nic| {
+            self.policies_of(node, nic)
+                .any(|(_, it)| it.num_vfs > nic.total_vfs)
+        };
+        self.disables_firmware_plugin && nics.iter().any(exceeds)
+    }
+
+    /// Returns true if the objects let a node reach its settings without the help of a person.
+    pub(super) fn is_feasible(&self, node: &str, nics: &[Nic]) -> bool {
+        let mut settings = nics.iter().filter_map(|nic| self.wanted(node, nic));
+        settings.all(|(_, it)| it.mtu.is_none_or(|mtu| mtu <= MAX_MTU))
+            && !self.exceeds(node, nics)
+            && self.max_unavailable(node) > 0
+            && !self.protected.contains(node)
+            && !self.pauses_machine_pool
+    }
+}

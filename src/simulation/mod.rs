@@ -1,0 +1,101 @@
+//! Runs the real controllers for policies, drains, DRA and status against [`crate::k8s::fake_api`], in virtual time.
+//!
+//! A seed chooses a cluster and its disturbances, and gives the same writes each time. The simulated servers know the truth about
+//! themselves, and use no rule of the operator. The [`checks`] see only the objects and the JSON of the commands.
+//!
+//! | files | subject |
+//! | --- | --- |
+//! | `seed`, `cluster`, `world` | the course of a seed, its cluster, and the state that the actors share |
+//! | `administrator`, `intent`, `installation` | the actions of the administrator, their meaning, and their objects |
+//! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs, which `recordings` compares with a real node |
+//! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
+//! | `checks`, `activity`, `journal` | the checks, their memory, and the output |
+//!
+//! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
+//!
+//! | variable | effect |
+//! | --- | --- |
+//! | `SIM_SECONDS` | runs new seeds for this time. The default is 300 |
+//! | `SIM_SEEDS` | runs a range of seeds instead, such as `0..1000` |
+//! | `SIM_SEED` | runs one seed, and prints each step and each write |
+//! | `SIM_LOG` | with `SIM_SEED`, also prints the log of the operator with this filter, such as `debug` |
+//! | `SIM_THREADS` | the number of seeds that run side by side. The default is the number of CPUs |
+
+mod activity;
+mod administrator;
+mod checks;
+mod cluster;
+mod daemon;
+mod faults;
+mod installation;
+mod intent;
+mod journal;
+mod kubelet;
+mod machine_pool;
+mod nic;
+mod objects;
+mod offers;
+mod operator;
+mod random;
+mod recordings;
+mod seed;
+mod server;
+mod summary;
+mod world;
+
+use std::{env, ops::Range, time::Duration};
+
+use self::{journal::Detail, summary::Summary};
+use crate::base::time;
+
+/// The seeds of `make test`.
+const FIXED_SEEDS: Range<u64> = 0..60;
+
+#[test]
+fn fixed_seeds_pass_all_checks() {
+    Summary::of_seeds(FIXED_SEEDS, Duration::MAX).assert_passed();
+}
+
+#[test]
+fn a_seed_gives_the_same_writes_each_time() {
+    for seed in FIXED_SEEDS.take(4) {
+        let [first, second] = [(); 2].map(|()| seed::run(seed, Detail::Writes).lines);
+        assert!(
+            first.len() > 100,
+            "seed {seed} has only {} lines",
+            first.len()
+        );
+        for (first, second) in first.iter().zip(&second) {
+            assert_eq!(first, second, "seed {seed}");
+        }
+        assert_eq!(first.len(), second.len(), "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "runs for minutes: make simulate"]
+fn new_seeds_pass_all_checks() {
+    let variable = |name| env::var(name).ok().filter(|text| !text.is_empty());
+    let number = |text: &str| text.parse::<u64>().unwrap();
+    if let Some(seed) = variable("SIM_SEED") {
+        let filter = variable("SIM_LOG").unwrap_or_else(|| "off".to_owned());
+        let log = tracing_subscriber::fmt()
+            .without_time()
+            .with_ansi(false)
+            .with_env_filter(filter);
+        let run = || seed::run(number(&seed), Detail::Printed);
+        let failures = tracing::subscriber::with_default(log.finish(), run).failures;
+        return assert!(failures.is_empty(), "{failures:#?}");
+    }
+    let summary = if let Some(range) = variable("SIM_SEEDS") {
+        let (first, end) = range.split_once("..").unwrap();
+        Summary::of_seeds(number(first)..number(end), Duration::MAX)
+    } else {
+        let seconds = variable("SIM_SECONDS").map_or(300, |text| number(&text));
+        let first = time::now().as_millisecond().unsigned_abs();
+        Summary::of_seeds(first..u64::MAX, Duration::from_secs(seconds))
+    };
+    summary.print_counts();
+    summary.assert_passed();
+    summary.assert_complete();
+}

@@ -1,0 +1,182 @@
+//! A physical NIC of a simulated server, and how the config daemon reports and configures it.
+
+use serde_json::{Value, json};
+
+use super::objects::ObjectFields;
+
+pub(super) const INTEL: &str = "8086";
+const MELLANOX: &str = "15b3";
+pub(super) const MAX_MTU: u64 = 9216;
+const DEFAULT_MTU: u64 = 1500;
+
+#[derive(Clone)]
+pub(super) struct Nic {
+    bus: usize,
+    pub(super) name: String,
+    pub(super) vendor: &'static str,
+    /// The firmware of a Mellanox NIC gets the second value at the next boot.
+    pub(super) total_vfs: u64,
+    pub(super) next_total_vfs: u64,
+    pub(super) mtu: u64,
+    pub(super) is_up: bool,
+    pub(super) vfs: Vec<Vf>,
+    pub(super) glitch: Option<NicGlitch>,
+}
+
+#[derive(Clone)]
+pub(super) struct Vf {
+    pub(super) is_vfio: bool,
+    mtu: u64,
+}
+
+/// A passing difference between a NIC and what the config daemon finds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NicGlitch {
+    Missing,
+    OtherName,
+    /// A CNI plugin rebinds a VF.
+    VfWithoutDriver,
+}
+
+impl Nic {
+    pub(super) fn new(bus: usize, name: String, is_mellanox: bool) -> Self {
+        let (vendor, total_vfs) = if is_mellanox {
+            (MELLANOX, 2)
+        } else {
+            (INTEL, 64)
+        };
+        Self {
+            bus,
+            name,
+            vendor,
+            total_vfs,
+            next_total_vfs: total_vfs,
+            mtu: DEFAULT_MTU,
+            is_up: false,
+            vfs: Vec::new(),
+            glitch: None,
+        }
+    }
+
+    pub(super) fn is_mellanox(&self) -> bool {
+        self.vendor == MELLANOX
+    }
+
+    pub(super) fn address(&self) -> String {
+        format!("0000:{:02x}:00.0", self.bus)
+    }
+
+    pub(super) fn vf_address(&self, id: usize) -> String {
+        format!("0000:{:02x}:02.{id}", self.bus)
+    }
+
+    pub(super) fn num_vfs(&self) -> u64 {
+        self.vfs.len() as u64
+    }
+
+    /// Moves the NIC to another PCI address.
+    pub(super) fn move_to_other_slot(&mut self) {
+        self.bus ^= 0x40;
+    }
+
+    pub(super) fn reset(&mut self) {
+        self.vfs.clear();
+        self.mtu = DEFAULT_MTU;
+    }
+
+    /// Loses a setting of the spec, as if a network manager had changed it.
+    pub(super) fn lose_setting(&mut self, spec: &Value) {
+        if spec["mtu"].number() > DEFAULT_MTU {
+            self.mtu = DEFAULT_MTU;
+        } else {
+            self.is_up = false;
+        }
+    }
+
+    /// Returns the entry of `status.interfaces`.
+    pub(super) fn report(&self) -> Value {
+        let (device, driver, vf_device, vf_driver) = if self.is_mellanox() {
+            ("1017", "mlx5_core", "1018", "mlx5_core")
+        } else {
+            ("158b", "i40e", "154c", "iavf")
+        };
+        let name = match self.glitch {
+            Some(NicGlitch::OtherName) => format!("eth{}", self.bus),
+            _ => self.name.clone(),
+        };
+        let mut report = json!({
+            "name": name, "pciAddress": self.address(), "vendor": self.vendor, "deviceID": device, "driver": driver,
+            "totalvfs": self.total_vfs, "mtu": self.mtu, "linkType": "ETH", "eSwitchMode": "legacy",
+            "linkAdminState": if self.is_up { "up" } else { "down" },
+        });
+        if self.is_up {
+            report["linkSpeed"] = "25000 Mb/s".into();
+        }
+        let vfs = self.vfs.iter().enumerate().map(|(id, vf)| {
+            let mut report = json!({ "vfID": id, "pciAddress": self.vf_address(id), "vendor": self.vendor, "deviceID": vf_device });
+            if id == 0 && self.glitch == Some(NicGlitch::VfWithoutDriver) {
+                return report;
+            }
+            if vf.is_vfio {
+                report["driver"] = "vfio-pci".into();
+            } else {
+                report["driver"] = vf_driver.into();
+                report["mtu"] = vf.mtu.into();
+            }
+            report
+        });
+        if !self.vfs.is_empty() {
+            report["numVfs"] = self.num_vfs().into();
+            report["Vfs"] = vfs.collect();
+        }
+        report
+    }
+
+    /// Returns true if the config daemon finds a difference between the NIC and its entry in the spec.
+    pub(super) fn differs(&self, spec: &Value) -> bool {
+        let vf_differs = |(id, vf): (usize, &Vf)| {
+            group_of(spec, id).is_some_and(|group| {
+                let mtu = group["mtu"].as_u64().unwrap_or(vf.mtu);
+                self.glitch == Some(NicGlitch::VfWithoutDriver)
+                    || vf.is_vfio != is_vfio(group)
+                    || !vf.is_vfio && vf.mtu != mtu
+            })
+        };
+        spec["mtu"].number() > self.mtu
+            || spec["numVfs"].number() != self.num_vfs()
+            || !self.is_up
+            || self.vfs.iter().enumerate().any(vf_differs)
+    }
+
+    /// Gives the NIC the settings of its entry in the spec. Returns false if the NIC refuses them.
+    pub(super) fn configure(&mut self, spec: &Value) -> bool {
+        let (num_vfs, mtu) = (spec["numVfs"].number(), spec["mtu"].number());
+        if num_vfs > self.total_vfs || mtu > MAX_MTU {
+            return false;
+        }
+        let vf = |id| {
+            let group = group_of(spec, id).unwrap_or(&Value::Null);
+            Vf {
+                is_vfio: is_vfio(group),
+                mtu: group["mtu"].as_u64().unwrap_or(DEFAULT_MTU),
+            }
+        };
+        self.vfs = (0..usize::try_from(num_vfs).unwrap()).map(vf).collect();
+        self.mtu = self.mtu.max(mtu);
+        self.is_up = true;
+        self.glitch.take_if(|it| *it == NicGlitch::VfWithoutDriver);
+        true
+    }
+}
+
+/// Returns the group of a VF in the entry of its NIC.
+pub(super) fn group_of(spec: &Value, id: usize) -> Option<&Value> {
+    spec["vfGroups"].items().iter().find(|group| {
+        let (first, last) = group["vfRange"].text().split_once('-').unwrap();
+        (first.parse().unwrap()..=last.parse().unwrap()).contains(&id)
+    })
+}
+
+pub(super) fn is_vfio(group: &Value) -> bool {
+    group["deviceType"] == "vfio-pci"
+}

@@ -1,0 +1,276 @@
+//! The real controllers, and the faults of their process and of their connection to the API server.
+
+use std::{
+    future::pending,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
+
+use clap::Parser as _;
+use futures::{FutureExt as _, StreamExt as _};
+use http::{Method, Request};
+use http_body_util::{BodyExt as _, BodyStream, StreamBody};
+use kube::{Client, client::Body};
+use parking_lot::Mutex;
+use tokio::{
+    sync::{Notify, watch},
+    task::JoinSet,
+    time::{Instant, sleep, sleep_until},
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    objects::{NAMESPACE, RESOURCE_PREFIX},
+    random::Random,
+};
+use crate::{
+    caches::{Caches, ClusterStores},
+    certs::{published::PublishedWebhooks, serving::ServingStore},
+    controllers::{self, ControllerContext, NodeDelays},
+    k8s::{events::Events, fake_api::FakeApi, lease::Leadership, reflectors::Reflectors},
+    rules::render::Renderer,
+    settings::Settings,
+};
+
+/// The controllers that have no part in a rollout. The simulation writes the DaemonSets itself.
+const OTHER_CONTROLLERS: [&str; 4] = [
+    "sriovoperatorconfig",
+    "networks",
+    "pools",
+    "resource-metrics",
+];
+
+static RENDERER: LazyLock<Arc<Renderer>> =
+    LazyLock::new(|| Arc::new(Renderer::embedded().unwrap()));
+
+/// The properties of a cluster that last for a whole seed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Platform {
+    pub(super) is_openshift: bool,
+    /// The config daemons have version 1.5, so that the device plugin does not wait for them.
+    pub(super) has_old_daemons: bool,
+    pub(super) has_dra: bool,
+}
+
+/// Returns the settings of the controllers.
+fn settings(platform: Platform) -> Settings {
+    let cluster_type = if platform.is_openshift {
+        "openshift"
+    } else {
+        "kubernetes"
+    };
+    let mut arguments = vec![
+        "run".to_owned(),
+        format!("--namespace={NAMESPACE}"),
+        format!("--resource-prefix={RESOURCE_PREFIX}"),
+        format!("--cluster-type={cluster_type}"),
+    ];
+    if platform.has_dra {
+        arguments.push("--sriov-dra-driver-image=driver".to_owned());
+    }
+    Settings::try_parse_from(arguments).unwrap()
+}
+
+/// One leader after the other. Clones are the same operator.
+#[derive(Clone)]
+pub(super) struct Operator {
+    api: FakeApi,
+    state: Arc<Mutex<OperatorState>>,
+    stopped: Arc<Notify>,
+}
+
+struct OperatorState {
+    random: Random,
+    /// The number of the leader. Requests of earlier leaders do not arrive.
+    term: u64,
+    /// The time from which the leader gets all events. `None` while no replica leads.
+    current_from: Option<Instant>,
+    writes_until_stop: Option<u64>,
+    answers_to_lose: u64,
+    /// The watches whose path contains the text deliver nothing until this time.
+    watch_delay: (&'static str, Instant),
+}
+
+impl Operator {
+    pub(super) fn new(api: &FakeApi, random: Random) -> Self {
+        let state = OperatorState {
+            random,
+            term: 0,
+            current_from: None,
+            writes_until_stop: None,
+            answers_to_lose: 0,
+            watch_delay: ("", Instant::now()),
+        };
+        Self {
+            api: api.clone(),
+            state: Arc::new(Mutex::new(state)),
+            stopped: Arc::default(),
+        }
+    }
+
+    /// Runs a leader, and starts the next one some seconds after it has stopped.
+    pub(super) async fn run(self, platform: Platform, record: impl Fn(&str)) {
+        let settings = Arc::new(settings(platform));
+        loop {
+            record("a new leader starts");
+            self.state.lock().current_from = Some(Instant::now());
+            let (_leads, leadership) = watch::channel(Leadership::Leading);
+            let mut tasks = self.start(&settings, &leadership);
+            tokio::select! {
+                biased;
+                () = self.stopped.notified() => {}
+                ended = tasks.join_next() => panic!("a task of the operator has ended: {ended:?}"),
+            }
+            drop(tasks);
+            record("the leader has stopped");
+            let pause = self.state.lock().random.seconds(1..=20);
+            sleep(pause).await;
+        }
+    }
+
+    fn start(
+        &self,
+        settings: &Arc<Settings>,
+        leadership: &watch::Receiver<Leadership>,
+    ) -> JoinSet<()> {
+        let client = self.client();
+        let (reflectors, watches) = Reflectors::new(client.clone());
+        let (events, publish) = Events::new(client.clone(), "leader");
+        let caches = Caches::new(reflectors, NAMESPACE);
+        let cluster = ClusterStores::new(&caches);
+        cluster.set_installation((&settings.components).into());
+        let context = ControllerContext {
+            client_without_retry: client.clone(),
+            client,
+            settings: Arc::clone(settings),
+            published: PublishedWebhooks::new(&caches, []),
+            caches,
+            cluster,
+            events,
+            delays: NodeDelays::default(),
+            metrics: Arc::default(),
+            renderer: Arc::clone(&RENDERER),
+            serving: Arc::new(ServingStore::new([])),
+            readiness: Arc::default(),
+            control_switches: watch::channel(Arc::default()).1,
+        };
+        let mut tasks = JoinSet::new();
+        tasks.spawn(watches);
+        tasks.spawn(publish);
+        for (name, task) in controllers::tasks(&context, leadership, &CancellationToken::new()) {
+            if !OTHER_CONTROLLERS.contains(&name) {
+                tasks.spawn(task);
+            }
+        }
+        tasks
+    }
+
+    /// Returns true if a leader has seen each event of this last period without a delay.
+    pub(super) fn is_current_for(&self, time: Duration) -> bool {
+        let state = self.state.lock();
+        state
+            .current_from
+            .is_some_and(|from| from.max(state.watch_delay.1) + time <= Instant::now())
+    }
+
+    pub(super) fn stop(&self) {
+        let mut state = self.state.lock();
+        state.term += 1;
+        if state.current_from.take().is_some() {
+            self.stopped.notify_one();
+        }
+    }
+
+    /// Stops the leader after this number of writes, before it gets the last answer.
+    pub(super) fn stop_after_writes(&self, writes: u64) {
+        self.state.lock().writes_until_stop = Some(writes);
+    }
+
+    /// Breaks the connection after each of the next writes.
+    pub(super) fn lose_answers(&self, answers: u64) {
+        self.state.lock().answers_to_lose = answers;
+    }
+
+    pub(super) fn delay_watches(&self, path: &'static str, time: Duration) {
+        self.state.lock().watch_delay = (path, Instant::now() + time);
+    }
+
+    /// Cancels the faults that still wait for a write.
+    pub(super) fn cancel_faults(&self) {
+        let mut state = self.state.lock();
+        (state.writes_until_stop, state.answers_to_lose) = (None, 0);
+    }
+
+    fn client(&self) -> Client {
+        let (operator, term) = (self.clone(), self.state.lock().term);
+        let service = tower::service_fn(move |mut request: Request<Body>| {
+            let operator = operator.clone();
+            async move {
+                let path = request.uri().path().to_owned();
+                let is_write = request.method() != Method::GET && !path.ends_with("/events");
+                let is_watch = request
+                    .uri()
+                    .query()
+                    .is_some_and(|it| it.contains("watch=true"));
+                request.headers_mut().insert(
+                    http::header::USER_AGENT,
+                    "sriov-operator".try_into().unwrap(),
+                );
+                operator.travel(term).await;
+                let answer = operator.api.clone().serve(request).await?;
+                let is_lost = is_write && operator.record_write();
+                operator.travel(term).await;
+                if is_lost {
+                    let reset = std::io::Error::from(std::io::ErrorKind::ConnectionReset);
+                    return Err(kube::Error::Service(reset.into()));
+                }
+                if !is_watch {
+                    return Ok(answer);
+                }
+                Ok(answer.map(|body| {
+                    let frames = BodyStream::new(body)
+                        .then(move |frame| operator.wait_for_watch(&path).map(|()| frame));
+                    StreamBody::new(frames).boxed_unsync()
+                }))
+            }
+            .boxed()
+        });
+        Client::new(service, NAMESPACE)
+    }
+
+    /// Takes the time of the network. A request or an answer of an earlier leader never arrives.
+    async fn travel(&self, term: u64) {
+        let latency = self.state.lock().random.number(1..=20);
+        sleep(Duration::from_millis(latency)).await;
+        if self.state.lock().term != term {
+            pending::<()>().await;
+        }
+    }
+
+    /// Counts a write. Returns true if its answer is lost.
+    fn record_write(&self) -> bool {
+        let mut state = self.state.lock();
+        let stops = state.writes_until_stop == Some(1);
+        state.writes_until_stop = state
+            .writes_until_stop
+            .filter(|_| !stops)
+            .map(|left| left - 1);
+        let is_lost = state.answers_to_lose > 0;
+        state.answers_to_lose -= u64::from(is_lost);
+        drop(state);
+        if stops {
+            self.stop();
+        }
+        is_lost
+    }
+
+    fn wait_for_watch(&self, path: &str) -> impl Future<Output = ()> + use<> {
+        let (delayed, until) = self.state.lock().watch_delay;
+        let is_delayed = until > Instant::now() && path.contains(delayed);
+        async move {
+            if is_delayed {
+                sleep_until(until).await;
+            }
+        }
+    }
+}

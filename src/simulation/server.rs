@@ -1,0 +1,221 @@
+//! A simulated server, and the truth about it. Its kubelet and its config daemon change the truth, and the checks read it.
+
+use std::{
+    cell::{Ref, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
+
+use tokio::{sync::watch, time::Instant};
+
+use super::{
+    nic::{Nic, NicGlitch},
+    random::Random,
+};
+
+/// The time for which the operator may still show a trouble that has ended.
+const AFTERMATH: Duration = Duration::from_secs(120);
+
+pub(super) struct Server {
+    pub(super) name: String,
+    pub(super) pace: ServerPace,
+    pub(super) random: Random,
+    truth: RefCell<ServerTruth>,
+    changed: watch::Sender<()>,
+}
+
+/// The times that a server needs. A slow server is healthy.
+#[derive(Debug)]
+pub(super) struct ServerPace {
+    pub(super) boot: Duration,
+    /// After a boot, the Node is not ready for this time, but the config daemon starts.
+    pub(super) network_start: Duration,
+    /// After a boot, a driver container takes away the label of the config daemon for this time.
+    pub(super) driver_start: Duration,
+    /// The config daemon notices a change of its node state after this time.
+    pub(super) reaction: Duration,
+    pub(super) per_nic: Duration,
+}
+
+/// A lasting defect of a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ServerFault {
+    /// Each change of a NIC fails.
+    Fails,
+    /// A change of a NIC does not end.
+    Hangs,
+    /// The boot loader ignores new kernel arguments and the firmware keeps its settings, so that the node reboots in a loop.
+    IgnoresBootSettings,
+    /// A NIC loses a setting some minutes after each success.
+    LosesSetting,
+    /// The device plugin offers one VF less of each resource.
+    OffersTooFew,
+}
+
+#[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub(super) struct ServerTruth {
+    pub(super) nics: Vec<Nic>,
+    pub(super) fault: Option<ServerFault>,
+    /// The end of the boot, if the server is down.
+    pub(super) boots_at: Option<Instant>,
+    pub(super) is_unplugged: bool,
+    /// An administrator has taken away the label of the config daemon.
+    pub(super) is_excluded: bool,
+    pub(super) has_iommu: bool,
+    pub(super) boots_with_iommu: bool,
+    /// The number of devices that the node offers of each resource.
+    pub(super) offered: BTreeMap<String, u64>,
+    /// Counts the changes that the config daemon finds only by polling.
+    pub(super) host_changes: u64,
+    pub(super) has_daemon: bool,
+    /// The last time at which NICs have got other names or addresses for good.
+    pub(super) rebuilt_at: Option<Instant>,
+    pub(super) work: SpecWork,
+    /// The config daemon has really failed or stalled, and has not succeeded since.
+    pub(super) is_failing: bool,
+    failed_at: Option<Instant>,
+    /// The number of disturbances that last now.
+    pub(super) disturbances: u32,
+    /// The config daemon has not finished since the last disturbance.
+    pub(super) is_recovering: bool,
+    recovered_at: Option<Instant>,
+}
+
+/// The work of the config daemon on one spec.
+#[derive(Default)]
+pub(super) struct SpecWork {
+    /// The uid and the generation of the node state.
+    pub(super) spec: (String, u64),
+    pub(super) is_open: bool,
+    pub(super) has_succeeded: bool,
+    pub(super) attempts: u32,
+    pub(super) requests: u32,
+    /// The number of attempts that a fault has defeated.
+    pub(super) setbacks: u32,
+}
+
+impl Server {
+    pub(super) fn new(name: String, nics: Vec<Nic>, pace: ServerPace, random: Random) -> Self {
+        let truth = ServerTruth {
+            nics,
+            is_recovering: true,
+            ..ServerTruth::default()
+        };
+        Self {
+            name,
+            pace,
+            random,
+            truth: RefCell::new(truth),
+            changed: watch::Sender::new(()),
+        }
+    }
+
+    pub(super) fn truth(&self) -> Ref<'_, ServerTruth> {
+        self.truth.borrow()
+    }
+
+    /// Changes the truth, and wakes the programs of the server.
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut ServerTruth) -> T) -> T {
+        self.wake();
+        change(&mut self.truth.borrow_mut())
+    }
+
+    /// Changes the truth in a way that the config daemon finds at its next poll.
+    pub(super) fn change_host(&self, change: impl FnOnce(&mut ServerTruth)) {
+        self.change(|truth| {
+            truth.host_changes += 1;
+            change(truth);
+        });
+    }
+
+    pub(super) fn wake(&self) {
+        self.changed.send_replace(());
+    }
+
+    /// Returns a receiver that wakes when the truth or an object of this server changes.
+    pub(super) fn changes(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
+    }
+
+    pub(super) async fn wait_until(&self, is_done: impl Fn() -> bool) {
+        let mut changes = self.changes();
+        while !is_done() {
+            changes.changed().await.unwrap();
+        }
+    }
+
+    /// Shuts the server down. It loses its VFs, and boots again.
+    pub(super) fn reboot(&self) {
+        self.change(|truth| {
+            truth.boots_at = Some(Instant::now() + self.pace.boot);
+            for nic in &mut truth.nics {
+                nic.reset();
+                nic.is_up = false;
+            }
+        });
+    }
+
+    /// Reboots the server without a request of its config daemon.
+    pub(super) fn cut_power(&self) {
+        self.change(|truth| {
+            truth.is_recovering = true;
+            // The operator cannot tell this reboot from one of a loop.
+            truth.is_failing |= truth.work.is_open || truth.is_down();
+        });
+        self.reboot();
+    }
+}
+
+impl ServerTruth {
+    pub(super) fn is_down(&self) -> bool {
+        self.boots_at.is_some()
+    }
+
+    /// Returns true if the server does not take part in rollouts until a person acts.
+    pub(super) fn is_away(&self) -> bool {
+        self.is_unplugged || self.is_excluded
+    }
+
+    /// Returns the NICs that the config daemon finds.
+    pub(super) fn found_nics(&self) -> impl Iterator<Item = &Nic> {
+        self.nics
+            .iter()
+            .filter(|nic| nic.glitch != Some(NicGlitch::Missing))
+    }
+
+    pub(super) fn record_setback(&mut self) {
+        self.work.setbacks += 1;
+        self.is_failing = true;
+    }
+
+    /// Records that the config daemon has no work left.
+    pub(super) fn record_idle(&mut self) {
+        self.work.is_open = false;
+        if std::mem::take(&mut self.is_failing) {
+            self.failed_at = Some(Instant::now());
+        }
+        if self.disturbances == 0 && std::mem::take(&mut self.is_recovering) {
+            self.recovered_at = Some(Instant::now());
+        }
+    }
+
+    /// Returns true if a fault makes the server repeat its steps without end.
+    pub(super) fn is_repeating(&self) -> bool {
+        self.work.setbacks >= 3
+    }
+
+    /// Returns true if the operator has no reason to call the server `Degraded`.
+    pub(super) fn is_healthy(&self) -> bool {
+        !self.is_failing && is_over(self.failed_at)
+    }
+
+    /// Returns true if the server does only what its spec demands.
+    pub(super) fn is_undisturbed(&self) -> bool {
+        self.is_healthy() && !self.is_recovering && is_over(self.recovered_at)
+    }
+}
+
+fn is_over(trouble_ended: Option<Instant>) -> bool {
+    trouble_ended.is_none_or(|at| at.elapsed() >= AFTERMATH)
+}
