@@ -17,12 +17,12 @@ use crate::base::time;
 pub(super) const ZONES: [&str; 2] = ["a", "b"];
 const MAX_POLICIES: usize = 5;
 
-type AdminAction = fn(&World, &mut Intent);
+pub(super) type AdminAction = fn(&World, &mut Intent);
 
 /// The actions, each with its usual weight.
 pub(super) const ACTIONS: [(&str, u64, AdminAction); 17] = [
     ("create a policy", 3, create_policy),
-    ("change a policy", 10, change_policy),
+    ("change a policy", 40, change_policy),
     ("give a node its own policy", 3, split_policy),
     ("revert the policies", 3, revert_policies),
     ("delete a policy", 2, delete_policy),
@@ -166,7 +166,7 @@ pub(super) fn canaries(random: &Random, percent: u64) -> Option<(usize, &'static
     random.percent(percent).then_some(canaries)
 }
 
-fn create_policy(world: &World, intent: &mut Intent) {
+pub(super) fn create_policy(world: &World, intent: &mut Intent) {
     let number = world.random.index(MAX_POLICIES);
     intent
         .policies
@@ -301,7 +301,7 @@ fn some_holds<'a>(world: &World, intent: &'a mut Intent) -> &'a mut Holds {
 }
 
 fn some_node(world: &World) -> String {
-    world.random.pick(&world.servers).name.clone()
+    world.some_server().name.clone()
 }
 
 fn some_key<'a, K: Copy + 'a>(random: &Random, keys: impl Iterator<Item = &'a K>) -> Option<K> {

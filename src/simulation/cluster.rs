@@ -44,7 +44,7 @@ pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     let has_old_daemons = random.percent(15);
     let is_openshift = random.percent(25);
     let has_dra = !is_openshift && !has_old_daemons && random.percent(30);
-    let has_mellanox = random.percent(30);
+    let has_mellanox = random.percent(35);
     let count = random.weighted(&[(8, 2), (6, 3), (3, 4), (1, 5), (1, 6)]);
     let servers: Vec<Server> = (0..count)
         .map(|index| server(index, has_mellanox, random.fork()))
@@ -66,6 +66,7 @@ pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     }
     intent.holds.canaries = administrator::canaries(&random, 30);
     intent.disables_drain = random.percent(5);
+    intent.pauses_machine_pool = is_openshift && random.percent(30);
     let platform = Platform {
         is_openshift,
         has_old_daemons,

@@ -18,9 +18,9 @@ use super::{
 /// The longest delay of a watch.
 pub(super) const MAX_WATCH_DELAY: u64 = 20;
 /// A server that is absent for longer can exceed the progress timeout of 30 minutes.
-const HARMLESS_ABSENCE: Duration = Duration::from_secs(25 * 60);
+pub(super) const HARMLESS_ABSENCE: Duration = Duration::from_secs(25 * 60);
 
-type Fault = fn(&Rc<World>, &Rc<Server>) -> bool;
+pub(super) type Fault = fn(&Rc<World>, &Rc<Server>) -> bool;
 
 /// The faults, each with its usual weight. Each gets a random server.
 pub(super) const FAULTS: [(&str, u64, Fault); 21] = [

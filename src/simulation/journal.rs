@@ -70,7 +70,8 @@ impl Journal {
     }
 
     pub(super) fn write(&self, change: &ObjectChange) {
-        if self.detail != Detail::Steps {
+        let has_expired = change.path.plural() == "events" && change.after.is_null();
+        if self.detail != Detail::Steps && !has_expired {
             self.step(&change.manager, describe(change));
         }
     }

@@ -23,7 +23,7 @@ const MANAGER: &str = "machine-config";
 pub(super) fn install(world: &World) {
     let pool = json!({
         "apiVersion": API_VERSION, "kind": "MachineConfigPool", "metadata": { "name": POOL },
-        "spec": { "nodeSelector": { "matchLabels": { "node-role.kubernetes.io/worker": "" } }, "paused": false },
+        "spec": { "nodeSelector": { "matchLabels": { "node-role.kubernetes.io/worker": "" } }, "paused": world.intent().pauses_machine_pool },
     });
     world.api.writer(MANAGER).create(MACHINE_POOLS, pool);
     render(world);

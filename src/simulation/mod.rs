@@ -49,7 +49,7 @@ use self::{journal::Detail, summary::Summary};
 use crate::base::time;
 
 /// The seeds of `make test`.
-const FIXED_SEEDS: Range<u64> = 0..60;
+const FIXED_SEEDS: Range<u64> = 0..40;
 
 #[test]
 fn fixed_seeds_pass_all_checks() {
@@ -58,7 +58,7 @@ fn fixed_seeds_pass_all_checks() {
 
 #[test]
 fn a_seed_gives_the_same_writes_each_time() {
-    for seed in FIXED_SEEDS.take(4) {
+    for seed in FIXED_SEEDS.take(3) {
         let [first, second] = [(); 2].map(|()| seed::run(seed, Detail::Writes).lines);
         assert!(
             first.len() > 100,

@@ -1,18 +1,19 @@
 //! The course of one seed: the first rollout, the disturbances, the settled cluster, the repair, and the settled cluster again.
 
-use std::{cell::RefCell, rc::Rc, time::Duration};
+use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
+use futures::StreamExt as _;
 use tokio::{
     task::spawn_local,
-    time::{Instant, sleep, sleep_until},
+    time::{Instant, sleep, sleep_until, timeout},
 };
 
 use super::{
     activity::Activity,
-    administrator::{self, ACTIONS},
+    administrator::{self, ACTIONS, AdminAction},
     checks::{GRACE, commands, readiness, settled, writes::WriteChecks},
     cluster,
-    faults::{self, FAULTS},
+    faults::{self, FAULTS, Fault},
     intent::Intent,
     journal::{Detail, SeedResult},
     objects::{CONFIG_DAEMON, NAMESPACE, ObjectFields, PODS},
@@ -23,10 +24,32 @@ use super::{
 /// The longest wait for a cluster to settle.
 const SETTLE_LIMIT: Duration = Duration::from_secs(6 * 3600);
 
+/// Groups of disturbances that affect each other, by a part of their names.
+const SUBJECTS: [&[&str]; 7] = [
+    &[],
+    &["canaries", "fails", "label", "unreadable", "too few"],
+    &["boot settings", "own policy", "disablePlugins"],
+    &["lacks its driver", "loses a setting", "budget", "revert"],
+    &["reboot", "replaced", "switched off", "disableDrain"],
+    &["pause or resume", "window", "pool"],
+    &["leader", "answers", "watch"],
+];
+const MACHINE_POOL_SUBJECT: &[&str] = &["MachineConfigPool", "budget"];
+
+/// The conditions of a node state for which the next disturbance can wait, with their reasons.
+const PHASES: [(&str, &str); 6] = [
+    ("Progressing", "ConfiguringNode"),
+    ("Progressing", "WaitingForCanary"),
+    ("Progressing", "CanaryFailed"),
+    ("DrainProgressing", "DrainingNode"),
+    ("DrainComplete", "DrainCompleted"),
+    ("DrainDegraded", "DrainFailed"),
+];
+
 #[derive(Clone, Copy)]
 enum Disturbance {
-    Action(usize),
-    Fault(usize),
+    Action(AdminAction),
+    Fault(Fault),
 }
 
 pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
@@ -75,65 +98,81 @@ fn describe_cluster(world: &World) {
     );
 }
 
-/// Returns the disturbances of this seed with their weights. Each seed leaves out many kinds and prefers a few, so that rare
-/// combinations occur.
-fn choose_weights(world: &World) -> Vec<(u64, Disturbance)> {
-    let actions = ACTIONS
-        .iter()
-        .enumerate()
-        .map(|(index, it)| (it.1, Disturbance::Action(index)));
-    let faults = FAULTS
-        .iter()
-        .enumerate()
-        .map(|(index, it)| (it.1, Disturbance::Fault(index)));
-    let weights = actions.chain(faults).map(|(weight, disturbance)| {
-        // A rollout needs changes of policies, so each seed has the kinds with a high weight.
-        let factor = if weight >= 10 {
-            3
-        } else {
-            world.random.weighted(&[(5, 0), (3, 1), (2, 5)])
-        };
-        (weight * factor, disturbance)
-    });
+/// Returns the disturbances of this seed with their weights. Each seed leaves out many kinds and prefers those of one subject, so
+/// that rare combinations occur.
+fn choose_weights(world: &World) -> Vec<(u64, (&'static str, Disturbance))> {
+    let subject = if world.platform.is_openshift && world.random.percent(60) {
+        MACHINE_POOL_SUBJECT
+    } else {
+        world.random.pick(&SUBJECTS)
+    };
+    let actions = ACTIONS.map(|(name, weight, action)| (name, weight, Disturbance::Action(action)));
+    let faults = FAULTS.map(|(name, weight, fault)| (name, weight, Disturbance::Fault(fault)));
+    let weights = actions
+        .into_iter()
+        .chain(faults)
+        .map(|(name, weight, disturbance)| {
+            let weight = if subject.iter().any(|word| name.contains(word)) {
+                20
+            } else if name == "change a policy" {
+                // Without these changes, a seed has no rollout.
+                weight
+            } else {
+                weight * world.random.weighted(&[(5, 0), (4, 1), (1, 4)])
+            };
+            (weight, (name, disturbance))
+        });
     weights.collect()
 }
 
 async fn disturb(world: &Rc<World>, activity: &RefCell<Activity>) {
     let (random, weights) = (&world.random, choose_weights(world));
-    sleep(random.seconds(random.weighted(&[(1, 0..=60), (4, 300..=900)]))).await;
+    sleep(random.seconds(random.weighted(&[(1, 0..=60), (3, 300..=900)]))).await;
     let mut left = random.number(10..=20);
     while left > 0 {
-        let server = random.pick(&world.servers);
-        let name = match random.weighted(&weights) {
-            Disturbance::Action(index) => {
-                let (name, _, action) = ACTIONS[index];
-                administrator::act(world, name, action).then(|| format!("action: {name}"))
+        let server = world.some_server();
+        match random.weighted(&weights) {
+            (name, Disturbance::Action(action)) if administrator::act(world, name, action) => {
+                world.journal.count(format!("action: {name}"))
             }
-            Disturbance::Fault(index) => {
-                let (name, _, fault) = FAULTS[index];
-                fault(world, &server).then(|| {
-                    world
-                        .journal
-                        .step(&format!("fault ({})", server.name), name);
-                    format!("fault: {name}")
-                })
+            (name, Disturbance::Fault(fault)) if fault(world, &server) => {
+                world
+                    .journal
+                    .step(&format!("fault ({})", server.name), name);
+                world.journal.count(format!("fault: {name}"));
             }
-        };
-        let Some(name) = name else {
-            // Without a policy, the chosen kinds may all be impossible.
-            if world.intent().policies.is_empty() && random.percent(20) {
-                administrator::act(world, ACTIONS[0].0, ACTIONS[0].2);
+            _ => {
+                // Without a policy, the chosen kinds can all be impossible.
+                if world.intent().policies.is_empty() {
+                    administrator::act(world, "create a policy", administrator::create_policy);
+                }
+                continue;
             }
-            continue;
-        };
+        }
         left -= 1;
-        world.journal.count(name);
         world.stay_active_for(Duration::ZERO);
-        let pause = random.weighted(&[(4, 0..=5), (6, 5..=60), (7, 60..=300), (3, 300..=900)]);
-        sleep(random.seconds(pause)).await;
-        if random.percent(40) {
+        pause(world).await;
+        if random.percent(35) {
             commands::check(world, activity, &[&server]).await;
         }
+    }
+}
+
+/// Waits for a random time, or until a node enters another phase. Short phases would otherwise get few disturbances.
+async fn pause(world: &World) {
+    let random = &world.random;
+    if random.percent(35) {
+        let (type_, reason) = random.pick(&PHASES);
+        let mut entries = world.api.observe().filter(|change| {
+            ready(change.after.reason(type_) == reason && change.before.reason(type_) != reason)
+        });
+        timeout(random.seconds(120..=600), entries.next())
+            .await
+            .ok();
+        sleep(random.seconds(0..=5)).await;
+    } else {
+        let pause = random.weighted(&[(4, 0..=5), (6, 5..=60), (7, 60..=300), (3, 300..=900)]);
+        sleep(random.seconds(pause)).await;
     }
 }
 
@@ -144,6 +183,7 @@ async fn check_while_calm(world: Rc<World>, activity: Rc<RefCell<Activity>>) {
         let is_calm = activity.borrow().is_calm(&world, GRACE);
         if is_calm && !was_calm {
             readiness::check(&world, &activity.borrow());
+            settled::check_blocked_drains(&world);
         }
         was_calm = is_calm;
     }

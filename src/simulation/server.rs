@@ -192,7 +192,7 @@ impl ServerTruth {
     /// Records that the config daemon has no work left.
     pub(super) fn record_idle(&mut self) {
         self.work.is_open = false;
-        if std::mem::take(&mut self.is_failing) {
+        if !self.is_away() && std::mem::take(&mut self.is_failing) {
             self.failed_at = Some(Instant::now());
         }
         if self.disturbances == 0 && std::mem::take(&mut self.is_recovering) {

@@ -18,7 +18,7 @@ use super::{
 /// The number of seeds in which each action, fault and phase must occur.
 const ENOUGH_SEEDS: u64 = 200;
 /// The number of seeds that the report names for each rule.
-const NAMED_SEEDS: usize = 12;
+const NAMED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
 const PHASES: [&str; 22] = [

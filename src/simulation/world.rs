@@ -101,6 +101,26 @@ impl World {
         self.servers.iter().find(|server| server.name == name)
     }
 
+    /// Returns a random server. Prefers one that waits or works, because disturbances matter most there.
+    pub(super) fn some_server(&self) -> Rc<Server> {
+        let weight = |server: &Server| {
+            let state = self.state(server);
+            if state.is("Ready") {
+                1
+            } else if state.is_in_drain() {
+                2
+            } else {
+                4
+            }
+        };
+        let servers: Vec<_> = self
+            .servers
+            .iter()
+            .map(|it| (weight(it), Rc::clone(it)))
+            .collect();
+        self.random.weighted(&servers)
+    }
+
     /// Returns the Node of a server, or null.
     pub(super) fn node(&self, server: &Server) -> Arc<Value> {
         self.api.read(NODES, &server.name).unwrap_or_default()

@@ -3,6 +3,7 @@
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use futures::{FutureExt as _, StreamExt as _};
+use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use crate::simulation::{
@@ -11,8 +12,8 @@ use crate::simulation::{
     journal::describe,
     machine_pool,
     objects::{
-        ALLOCATION, ALLOCATION_MOVE, ALLOCATION_PROBLEM, CORDONED_BY, ObjectFields, POLICIES,
-        RESOURCE_PREFIX,
+        ALLOCATION, ALLOCATION_MOVE, ALLOCATION_PROBLEM, CORDONED_BY, KEEP_UNTIL, ObjectFields,
+        POLICIES, RESOURCE_PREFIX, STATES,
     },
     server::{Server, ServerFault},
     world::World,
@@ -69,6 +70,37 @@ pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
         }
     }
     check_policies(world);
+}
+
+/// Checks in a calm cluster that a drain which has not begun is blocked only while the cause exists.
+pub(in crate::simulation) fn check_blocked_drains(world: &World) {
+    let policies = |state: &Value| -> Vec<Value> {
+        let nics = state["spec"]["interfaces"].items().iter();
+        nics.map(|nic| nic["vfGroups"][0]["policyName"].clone())
+            .collect()
+    };
+    let (intent, states) = (world.intent(), world.api.list(STATES));
+    for state in states
+        .iter()
+        .filter(|it| it.is("DrainDegraded") && !it.is_in_drain())
+    {
+        let own = policies(state);
+        let mut failed = states.iter().filter(|other| other.is("Degraded"));
+        let has_cause = intent.max_unavailable(state.name()) == 0
+            || machine_pool::has_pending_update(world)
+            || state.has_annotation(KEEP_UNTIL)
+            || failed.any(|other| policies(other).iter().any(|policy| own.contains(policy)));
+        if !has_cause {
+            let facts = format_args!(
+                "{}: {}",
+                state.name(),
+                state.condition("DrainDegraded")["message"]
+            );
+            world
+                .journal
+                .fail(6, "a drain stays blocked after its cause has gone", facts);
+        }
+    }
 }
 
 /// Checks that a policy is `Ready` if all its servers with NICs have their settings.
@@ -199,7 +231,8 @@ pub(in crate::simulation) async fn check_new_leader(world: &World, activity: &Re
     let mut is_all_resting = resting.len() == world.servers.len();
     while let Some(Some(change)) = changes.next().now_or_never() {
         let is_at_rest = node_of(&change).map_or(is_all_resting, |name| resting.contains(&name));
-        if is_at_rest && is_part_of_rollout(&change) {
+        if is_at_rest && is_part_of_rollout(&change) && change.manager.starts_with("sriov-operator")
+        {
             let rule = if change.before["status"] == change.after["status"] {
                 "a new leader acts in a settled cluster"
             } else {

@@ -13,6 +13,7 @@ use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
+        faults::HARMLESS_ABSENCE,
         intent::{Intent, NicSettings, policy_name},
         journal::describe,
         nic::{Nic, is_vfio},
@@ -65,7 +66,10 @@ impl WriteChecks {
             change,
             intents: world.intents_within(GRACE),
         };
-        if turns_true("Degraded") && write.server.truth().is_healthy() {
+        if turns_true("Degraded")
+            && write.server.truth().is_healthy()
+            && !has_outdated_spec(write.server, after)
+        {
             write.fail(5, "a healthy server is Degraded");
         }
         if after.is_in_drain() && !before.is_in_drain() {
@@ -124,8 +128,13 @@ impl WriteChecks {
             let is_tested = nic_changes(state)
                 .iter()
                 .any(|it| new.contains(it) && !old.contains(it));
-            if is_tested && !has_applied(server, state) {
-                write.fail(2, "a node gets a change that its canary has not passed");
+            if !is_tested || has_applied(server, state) {
+                continue;
+            }
+            if server.truth().work.setbacks > 0 {
+                write.fail(2, "a node gets a change with which its canary has failed");
+            } else {
+                write.fail(2, "a node gets a change before its canary has applied it");
             }
         }
     }
@@ -218,8 +227,7 @@ impl StateWrite<'_> {
             };
             let has_new_name = interface(before, &nic.address())["name"]
                 != interface(after, &nic.address())["name"];
-            has_change |=
-                old != new || has_new_name && interface(after, &nic.address())["name"] == *nic.name;
+            has_change |= old != new || has_new_name;
             if old != new && intents.iter().all(|it| is_wanted(&old, it)) {
                 self.fail(3, "a spec loses settings that the policies still have");
             } else if old != new
@@ -291,7 +299,7 @@ fn check_degraded_selection(world: &World, activity: &Activity, change: &ObjectC
         && world
             .servers
             .iter()
-            .all(|server| server.truth().is_healthy())
+            .all(|it| it.truth().is_healthy() && !has_outdated_spec(it, &world.state(it)))
     {
         world.journal.fail(
             5,
@@ -301,10 +309,30 @@ fn check_degraded_selection(world: &World, activity: &Activity, change: &ObjectC
     }
 }
 
-/// Returns true if the config daemon has succeeded with the spec of this node state.
+/// Returns true if the config daemon has succeeded with the spec of this node state, or the NICs have its settings anyway.
 fn has_applied(server: &Server, state: &Value) -> bool {
-    let work = &server.truth().work;
-    work.has_succeeded && work.spec == (state.uid().to_owned(), state.generation())
+    let truth = server.truth();
+    let has_settings = |nic: &Nic| {
+        let entry = interface(&state["spec"], &nic.address());
+        entry.is_null() || !nic.differs(entry)
+    };
+    truth.work.has_succeeded && truth.work.spec == (state.uid().to_owned(), state.generation())
+        || truth.nics.iter().all(has_settings)
+}
+
+/// Returns true if a hold has kept the spec of earlier hardware for about the progress timeout.
+fn has_outdated_spec(server: &Server, state: &Value) -> bool {
+    let truth = server.truth();
+    let exists = |entry: &Value| {
+        truth
+            .nics
+            .iter()
+            .any(|nic| entry["pciAddress"] == nic.address() && entry["name"] == *nic.name)
+    };
+    truth
+        .rebuilt_at
+        .is_some_and(|at| at.elapsed() > HARMLESS_ABSENCE)
+        && !state["spec"]["interfaces"].items().iter().all(exists)
 }
 
 /// Returns the policy and the settings of an entry of a spec.
