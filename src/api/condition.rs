@@ -10,6 +10,11 @@ use crate::base::text::{escape_control, shorten};
 /// The condition that is true if the state of the cluster matches the spec.
 pub const READY: &str = "Ready";
 
+/// The condition of the config that says if nodes drain.
+pub(crate) const DRAINING: &str = "Draining";
+/// The condition of the config that says if config daemons make no progress.
+pub(crate) const NODES_STALLED: &str = "NodesStalled";
+
 /// The longest message of a condition.
 const MAX_MESSAGE_BYTES: usize = 2048;
 

@@ -5,6 +5,7 @@
 //! ignored, and enums are strings that only the schema limits.
 
 pub mod condition;
+pub(crate) mod condition_reason;
 pub mod crd;
 pub(crate) mod event_reason;
 pub mod features;

@@ -6,7 +6,10 @@ use futures::future;
 use kube::Client;
 use tokio::sync::watch;
 
-use super::{inputs::ControllerInputs, node_delays::NodeDelays, queue::ReconcileOutcome};
+use super::{
+    inputs::ControllerInputs, node_delays::NodeDelays, node_table::NodeTable,
+    queue::ReconcileOutcome,
+};
 pub use crate::k8s::call::CallError as Error;
 use crate::{
     caches::{Caches, ClusterStores},
@@ -47,6 +50,14 @@ pub struct ControllerContext {
     pub control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
 }
 
+impl ControllerContext {
+    /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until the leadership ends.
+    pub(super) fn node_table(&self) -> Arc<NodeTable> {
+        let start = || NodeTable::start(&self.caches, &self.settings.components);
+        self.delays.node_table(start)
+    }
+}
+
 /// One controller, for one leadership.
 pub trait Controller: Sized + Send + Sync + 'static {
     /// The subject of a reconcile, such as one object or one node.
@@ -77,6 +88,11 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// leader.
     fn follow(&self) -> impl Future<Output = ()> + Send {
         future::ready(())
+    }
+
+    /// Returns the keys of all objects that exist now, for the periodic reconcile.
+    fn keys(&self) -> Vec<Self::Key> {
+        Vec::new()
     }
 
     /// Brings the objects of `key` to the desired state. Two reconciles of one key never run at the same time.

@@ -1,6 +1,6 @@
 //! Runs a controller while this replica is the leader, and reconciles the keys in its queue.
 
-use std::{sync::Arc, time::Duration};
+use std::{hash::Hash, sync::Arc, time::Duration};
 
 use futures::{
     StreamExt,
@@ -9,10 +9,10 @@ use futures::{
 };
 use tokio::{
     sync::{OnceCell, watch},
-    time::Instant,
+    time::{Instant, sleep},
 };
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, info, warn};
+use tracing::{Instrument, debug, info, info_span, warn};
 
 use super::{
     controller::{Controller, ControllerContext, Error},
@@ -25,6 +25,13 @@ use crate::{
     observe::metrics::Metrics,
     rules::{model::NodeSummary, rollout::stored::NodeStateSummary},
 };
+
+/// The time in which each key is reconciled once, even without a change. The upstream operator uses the same time.
+pub(crate) const PERIOD: Duration = Duration::from_secs(300);
+/// The most parts into which the keys of one period are divided.
+const MAX_SLICES: u32 = 60;
+/// The pause of the periodic reconcile while other work waits.
+const BUSY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Makes a new leader wait until it knows the drains and canaries that the previous leader has begun.
 pub(super) struct NewLeader {
@@ -75,7 +82,7 @@ impl NewLeader {
             Ok::<_, Error>(Instant::now())
         };
         self.listed.get_or_try_init(list).await?;
-        // The caller has read the caches before the lists.
+        // The caller read the caches before these lists, so its data can be stale. Reconcile again.
         Ok(Some(ReconcileOutcome::RequeueAfter(Duration::ZERO)))
     }
 
@@ -88,9 +95,20 @@ impl NewLeader {
 /// Runs a controller while this replica is the leader, until `shutdown`.
 pub async fn run<C: Controller>(
     context: C::Context,
+    leadership: watch::Receiver<Leadership>,
+    metrics: Arc<Metrics>,
+    shutdown: CancellationToken,
+) {
+    run_with_period::<C>(context, leadership, metrics, shutdown, Some(PERIOD)).await;
+}
+
+/// Like [`run`]. Without a period, only changes trigger reconciles.
+pub(super) async fn run_with_period<C: Controller>(
+    context: C::Context,
     mut leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
     shutdown: CancellationToken,
+    period: Option<Duration>,
 ) {
     loop {
         let leading = leadership.wait_for(|leadership| *leadership == Leadership::Leading);
@@ -106,13 +124,18 @@ pub async fn run<C: Controller>(
             biased;
             () = shutdown.cancelled() => return,
             _ = lost => info!(controller = C::NAME, "this replica is no longer the leader"),
-            () = lead(&controller, inputs, &metrics) => return,
+            () = lead(&controller, inputs, &metrics, period) => return,
         }
     }
 }
 
 /// Reconciles the keys in the queue until this future is dropped.
-async fn lead<C: Controller>(controller: &C, inputs: ControllerInputs<C::Key>, metrics: &Metrics) {
+async fn lead<C: Controller>(
+    controller: &C,
+    inputs: ControllerInputs<C::Key>,
+    metrics: &Metrics,
+    period: Option<Duration>,
+) {
     let ControllerInputs {
         queue,
         lists,
@@ -133,12 +156,34 @@ async fn lead<C: Controller>(controller: &C, inputs: ControllerInputs<C::Key>, m
                 biased;
                 Some(()) = running.next() => {}
                 key = queue.next(), if running.len() < C::WORKERS => {
-                    running.push(reconcile(controller, key, &queue, metrics));
+                    let span = info_span!("reconcile", controller = C::NAME, ?key);
+                    running.push(reconcile(controller, key, &queue, metrics).instrument(span));
                 }
             }
         }
     };
-    tokio::join!(controller.follow(), work);
+    let repeat = async {
+        while let Some(period) = period {
+            add_slowly(controller.keys(), &queue, period).await;
+        }
+    };
+    tokio::join!(controller.follow(), work, repeat);
+}
+
+/// Adds the keys to the queue, spread over the period. Keys that are due for a change go first.
+async fn add_slowly<K: Clone + Eq + Hash + Ord>(keys: Vec<K>, queue: &Queue<K>, period: Duration) {
+    let slices = u32::try_from(keys.len())
+        .unwrap_or(u32::MAX)
+        .clamp(1, MAX_SLICES);
+    let size = keys.len().div_ceil(slices as usize);
+    let mut keys = keys.into_iter();
+    for _ in 0..slices {
+        sleep(period / slices).await;
+        while queue.has_due_key() {
+            sleep(BUSY_PAUSE).await;
+        }
+        keys.by_ref().take(size).for_each(|key| queue.add(key));
+    }
 }
 
 async fn reconcile<C: Controller>(
@@ -176,7 +221,6 @@ mod tests {
 
     use http::StatusCode;
     use serde_json::{Value, json};
-    use tokio::time::sleep;
 
     use super::*;
     use crate::{
@@ -209,6 +253,10 @@ mod tests {
                 things: inputs.watch(things, |change, queue| queue.add(change.key.name.clone())),
                 reconciled: Arc::clone(reconciled),
             }
+        }
+
+        fn keys(&self) -> Vec<Box<str>> {
+            self.things.names()
         }
 
         async fn reconcile(&self, name: &Box<str>) -> Result<ReconcileOutcome, Error> {
@@ -251,8 +299,26 @@ mod tests {
             ["a Some(Number(2))"],
             "a new leader looks at everything"
         );
+        sleep(PERIOD).await;
+        assert_eq!(news().await, ["a Some(Number(2))"], "once in each period");
         shutdown.cancel();
         controller.await.unwrap();
         watches.abort();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn periodic_keys_are_spread_and_wait_for_other_work() {
+        let (queue, start) = (Queue::new(PERIOD), Instant::now());
+        queue.add(0);
+        let work = async {
+            sleep(PERIOD).await;
+            let mut found = Vec::new();
+            for _ in 0..4 {
+                found.push((queue.next().await, start.elapsed().as_secs() / 10));
+            }
+            found
+        };
+        let ((), found) = tokio::join!(add_slowly(vec![1, 2, 3], &queue, PERIOD), work);
+        assert_eq!(found, [(0, 30), (1, 30), (2, 40), (3, 50)]);
     }
 }

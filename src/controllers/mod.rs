@@ -10,6 +10,7 @@
 //! - It runs the controller while this replica is the leader, after the caches are filled.
 //! - It reconciles different keys side by side, but never one key twice at a time. After a failure, it backs off.
 //! - All reconciles of a controller run in one task, so they interleave only at `.await`. Subscribers of caches run in other tasks.
+//! - It reconciles each of [`Controller::keys`] every five minutes, which limits the damage of a change that woke nobody.
 //!
 //! A reconcile can end at any point, so the cluster contains everything that the next one needs. A reconcile without a change sends
 //! no request.
@@ -26,18 +27,23 @@ mod inputs;
 mod leader;
 pub mod networks;
 mod node_delays;
+mod node_table;
+mod patcher;
+mod pod_health;
 pub mod policies;
 pub mod pools;
 mod queue;
 mod resource_metrics;
 pub mod rollout_status;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use futures::{FutureExt, future::BoxFuture};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::leader::PERIOD;
+use self::leader::run_with_period;
 pub use self::{
     controller::{Controller, ControllerContext, Error},
     inputs::{ControllerInputs, FirstLists},
@@ -53,31 +59,45 @@ pub fn tasks(
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
 ) -> Vec<(&'static str, BoxFuture<'static, ()>)> {
+    tasks_with_period(context, leadership, shutdown, Some(PERIOD))
+}
+
+/// Like [`tasks`]. Without a period, only changes trigger reconciles.
+pub(crate) fn tasks_with_period(
+    context: &ControllerContext,
+    leadership: &watch::Receiver<Leadership>,
+    shutdown: &CancellationToken,
+    period: Option<Duration>,
+) -> Vec<NamedTask> {
     fn task<C: Controller<Context = ControllerContext>>(
-        context: &ControllerContext,
-        leadership: &watch::Receiver<Leadership>,
-        shutdown: &CancellationToken,
-    ) -> (&'static str, BoxFuture<'static, ()>) {
+        (context, leadership, shutdown, period): TaskArguments<'_>,
+    ) -> NamedTask {
         let metrics = Arc::clone(&context.metrics);
-        let run = run::<C>(
-            context.clone(),
-            leadership.clone(),
-            metrics,
-            shutdown.clone(),
-        );
+        let (context, leadership, shutdown) =
+            (context.clone(), leadership.clone(), shutdown.clone());
+        let run = run_with_period::<C>(context, leadership, metrics, shutdown, period);
         (C::NAME, run.boxed())
     }
+    let arguments = (context, leadership, shutdown, period);
     let mut tasks = vec![
-        task::<config::ConfigController>(context, leadership, shutdown),
-        task::<policies::PolicyController>(context, leadership, shutdown),
-        task::<networks::NetworkController>(context, leadership, shutdown),
-        task::<pools::PoolController>(context, leadership, shutdown),
-        task::<drain::DrainController>(context, leadership, shutdown),
-        task::<rollout_status::RolloutStatusController>(context, leadership, shutdown),
-        task::<resource_metrics::ResourceMetricsController>(context, leadership, shutdown),
+        task::<config::ConfigController>(arguments),
+        task::<policies::PolicyController>(arguments),
+        task::<networks::NetworkController>(arguments),
+        task::<pools::PoolController>(arguments),
+        task::<drain::DrainController>(arguments),
+        task::<rollout_status::RolloutStatusController>(arguments),
+        task::<resource_metrics::ResourceMetricsController>(arguments),
     ];
     if !context.settings.components.dra_driver_image.is_empty() {
-        tasks.push(task::<dra::DraController>(context, leadership, shutdown));
+        tasks.push(task::<dra::DraController>(arguments));
     }
     tasks
 }
+
+type NamedTask = (&'static str, BoxFuture<'static, ()>);
+type TaskArguments<'a> = (
+    &'a ControllerContext,
+    &'a watch::Receiver<Leadership>,
+    &'a CancellationToken,
+    Option<Duration>,
+);

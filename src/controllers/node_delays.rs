@@ -1,10 +1,15 @@
-//! Shares the [`RolloutTracker`] between the controllers. This file owns its lock, its clock and the notification about changes.
+//! Shares the [`RolloutTracker`] and the [`NodeTable`] between the controllers. This file owns the lock of the tracker, its clock and
+//! the notification about its changes.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Weak},
+};
 
 use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
+use super::node_table::NodeTable;
 use crate::{
     observe::metrics::Metrics,
     rules::rollout::{
@@ -19,6 +24,7 @@ pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     changed: Arc<Notify>,
     metrics: Option<Arc<Metrics>>,
+    table: Arc<Mutex<Weak<NodeTable>>>,
 }
 
 #[derive(Default)]
@@ -35,6 +41,14 @@ impl NodeDelays {
             metrics: Some(Arc::clone(metrics)),
             ..self.clone()
         }
+    }
+
+    /// Returns the table that another controller uses, or a new one.
+    pub(super) fn node_table(&self, start: impl FnOnce() -> Arc<NodeTable>) -> Arc<NodeTable> {
+        let mut shared = self.table.lock();
+        let table = shared.upgrade().unwrap_or_else(start);
+        *shared = Arc::downgrade(&table);
+        table
     }
 
     /// Records an event, and returns what the controllers have to do because of it.

@@ -94,6 +94,15 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
         self.add_at(key, Instant::now() + pause);
     }
 
+    /// Returns true if a key is due and waits for a worker.
+    pub(super) fn has_due_key(&self) -> bool {
+        let state = self.0.state.lock();
+        state
+            .order
+            .first()
+            .is_some_and(|(due, _)| *due <= Instant::now())
+    }
+
     /// Waits for the next key that is due. The caller reconciles it, and then calls [`Self::done`].
     pub(crate) async fn next(&self) -> K {
         loop {

@@ -74,7 +74,7 @@ impl CacheVersions {
         self.written.retain(|_, (list, _)| *list == self.lists);
     }
 
-    /// Records that the watch shows this version of an object. Returns `Changed` if the cache accepts the version.
+    /// Records that the watch shows this version of an object. Returns true if the cache accepts the version.
     pub(crate) fn record_change(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         self.shown = version;
         let counts = self.can_accept_listed(key, uid, version);
@@ -99,7 +99,7 @@ impl CacheVersions {
         self.shown = version;
     }
 
-    /// Records the answer to a write of this process. Returns `Changed` if the cache accepts this version of the object.
+    /// Records the answer to a write of this process. Returns true if the cache accepts this version of the object.
     pub(crate) fn record_write(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.written.get(key);
         let is_old = write.is_some_and(|(_, write)| write.is_newer_than(uid, version));

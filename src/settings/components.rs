@@ -80,7 +80,7 @@ pub struct ComponentSettings {
     #[arg(value_name = "MINUTES", default_value = "30", value_parser = minutes)]
     #[serde(skip)]
     pub stale_node_state_cleanup_delay: Duration,
-    /// Time after which the operator reports a node whose reboot or configuration does not end. Other steps get 4 minutes, unless you increase this time.
+    /// Time after which the operator reports a node that makes no progress, for example because its reboot does not end.
     #[arg(long, env, value_name = "DURATION", default_value = "30m", value_parser = positive_duration)]
     #[serde(skip)]
     pub node_progress_timeout: Duration,

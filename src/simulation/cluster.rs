@@ -71,6 +71,7 @@ pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
         is_openshift,
         has_old_daemons,
         has_dra,
+        has_period: seed.is_multiple_of(4),
     };
     Rc::new(World::new(platform, servers, intent, random, detail))
 }

@@ -45,11 +45,14 @@ static RENDERER: LazyLock<Arc<Renderer>> =
 
 /// The properties of a cluster that last for a whole seed.
 #[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Platform {
     pub(super) is_openshift: bool,
     /// The config daemons have version 1.5, so that the device plugin does not wait for them.
     pub(super) has_old_daemons: bool,
     pub(super) has_dra: bool,
+    /// The controllers reconcile each key periodically. Most seeds lack this, so that they find forgotten wake-ups.
+    pub(super) has_period: bool,
 }
 
 /// Returns the settings of the controllers.
@@ -115,7 +118,7 @@ impl Operator {
             record("a new leader starts");
             self.state.lock().current_from = Some(Instant::now());
             let (_leads, leadership) = watch::channel(Leadership::Leading);
-            let mut tasks = self.start(&settings, &leadership);
+            let mut tasks = self.start(&settings, &leadership, platform);
             tokio::select! {
                 biased;
                 () = self.stopped.notified() => {}
@@ -132,6 +135,7 @@ impl Operator {
         &self,
         settings: &Arc<Settings>,
         leadership: &watch::Receiver<Leadership>,
+        platform: Platform,
     ) -> JoinSet<()> {
         let client = self.client();
         let (reflectors, watches) = Reflectors::new(client.clone());
@@ -157,7 +161,12 @@ impl Operator {
         let mut tasks = JoinSet::new();
         tasks.spawn(watches);
         tasks.spawn(publish);
-        for (name, task) in controllers::tasks(&context, leadership, &CancellationToken::new()) {
+        let (shutdown, period) = (
+            CancellationToken::new(),
+            platform.has_period.then_some(controllers::PERIOD),
+        );
+        for (name, task) in controllers::tasks_with_period(&context, leadership, &shutdown, period)
+        {
             if !OTHER_CONTROLLERS.contains(&name) {
                 tasks.spawn(task);
             }

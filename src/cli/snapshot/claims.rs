@@ -15,7 +15,7 @@ use crate::{
     k8s::{call::CallError, claims, object::ObjectKey},
     rules::{
         drain::drained_pod::DrainedPod,
-        model::vf_use::DevicePod,
+        model::pod_fields::PodFields,
         node::dra::{ClaimObjects, ClaimedVf, ResourceClaim},
     },
 };
@@ -83,7 +83,7 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
     all.clone().for_each(|object| objects.insert(object));
     let mut errors = BTreeSet::new();
     let pods = all.filter(|object| object["kind"] == "Pod");
-    for pod in pods.filter_map(|pod| DevicePod::deserialize(pod).ok()) {
+    for pod in pods.filter_map(|pod| PodFields::deserialize(pod).ok()) {
         let namespace = Some(pod.metadata.namespace.as_str()).filter(|it| !it.is_empty());
         let (namespace, sources) = (namespace.unwrap_or("default"), pod.claims().own());
         let read = read_claims(client, namespace, &sources, &mut objects).await;

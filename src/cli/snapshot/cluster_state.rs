@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::Deserialize;
 use serde_json::Value;
@@ -20,10 +19,7 @@ use crate::{
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
-        rollout::{
-            stored::NodeStateSummary,
-            view::{ObservedNode, Observer, view_node},
-        },
+        rollout::stored::NodeStateSummary,
         validate::ResourceKind,
     },
     settings::{ClusterType, Settings},
@@ -208,17 +204,6 @@ impl ClusterState {
     /// Returns the state that the config daemon of a node reports.
     pub(crate) fn reported(&self, node: &str) -> Option<&ReportedNode> {
         self.reported.get(node)
-    }
-
-    /// Returns the view of a node. `None` if there is no node state.
-    pub(crate) fn view(&self, node: &str, now: Timestamp) -> Option<ObservedNode<'_>> {
-        let state = self.node_states.get(node)?;
-        Some(view_node(
-            self.nodes.get(node),
-            state,
-            Observer::Command,
-            now,
-        ))
     }
 
     /// Returns the resources with which pods get VFs, by node.

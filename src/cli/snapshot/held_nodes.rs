@@ -1,5 +1,5 @@
-//! The nodes whose changes wait, and why. The commands compute this with the functions of the operator, because only its process knows the
-//! decisions.
+//! The nodes whose changes wait, and why. The conditions show the present holds. A prediction, and a node without conditions, need
+//! the decision of the operator, which the commands compute with its functions.
 
 use std::collections::BTreeMap;
 
@@ -8,31 +8,36 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::{
-    cluster_state::ClusterState, live::Snapshot, operator_settings, part::Part,
+    cluster_state::ClusterState,
+    judged_node::{NodeContext, stored_verdict},
+    live::Snapshot,
+    operator_settings,
+    part::Part,
     planner::NodeStatePlanner,
 };
 use crate::{
     api::{
         DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
-        SriovNetworkPoolConfig, SriovOperatorConfig,
+        SriovNetworkPoolConfig, SriovOperatorConfig, condition_reason::POLICY_DOES_NOT_FIT,
     },
     base::time,
     rules::{
         model::ParsedPolicy,
-        node_state::{hash_spec, refusal::NOT_APPLIED},
+        node_state::hash_spec,
         rollout::{
             hold::{
-                CurrentHolds, HoldDecision, PendingChange, RolloutNode, RolloutState, decide,
+                CurrentHolds, Hold, HoldDecision, PendingChange, RolloutNode, RolloutState, decide,
                 is_drain_needed, rollout_settings,
             },
             moves::can_begin,
             plugin_map::{PluginEdit, PluginMap},
             stored::{NodeStateSummary, StoredPool},
-            view::{Observer, view_node},
         },
     },
     settings::GivenSettings,
 };
+
+pub(crate) type HoldsByNode = BTreeMap<String, Hold>;
 
 /// Nodes that wait for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -50,6 +55,24 @@ impl HeldGroup {
             .binary_search_by(|held| (**held).cmp(node))
             .is_ok()
     }
+
+    /// Groups nodes by their holds.
+    pub(crate) fn all<'a>(nodes: impl IntoIterator<Item = (&'a str, &'a Hold)>) -> Vec<Self> {
+        let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
+        for (name, hold) in nodes {
+            let group = groups.entry((hold.reason.as_str(), &*hold.text));
+            group.or_default().push(name.to_owned());
+        }
+        let groups = groups.into_iter().map(|((reason, text), mut nodes)| {
+            nodes.sort_unstable();
+            Self {
+                reason,
+                text: text.to_owned(),
+                nodes,
+            }
+        });
+        groups.collect()
+    }
 }
 
 /// The parts that [`read`] uses twice, so that the snapshot has to keep them.
@@ -63,8 +86,8 @@ const NODE_PARTS: [Part; 5] = [
     Part::PluginConfig,
 ];
 
-/// Returns the nodes that wait. Reads the nodes only if an annotation or an invalid policy can hold them.
-pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
+/// Decides which nodes wait. Reads the nodes only if an annotation or an invalid policy can hold them.
+pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<HoldsByNode> {
     let config: Option<SriovOperatorConfig> = snapshot.one(Part::Config).await?;
     let pools: Vec<SriovNetworkPoolConfig> = snapshot.all(Part::POOLS).await?;
     let policies: Vec<SriovNetworkNodePolicy> = snapshot.all(Part::POLICIES).await?;
@@ -75,7 +98,7 @@ pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
             .any(|policy| ParsedPolicy::new(policy).is_err() || is_refused(policy))
         || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.can_hold()));
     if !can_hold {
-        return Ok(Vec::new());
+        return Ok(HoldsByNode::new());
     }
     // The default settings are enough, because no setting affects a hold.
     let settings =
@@ -85,17 +108,22 @@ pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<Vec<HeldGroup>> {
     snapshot
         .for_each(&parts, |object| state.insert(&object))
         .await?;
-    Ok(find(&state, time::now()))
+    Ok(decide_holds(&state, time::now()))
 }
 
 /// Returns true if the condition of a policy says that a node does not get it.
 fn is_refused(policy: &SriovNetworkNodePolicy) -> bool {
     let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|condition| condition.message.contains(NOT_APPLIED))
+    conditions.any(|condition| condition.reason == POLICY_DOES_NOT_FIT)
 }
 
-/// Returns the nodes that wait, by reason.
+/// Predicts which nodes wait, by reason.
 pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
+    let holds = decide_holds(state, now);
+    HeldGroup::all(holds.iter().map(|(name, hold)| (&**name, hold)))
+}
+
+fn decide_holds(state: &ClusterState, now: Timestamp) -> HoldsByNode {
     let (pools, config) = (state.pools(), rollout_settings(Some(&state.config())));
     let (planner, holds) = (
         NodeStatePlanner::new(state),
@@ -103,27 +131,23 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
     );
     let mut names: Vec<&str> = state.cluster.nodes().names().collect();
     names.sort_unstable();
+    let unknown = NodeStateSummary::unknown();
     let nodes = names.into_iter().filter_map(|name| {
-        if let Some(view) = state.view(name, now) {
-            let known = view.rollout_node(name, &holds, &state.cluster)?;
-            let change = pending_change(state, &planner, name);
-            return Some(RolloutNode { change, ..known });
-        }
-        // The operator creates a deleted node state again at once, unless the node is held.
         let node = state.nodes.get(name)?;
-        if !node
+        let is_serving = node
             .allocation()
-            .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL))
-        {
-            return None;
-        }
-        planner.plan(name)?;
-        let unknown = NodeStateSummary::unknown();
-        let view = view_node(Some(node), &unknown, Observer::Command, now);
-        Some(RolloutNode {
-            change: Some(PendingChange::DRAIN),
-            ..view.rollout_node(name, &holds, &state.cluster)?
-        })
+            .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL));
+        let (stored, change) = match state.node_state(name) {
+            Some(stored) => (stored, pending_change(state, &planner, name)),
+            // The operator creates a deleted node state again at once, unless the node is held.
+            None if is_serving && planner.plan(name).is_some() => {
+                (&unknown, Some(PendingChange::DRAIN))
+            }
+            None => return None,
+        };
+        let verdict = stored_verdict(node, stored, NodeContext::default(), now);
+        let known = verdict.rollout_node((name, stored), &holds, &state.cluster)?;
+        Some(RolloutNode { change, ..known })
     });
     let nodes: Vec<RolloutNode<'_>> = nodes.collect();
     let decisions = decide(&RolloutState {
@@ -133,21 +157,14 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
         is_complete: true,
         now,
     });
-    let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
-    for (name, decision) in &decisions.nodes {
-        if let HoldDecision::Hold { hold, .. } = decision {
-            let group = groups
-                .entry((hold.reason.as_str(), &*hold.text))
-                .or_default();
-            group.push((*name).to_owned());
-        }
-    }
-    let groups = groups.into_iter().map(|((reason, text), nodes)| HeldGroup {
-        reason,
-        text: text.to_owned(),
-        nodes,
-    });
-    groups.collect()
+    let held = decisions
+        .nodes
+        .into_iter()
+        .filter_map(|(name, decision)| match decision {
+            HoldDecision::Hold { hold, .. } => Some((name.to_owned(), hold)),
+            HoldDecision::Release { .. } => None,
+        });
+    held.collect()
 }
 
 /// Returns the change of a node that the operator has not written yet.

@@ -1,7 +1,7 @@
 //! The input of the commands: a running cluster, a dump or files.
 //!
 //! ```text
-//! client -> live::Snapshot of the parts that a command names -+-> typed objects, node::ReadNode
+//! client -> live::Snapshot of the parts that a command names -+-> typed objects, judged_node::ReadNode
 //! input: a dump or files -------------------------------------+-> cluster_state -> checker, planner, held_nodes
 //! ```
 //!
@@ -19,6 +19,7 @@ pub(crate) mod file;
 pub(crate) mod held_nodes;
 pub(crate) mod images;
 pub(crate) mod input;
+pub(crate) mod judged_node;
 pub(crate) mod kubectl_apply;
 mod lines;
 pub(crate) mod lists;

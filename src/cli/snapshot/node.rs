@@ -1,39 +1,25 @@
-//! A node as the commands have read it, for the same view that the operator has, and the flags that choose nodes.
+//! The Nodes and NICs that the commands read, and the flags that choose nodes.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Event, Node, Pod, PodSpec};
+use k8s_openapi::api::core::v1::{Node, Pod, PodSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
     api::{
-        SriovNetworkNodeState, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
+        SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
         node_state::{Interface, InterfaceStatus},
     },
-    base::{
-        names::check_dns_subdomain,
-        text::{non_empty, one_line, shorten},
-        time::span,
-    },
-    k8s::{collection::Collection, event_time::occurrences},
+    base::{names::check_dns_subdomain, time::span},
+    k8s::collection::Collection,
     rules::{
         model::NodeSummary,
-        node::config_daemon::{
-            failures::{REBOOT_EVENT, SETTLING},
-            link::nics_without_link,
-        },
-        rollout::{
-            stored::{MAX_ERROR_BYTES, NodeStateSummary},
-            view::{DaemonProgress, NodeHistory, ObservedNode, Observer, view_with_history},
-        },
+        node::config_daemon::{failures::SETTLING, link::nics_without_link},
     },
 };
-
-/// The longest error that is shown.
-const MAX_ERROR: usize = 4096;
 
 pub(crate) type NodesByName = BTreeMap<String, NodeSummary>;
 
@@ -165,66 +151,6 @@ pub(crate) fn links(
     links.collect()
 }
 
-/// A Node with its node state.
-#[derive(Clone, Debug)]
-pub(crate) struct ReadNode {
-    node: NodeSummary,
-    state: NodeStateSummary,
-    history: NodeHistory,
-}
-
-impl ReadNode {
-    /// Returns `None` if the node state is malformed. Without the Node, which the user may not be allowed to read, the node state
-    /// still shows the progress.
-    pub(crate) fn new(node: Option<NodeSummary>, state: &impl Serialize) -> Option<Self> {
-        let (node, state) = (node.unwrap_or_default(), NodeStateSummary::of(state).ok()?);
-        Some(Self {
-            history: NodeHistory::recover(Some(&node), &state),
-            node,
-            state,
-        })
-    }
-
-    /// Adds the Events about the node state, which show the reboots that no operator has seen.
-    pub(crate) fn add_events(&mut self, events: &[Event]) {
-        let reboots = events
-            .iter()
-            .filter(|event| event.reason.as_deref() == Some(REBOOT_EVENT));
-        self.history
-            .record_reboot_events(reboots.map(occurrences), &self.node, &self.state);
-    }
-
-    pub(crate) fn view(&self, now: Timestamp) -> ObservedNode<'_> {
-        view_with_history(
-            Some(&self.node),
-            &self.state,
-            &self.history,
-            Observer::Command,
-            now,
-        )
-    }
-}
-
-/// Returns the error that the config daemon reports. The view has only its beginning, and the cause is often at the end.
-pub(crate) fn whole_error(
-    state: &SriovNetworkNodeState,
-    view: &ObservedNode<'_>,
-) -> Option<String> {
-    let DaemonProgress::Failed(beginning) = view.progress else {
-        return None;
-    };
-    let status = state.status.as_ref()?;
-    // Newer config daemons report the error in the condition `Degraded`.
-    let mut messages = status
-        .conditions
-        .iter()
-        .map(|condition| condition.message.as_str());
-    let is_cut_from = |message: &&str| shorten(&one_line(message), MAX_ERROR_BYTES) == beginning;
-    let whole = non_empty(status.last_sync_error.as_ref()).or_else(|| messages.find(is_cut_from));
-    let error = shorten(whole.unwrap_or(beginning), MAX_ERROR);
-    (!error.is_empty()).then(|| error.into_owned())
-}
-
 /// Returns true if a pod is being replaced, or is too young to have done its work.
 pub(crate) fn is_pod_new(pod: &Pod, now: Timestamp) -> bool {
     let (created, deleted) = (
@@ -240,29 +166,4 @@ pub(crate) fn resource_prefix(plugin: Option<&PodSpec>) -> Option<&str> {
     let containers = plugin.into_iter().flat_map(|spec| &spec.containers);
     let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
     arguments.find_map(|argument| argument.strip_prefix("--resource-prefix="))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn the_whole_error_is_shown_wherever_the_config_daemon_reports_it() {
-        let error = format!("{}: cannot allocate memory", "x".repeat(400));
-        let degraded = json!({
-            "type": "Degraded", "status": "True", "reason": "Failed", "message": error, "lastTransitionTime": "2026-01-01T00:00:00Z",
-        });
-        for status in [
-            json!({"syncStatus": "Failed", "lastSyncError": error}),
-            json!({"syncStatus": "InProgress", "conditions": [degraded]}),
-        ] {
-            let state = json!({"metadata": {}, "spec": {}, "status": status});
-            let state: SriovNetworkNodeState = serde_json::from_value(state).unwrap();
-            let node = ReadNode::new(None, &state).unwrap();
-            let shown = whole_error(&state, &node.view(Timestamp::UNIX_EPOCH));
-            assert_eq!(shown.as_ref(), Some(&error));
-        }
-    }
 }

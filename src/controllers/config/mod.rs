@@ -21,7 +21,6 @@ mod deploy;
 mod events;
 mod finalizer;
 mod key;
-mod pod_health;
 mod pods;
 mod progress;
 mod remove;
@@ -37,7 +36,6 @@ use parking_lot::Mutex;
 use tokio::{sync::watch, time::sleep};
 
 pub use self::key::ConfigKey;
-pub(super) use self::pods::follow_plugin_pods;
 use self::{
     caches::{ConfigCaches, ConfigGoal},
     certificates::CertificateReconciler,
@@ -164,7 +162,7 @@ impl Controller for ConfigController {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 events: Arc::clone(&events),
-                pods: ComponentPods::new(client, caches, queue.clone()),
+                pods: ComponentPods::new(context, queue.clone()),
                 blocked_duties: Mutex::default(),
             },
             context: context.clone(),
@@ -194,6 +192,10 @@ impl Controller for ConfigController {
             pods,
             self.follow_blocked_duties()
         );
+    }
+
+    fn keys(&self) -> Vec<ConfigKey> {
+        ConfigKey::reporting().chain([ConfigKey::Status]).collect()
     }
 
     async fn reconcile(&self, key: &ConfigKey) -> Result<ReconcileOutcome, Error> {

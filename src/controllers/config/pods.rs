@@ -5,28 +5,33 @@
 //! of the DaemonSet. For healthy pods, it sends no request.
 
 use std::{
+    cell::Cell,
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Event, Pod};
+use k8s_openapi::api::core::v1::Event;
 use kube::Client;
 use parking_lot::Mutex;
 use tracing::debug;
 
-use super::{
-    ConfigKey,
-    pod_health::{ComponentPod, MAX_CAUSE_BYTES, PodCause, find_failing},
-};
+use super::ConfigKey;
 use crate::{
     base::{
         json_scan::decode_limited,
         text::{one_line, shorten},
         time::after,
     },
-    caches::{Cache, Caches},
-    controllers::Queue,
+    caches::Cache,
+    controllers::{
+        ControllerContext, Queue,
+        node_table::NodeTable,
+        pod_health::{
+            ComponentPod, MAX_CAUSE_BYTES, PodCause, PodHealth, component_pods, find_failing,
+        },
+    },
     k8s::{
         apply::LiveObject,
         cache::Subscription,
@@ -57,32 +62,6 @@ fn has_no_pods(live: &LiveObject) -> bool {
         })
 }
 
-fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
-    let apps: Vec<&str> = Component::ALL
-        .into_iter()
-        .filter_map(Component::daemon_set)
-        .collect();
-    // A compromised node can collect many large pods.
-    let pods = Collection::of::<Pod>(Some(caches.namespace())).in_small_pages();
-    let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
-    caches.get_with(pods, decode_limited)
-}
-
-/// Calls `on_pod` once for each pod of the device plugin that has a node, with the node and the time of the creation.
-pub(crate) fn follow_plugin_pods(
-    caches: &Caches,
-    on_pod: impl Fn(&str, Timestamp) + Send + Sync + 'static,
-) -> Subscription {
-    component_pods(caches).subscribe(move |change| {
-        let is_new = change.before.is_none_or(|before| before.node.is_none());
-        if let Some(pod) = change.after.filter(|_| is_new)
-            && let (Some(node), Some(created)) = (&pod.node, pod.plugin_since)
-        {
-            on_pod(node, created);
-        }
-    })
-}
-
 /// The problems of the components' pods.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct PodFindings {
@@ -97,6 +76,7 @@ pub(crate) struct ComponentPods {
     cache: Cache<ComponentPod>,
     daemon_sets: Cache<LiveObject>,
     nodes: Cache<NodeSummary>,
+    table: Arc<NodeTable>,
     namespace: String,
     client: Client,
     /// The causes that the condition shows.
@@ -106,7 +86,8 @@ pub(crate) struct ComponentPods {
 
 impl ComponentPods {
     /// Watches the pods, and triggers [`ConfigKey::Status`] after a change.
-    pub(crate) fn new(client: &Client, caches: &Caches, queue: Queue<ConfigKey>) -> Self {
+    pub(crate) fn new(context: &ControllerContext, queue: Queue<ConfigKey>) -> Self {
+        let ControllerContext { client, caches, .. } = context;
         let namespace = caches.namespace();
         let cache = component_pods(caches);
         let daemon_sets = caches.daemon_sets();
@@ -128,6 +109,7 @@ impl ComponentPods {
             cache,
             daemon_sets,
             nodes: caches.nodes(),
+            table: context.node_table(),
             namespace: namespace.to_owned(),
             client: client.clone(),
             causes: Mutex::default(),
@@ -153,23 +135,28 @@ impl ComponentPods {
             });
             rebooting.map(|(key, _)| key.name.clone()).collect()
         });
+        // The conditions of the node state show if a reboot or the start of a device plugin takes too long.
+        let is_excused = |pod: &ComponentPod, health: &PodHealth| {
+            pod.node.as_ref().is_some_and(|node| {
+                health.is_starting() && rebooting.contains(node)
+                    || health.is_slow() && pod.plugin_since.is_some() && self.is_changing(node)
+            })
+        };
+        let has_excused = Cell::new(false);
         let (failing, changes_at) = self.cache.read(|pods| {
             let pods = pods.iter().filter_map(|(key, pod)| {
-                // The conditions of the node state show if such a reboot takes too long.
-                let reboots = pod
-                    .node
-                    .as_ref()
-                    .is_some_and(|node| rebooting.contains(node));
                 let health = pod.health.as_ref()?;
-                (!reboots || !health.is_starting()).then_some((&*key.name, health))
+                let is_excused = is_excused(pod, health);
+                has_excused.set(has_excused.get() || is_excused);
+                (!is_excused).then_some((&*key.name, health))
             });
             find_failing(&pods, was_ready, now)
         });
         let before = std::mem::take(&mut *self.causes.lock());
         let mut findings = PodFindings::default();
         let mut causes = BTreeMap::new();
-        // The end of a reboot changes no pod that stays not ready.
-        let mut is_unexplained = !rebooting.is_empty();
+        // The end of an excuse changes no pod that stays not ready.
+        let mut is_unexplained = has_excused.into_inner();
         for mut pods in failing {
             pods.keep_message(before.get(&pods.component));
             if pods.cause.message.is_empty() {
@@ -196,6 +183,11 @@ impl ComponentPods {
         let changes_at = changes_at.into_iter().chain(again).min();
         findings.changes_in = changes_at.map(|at| at.duration_since(now).unsigned_abs());
         findings
+    }
+
+    fn is_changing(&self, node: &str) -> bool {
+        let node = self.table.get(node);
+        node.is_some_and(|node| node.verdict.phase.is_changing())
     }
 
     /// Returns the components whose DaemonSet needs pods and has none, with the name of the DaemonSet.

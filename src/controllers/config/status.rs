@@ -16,7 +16,9 @@ use super::{
     report::{ConfigReadiness, KeyReport},
 };
 use crate::{
-    api::{Condition, SriovOperatorConfig, condition::READY, event_reason::Reason},
+    api::{
+        Condition, SriovOperatorConfig, condition::READY, condition_reason, event_reason::Reason,
+    },
     base::time,
     controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
     k8s::{apply::FIELD_MANAGER, call::CallError},
@@ -151,19 +153,25 @@ fn conditions(
     let (status, reason, message) = match readiness {
         ConfigReadiness::Ready => (
             "True",
-            "OperatorConfigReady",
+            condition_reason::CONFIG_READY,
             "All enabled components are deployed.",
         ),
-        ConfigReadiness::Unsupported(message) => {
-            ("False", "UnsupportedConfiguration", message.as_str())
-        }
-        ConfigReadiness::Failed(message) => ("False", "OperatorConfigSyncFailed", message.as_str()),
+        ConfigReadiness::Unsupported(message) => (
+            "False",
+            condition_reason::UNSUPPORTED_CONFIGURATION,
+            message.as_str(),
+        ),
+        ConfigReadiness::Failed(message) => (
+            "False",
+            condition_reason::CONFIG_SYNC_FAILED,
+            message.as_str(),
+        ),
     };
     let ready = Condition::new(before, READY, status, reason, message, generation, now);
     let (status, reason) = if warnings.is_empty() {
-        ("False", "AsExpected")
+        ("False", condition_reason::AS_EXPECTED)
     } else {
-        ("True", "Warnings")
+        ("True", condition_reason::WARNINGS)
     };
     let message = warnings.join("; ");
     let degraded = Condition::new(before, DEGRADED, status, reason, &message, generation, now);

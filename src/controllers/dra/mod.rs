@@ -15,9 +15,10 @@ mod node;
 mod objects;
 mod resources;
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
 use kube::{Client, Resource};
+use parking_lot::Mutex;
 
 use self::{
     key::{BATCH_DELAY, DraKey},
@@ -26,6 +27,7 @@ use self::{
 use super::{
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
+    patcher::Patcher,
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
@@ -52,7 +54,7 @@ pub(crate) struct DraController {
     namespace: String,
     queue: Queue<DraKey>,
     client: Client,
-    slots: CallSlots,
+    patcher: Patcher<NodeSummary>,
     events: Events,
     cluster: Arc<ClusterStores>,
     config: Cache<SriovOperatorConfig>,
@@ -64,6 +66,8 @@ pub(crate) struct DraController {
     classes: DriverObjects,
     attributes: DriverObjects,
     policies: DriverObjects,
+    /// The fingerprint of the inputs with which the `SriovResourcePolicy` of each node was compared last.
+    compared: Mutex<HashMap<Box<str>, u64>>,
 }
 
 fn is_dra(node: &NodeSummary) -> bool {
@@ -145,19 +149,29 @@ impl Controller for DraController {
             classes: watch(claims::DEVICE_CLASS, |_| DraKey::Resources),
             attributes: watch(objects::DEVICE_ATTRIBUTES, |_| DraKey::Resources),
             policies: watch(objects::RESOURCE_POLICY, |name| DraKey::Policy(name.into())),
+            compared: Mutex::default(),
             settings: Arc::clone(&context.settings),
             namespace: caches.namespace().to_owned(),
             client: context.client.clone(),
             events: context.events.clone(),
             cluster: Arc::clone(&context.cluster),
             queue: inputs.queue().clone(),
-            slots,
+            patcher: Patcher::new((&context.client, &slots), Kind::NODE, "", &nodes),
             config,
             nodes,
             states,
             daemon_sets,
             slices,
         }
+    }
+
+    fn keys(&self) -> Vec<DraKey> {
+        // `Resources` adds the keys of the offers.
+        let nodes = self.dra_nodes().into_iter().chain(self.policies.names());
+        nodes
+            .map(DraKey::Policy)
+            .chain([DraKey::Driver, DraKey::Resources])
+            .collect()
     }
 
     async fn reconcile(&self, key: &DraKey) -> Result<ReconcileOutcome, Error> {

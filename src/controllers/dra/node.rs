@@ -1,17 +1,13 @@
 //! Tells the driver of one node its VFs, and records those that it has published.
 
-use kube::api::Patch;
 use serde_json::json;
 
 use super::{DraController, is_dra};
 use crate::{
     api::{SriovNetworkNodeState, SriovOperatorConfig},
+    base::fingerprint::fingerprint,
     controllers::Error,
-    k8s::{
-        apply::{Kind, patch_params},
-        call::patch_as_text,
-        collection::Collection,
-    },
+    k8s::collection::Collection,
     rules::{
         drain::DRAIN_COMPLETE,
         model::allocation::DRA_DEVICES,
@@ -35,6 +31,7 @@ impl DraController {
             .filter(|node| is_dra(node))
             .zip(config)
         else {
+            self.compared.lock().remove(name);
             return self.policies.delete(name).await;
         };
         let (Some(state), Some(hostname)) = (
@@ -50,6 +47,19 @@ impl DraController {
         if !is_due || state.nics.is_empty() {
             return Ok(());
         }
+        // The cache lacks the VFs, so each comparison is a request.
+        let inputs = || {
+            let report = (&state.uid, state.generation, state.details.report_id);
+            fingerprint((
+                report,
+                hostname,
+                &config.metadata.uid,
+                self.policies.version(name),
+            ))
+        };
+        if self.compared.lock().get(name) == Some(&inputs()) {
+            return Ok(());
+        }
         let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace));
         let read: Option<SriovNetworkNodeState> = states.get(&self.client, name).await?;
         // The watch shows a later version in a moment.
@@ -58,9 +68,11 @@ impl DraController {
         };
         let resources = resources_by_address(&read.spec, &read.status.unwrap_or_default());
         match resource_policy(name, hostname, &resources) {
-            Some(policy) => self.policies.apply(policy, config).await,
-            None => self.policies.delete(name).await,
+            Some(policy) => self.policies.apply(policy, config).await?,
+            None => self.policies.delete(name).await?,
         }
+        self.compared.lock().insert(name.into(), inputs());
+        Ok(())
     }
 
     pub(super) async fn reconcile_offer(&self, name: &str) -> Result<(), Error> {
@@ -86,18 +98,7 @@ impl DraController {
             .map(|(resource, count)| format!("{resource}={count}"))
             .collect();
         let value = (!entries.is_empty()).then(|| entries.join(","));
-        let metadata = json!({ "resourceVersion": node.version.to_string(), "annotations": { DRA_DEVICES: value } });
-        let (api, params, patch) = (
-            Kind::NODE.api(&self.client, ""),
-            patch_params(),
-            Patch::Merge(json!({ "metadata": metadata })),
-        );
-        let written = self.slots.call(
-            "write",
-            format!("Node {name}"),
-            patch_as_text(&api, name, &params, &patch),
-        );
-        self.nodes.record_written_text(&written.await?);
-        Ok(())
+        let patch = json!({ "metadata": { "annotations": { DRA_DEVICES: value } } });
+        self.patcher.patch(name, &node, patch).await
     }
 }

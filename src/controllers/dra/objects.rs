@@ -79,8 +79,11 @@ impl DriverObjects {
     }
 
     pub(super) fn names(&self) -> Vec<Box<str>> {
-        self.cache
-            .read(|objects| objects.keys().map(|key| key.name.clone()).collect())
+        self.cache.names()
+    }
+
+    pub(super) fn version(&self, name: &str) -> Option<u64> {
+        Some(self.cache.get(&self.namespace, name)?.version)
     }
 
     /// Applies an object, unless the cache shows all its fields.

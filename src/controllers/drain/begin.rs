@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::{
     DrainController,
     key::{BATCH_DELAY, DrainKey},
+    reboot_loops::find_loop,
 };
 use crate::{
     api::event_reason::Reason,
@@ -51,7 +52,7 @@ impl DrainController {
             return Ok(ReconcileOutcome::RequeueAfter(OUTDATED_CHECK));
         }
         if request == DrainRequest::Reboot
-            && let Some(note) = self.reboot_loops.find_cause(name, state)
+            && let Some(note) = find_loop(&self.table, name, &state.written)
         {
             self.caches.record_held(name);
             self.events

@@ -9,12 +9,13 @@ use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::SriovOperatorConfig,
     caches::{Cache, CacheChange, Caches},
-    controllers::{ControllerContext, ControllerInputs, Queue},
+    controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
     rules::{
         drain::{DrainBudget, MachinePool, protocol},
         model::{NodeSummary, platform::Infrastructure},
         rollout::{
             hold::{CurrentHolds, Hold, rollout_settings},
+            status::NodePhase,
             stored::{NodeStateSummary, StoredPool},
         },
     },
@@ -111,17 +112,18 @@ impl DrainCaches {
         self.release_slot(node);
         if self.held.lock().insert(node.into()) {
             self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
-            // The hold may have ended before the node was in the list.
-            self.queue.add(DrainKey::Node(node.into()));
         }
     }
 
-    /// Reconciles the nodes whose drain an administrator held.
-    pub(crate) fn add_held(&self) {
-        let held = self.held.lock().clone();
-        for node in held {
-            self.queue.add(DrainKey::Node(node));
-        }
+    /// Reconciles the nodes that request a drain.
+    pub(crate) fn add_requesting(&self) {
+        self.nodes.read(|nodes| {
+            for (key, node) in nodes {
+                if protocol::has_drain_request(node.drain_request()) {
+                    self.queue.add(DrainKey::Node(key.name.clone()));
+                }
+            }
+        });
     }
 
     /// Records that the node does not need to drain now, and reconciles the nodes that may drain instead.
@@ -196,14 +198,14 @@ fn on_state(
     budget: &Mutex<DrainBudget>,
     queue: &Queue<DrainKey>,
 ) {
-    if change.has_changed(|state| (state.view(), state.unfinished_since, state.stored_failure())) {
+    if change.has_changed(NodeStateSummary::view) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
     // After a revert of the policy, the VFs that exist can be usable again.
     if change.has_changed(|state| (state.generation, state.is_applied_empty())) {
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
     }
-    if change.has_changed(|state| (state.view(), &state.written.owner, state.is_daemon_away())) {
+    if change.has_changed(|state| (state.view(), &state.written)) {
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
         let is_draining_or_drained =
             protocol::is_draining_or_drained(change.after.and_then(|state| state.drain_progress()));
@@ -217,5 +219,14 @@ fn on_state(
             queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
         }
         queue.add(DrainKey::Node(change.key.name.clone()));
+    }
+}
+
+pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &Queue<DrainKey>) {
+    if change.concerns(|node| node.verdict.phase.is_failure()) {
+        queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+    }
+    if change.concerns(|node| node.verdict.phase == NodePhase::RebootLoop) {
+        queue.add(DrainKey::Held);
     }
 }

@@ -7,23 +7,23 @@ use jiff::Timestamp;
 
 use super::stalled::StalledNodes;
 use crate::{
-    api::{Condition, SriovOperatorConfig},
+    api::{
+        Condition, SriovOperatorConfig,
+        condition::{DRAINING, NODES_STALLED},
+        condition_reason::{
+            AS_EXPECTED, DRAIN_BLOCKED, DRAINS_IN_PROGRESS, NO_DRAINS, NO_PROGRESS,
+        },
+    },
     base::text::ShortList,
 };
 
-/// Type of the condition that says if nodes are draining.
-const DRAINING: &str = "Draining";
-/// Reason of the condition `Draining` while a node cannot drain.
-const BLOCKED: &str = "DrainBlocked";
-/// Type of the condition that says if config daemons make no progress.
-const NODES_STALLED: &str = "NodesStalled";
 /// The number of blocked nodes that a message names.
 const LISTED_NODES: usize = 5;
 
 /// Returns true if the stored conditions say that a node cannot drain.
 pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
     let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|condition| condition.type_ == DRAINING && condition.reason == BLOCKED)
+    conditions.any(|condition| condition.type_ == DRAINING && condition.reason == DRAIN_BLOCKED)
 }
 
 /// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by node.
@@ -48,17 +48,17 @@ pub(crate) fn changed_conditions(
         for (node, reason) in blocked {
             reasons.add(|| format!("{node}: {reason}"));
         }
-        condition(DRAINING, true, BLOCKED, &reasons.join("; "))
+        condition(DRAINING, true, DRAIN_BLOCKED, &reasons.join("; "))
     } else if is_draining {
         let message = "The operator drains nodes for their config daemons.";
-        condition(DRAINING, true, "DrainsInProgress", message)
+        condition(DRAINING, true, DRAINS_IN_PROGRESS, message)
     } else {
-        condition(DRAINING, false, "NoDrains", "")
+        condition(DRAINING, false, NO_DRAINS, "")
     };
     let stalled = if stalled.count == 0 {
-        condition(NODES_STALLED, false, "AsExpected", "")
+        condition(NODES_STALLED, false, AS_EXPECTED, "")
     } else {
-        condition(NODES_STALLED, true, "NoProgress", &stalled.message())
+        condition(NODES_STALLED, true, NO_PROGRESS, &stalled.message())
     };
     // One write contains both, because the API server removes the conditions that a field manager leaves out.
     let conditions: Vec<Condition> = [draining, stalled].into_iter().flatten().collect();

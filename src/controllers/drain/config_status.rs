@@ -28,7 +28,7 @@ impl DrainController {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         let now = time::now();
-        let stalled = self.stalled_nodes.find(now).await;
+        let stalled = self.stalled_nodes.find(&self.table).await;
         for node in &stalled.listed {
             let (state, note) = (&node.state, &node.description);
             self.events

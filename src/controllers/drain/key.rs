@@ -15,7 +15,7 @@ pub enum DrainKey {
     PausedPools,
     /// The conditions of the config, which are about all nodes.
     Conditions,
-    /// The nodes whose drain an administrator holds.
+    /// The nodes with a request, after a change that can hold or release their drains.
     Held,
     /// The pods of the device plugin that wait for a config daemon.
     DevicePlugins,

@@ -102,6 +102,8 @@ impl MachinePools {
         match pause::step_before_drain(live.view()) {
             PauseStep::Go => {}
             PauseStep::Pause => self.writer.pause_pool(&pool, &live, true).await?,
+            // The update does not end while a node of the pool is cordoned, so a wait after the cordon would be a deadlock.
+            PauseStep::Wait if node.is_cordoned_by_operator() => {}
             PauseStep::Wait if live.view().paused => {
                 return Ok(PoolPause::Blocked(format!(
                     "MachineConfigPool {pool} is paused and has a pending update; set its spec.paused to false"

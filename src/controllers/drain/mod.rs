@@ -12,7 +12,7 @@
 //!
 //! An administrator can hold a rollout. Then no drain begins, and a drain that has begun continues.
 //!
-//! A config daemon that makes no progress delays the drains of other nodes. So this controller also finds such nodes.
+//! A config daemon that makes no progress delays the drains of other nodes. So this controller also reports such nodes.
 
 mod begin;
 mod caches;
@@ -27,7 +27,6 @@ mod machine_pools;
 mod moves;
 mod needless;
 mod node;
-mod plugin_pods;
 mod pod_calls;
 mod reboot_loops;
 mod stalled;
@@ -39,23 +38,32 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use kube::Client;
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
 pub use self::key::DrainKey;
 use self::{
-    caches::DrainCaches, events::DrainEvents, evictions::Evictions, history::DrainHistory,
-    machine_pools::MachinePools, plugin_pods::PluginPods, pod_calls::PodCalls,
-    reboot_loops::RebootLoops, stalled::StalledNodeFinder, writer::DrainWriter,
+    caches::{DrainCaches, on_verdict},
+    events::DrainEvents,
+    evictions::Evictions,
+    history::DrainHistory,
+    key::BATCH_DELAY,
+    machine_pools::MachinePools,
+    pod_calls::PodCalls,
+    stalled::StalledNodeFinder,
+    writer::DrainWriter,
 };
 use super::{
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
+    node_table::{NodeTable, TableReader},
+    pod_health::{ComponentPod, component_pods},
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    caches::ClusterStores, k8s::call::CallSlots, rules::model::allocation::NodeAllocation,
+    caches::{Cache, ClusterStores},
+    k8s::call::CallSlots,
+    rules::model::allocation::NodeAllocation,
 };
 
 /// The controller of drains.
@@ -72,13 +80,15 @@ pub struct DrainController {
     events: DrainEvents,
     stalled_nodes: StalledNodeFinder,
     delays: NodeDelays,
-    reboot_loops: RebootLoops,
+    table: Arc<NodeTable>,
+    _reader: TableReader,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     histories: Mutex<HashMap<Box<str>, DrainHistory>>,
-    /// The step of each drained node that moves, and its beginning.
-    move_steps: Mutex<HashMap<Box<str>, (NodeAllocation, Instant)>>,
-    /// `None` while no node waits.
-    plugin_pods: Mutex<Option<PluginPods>>,
+    /// The step in which this leader has last seen each drained node that moves.
+    move_steps: Mutex<HashMap<Box<str>, NodeAllocation>>,
+    component_pods: Cache<ComponentPod>,
+    /// The fingerprint of the versions of a waiting pod and its node state for which the operator has decided, by the uid of the pod.
+    decided_pods: Mutex<HashMap<Box<str>, u64>>,
     progress_timeout: Duration,
     new_leader: NewLeader,
 }
@@ -92,7 +102,22 @@ impl Controller for DrainController {
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
         let namespace = context.caches.namespace();
+        let table = context.node_table();
+        let reader = table.subscribe({
+            let queue = inputs.queue().clone();
+            move |change| on_verdict(change, &queue)
+        });
         let caches = DrainCaches::new(context, inputs);
+        // No drain needs the pods, so the controller does not wait for their list.
+        let component_pods = component_pods(&context.caches);
+        inputs.subscriptions.push(component_pods.subscribe({
+            let queue = inputs.queue().clone();
+            move |change| {
+                if change.after.is_some_and(|pod| pod.waits_for_daemon) {
+                    queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
+                }
+            }
+        }));
         // The policies name the resources whose pods a drain evicts.
         inputs.read(context.caches.policies());
         let slots = CallSlots::default();
@@ -111,16 +136,29 @@ impl Controller for DrainController {
             events: DrainEvents::new(context, queue),
             stalled_nodes: StalledNodeFinder::new(context, &caches),
             delays: context.delays.clone(),
-            reboot_loops: RebootLoops::new(&context.caches, inputs),
+            _reader: reader,
             evictions: Mutex::default(),
             histories: Mutex::default(),
             move_steps: Mutex::default(),
-            plugin_pods: Mutex::default(),
+            component_pods,
+            decided_pods: Mutex::default(),
             progress_timeout: context.settings.components.node_progress_timeout,
             new_leader: NewLeader::new(context),
             caches,
             writer,
+            table,
         }
+    }
+
+    fn keys(&self) -> Vec<DrainKey> {
+        let nodes = self.caches.nodes.names().into_iter().map(DrainKey::Node);
+        let pools = self.caches.pools.names().into_iter().map(DrainKey::Pool);
+        let others = [
+            DrainKey::PausedPools,
+            DrainKey::Conditions,
+            DrainKey::DevicePlugins,
+        ];
+        nodes.chain(pools).chain(others).collect()
     }
 
     async fn reconcile(&self, key: &DrainKey) -> Result<ReconcileOutcome, Error> {
@@ -141,7 +179,7 @@ impl Controller for DrainController {
             DrainKey::Conditions => self.reconcile_conditions().await,
             DrainKey::DevicePlugins => self.reconcile_plugins().await,
             DrainKey::Held => {
-                self.caches.add_held();
+                self.caches.add_requesting();
                 Ok(ReconcileOutcome::Done)
             }
         }

@@ -2,21 +2,15 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
-
 use super::DrainController;
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, event_reason::Reason},
-    base::text::ShortList,
+    base::{text::ShortList, time},
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
         drain::{DRAIN_COMPLETE, DrainRequest, IDLE, drained_pod::DrainedPod, pods::should_evict},
-        model::{
-            NodeSummary,
-            allocation::{MoveStep, NodeAllocation},
-        },
-        node::config_daemon::failures::STEP_WITHIN,
+        model::{NodeSummary, allocation::MoveStep},
         rollout::{
             moves::{MoveFacts, MoveWait, allocation_patch, next_step},
             status::DaemonReport,
@@ -62,11 +56,12 @@ impl DrainController {
             Some(MoveStep::Start) => MovePods::default(),
             _ => self.read_move_pods(name, node, state).await?,
         };
-        let in_step = self.time_in_step(name, allocation);
+        let is_new_step =
+            self.move_steps.lock().insert(name.into(), allocation) != Some(allocation);
         // Pods can have come since the drain. Those that come back again and again must not be evicted without end.
         if allocation.step == Some(MoveStep::Drain)
             && pods.can_evict
-            && (in_step.is_none() || !node.is_cordoned())
+            && (is_new_step || !node.is_cordoned())
         {
             self.writer.start_drain(name, state).await?;
             return Ok(ReconcileOutcome::Done);
@@ -81,7 +76,10 @@ impl DrainController {
             offers_any: offered.clone().any(|count| count > 0),
             offers_all: offered.clone().all(|count| count > 0),
             is_daemon_working: state.report != DaemonReport::Applied,
-            is_late: in_step >= Some(STEP_WITHIN),
+            is_late: self
+                .table
+                .get(name)
+                .is_some_and(|node| node.verdict.has_lasted(self.progress_timeout, time::now())),
         };
         let wait = match next_step(allocation, facts) {
             Ok(next) => {
@@ -119,18 +117,6 @@ impl DrainController {
         self.events
             .record_cause(name, state, Reason::DrainBlocked, &note);
         Ok(ReconcileOutcome::RequeueAfter(BLOCKED_PAUSE))
-    }
-
-    /// Returns the time since this leader has first seen the node in its step, or `None` if that is now.
-    fn time_in_step(&self, name: &str, allocation: NodeAllocation) -> Option<Duration> {
-        let mut steps = self.move_steps.lock();
-        let known = steps.get(name).filter(|(known, _)| *known == allocation);
-        let since = known.map(|(_, since)| *since);
-        steps.insert(
-            name.into(),
-            (allocation, since.unwrap_or_else(Instant::now)),
-        );
-        since.map(|since| since.elapsed())
     }
 
     /// Lists the pods, because a watch could lack the last one that got a VF.

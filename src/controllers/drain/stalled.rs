@@ -1,12 +1,9 @@
-//! Finds nodes whose config daemon makes no progress, or reports success although the NICs have other settings.
+//! Describes the nodes whose config daemon fails or makes no progress, because the other nodes of their pool wait for them.
 //!
-//! Since version 1.6, the config daemon does not report its errors: the node state stays in progress, and the other nodes of the pool
-//! wait. The view of a node says if it is stalled. If a node is stalled, the operator reads the pod of its config
-//! daemon, because the pod may say why it does not run. Otherwise, the operator sends no request.
+//! The operator reads the pod of such a config daemon, because the pod may say why it does not run. Otherwise, it sends no request.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
@@ -20,20 +17,18 @@ use crate::{
         text::{ShortList, node_count},
     },
     caches::Cached,
-    controllers::{ControllerContext, Error},
+    controllers::{
+        ControllerContext, Error,
+        node_table::{JudgedNode, NodeTable},
+    },
     k8s::{
         collection::Collection,
         pod::{is_for_node, why_not_running},
     },
     observe::metrics::Metrics,
     rules::{
-        drain::protocol::is_draining_or_drained,
         render::CONFIG_DAEMON,
-        rollout::{
-            status::ProgressTimeout,
-            stored::NodeStateSummary,
-            view::{Observer, view_node},
-        },
+        rollout::{status::NodePhase, stored::NodeStateSummary},
     },
 };
 
@@ -41,8 +36,6 @@ use crate::{
 const LISTED_NODES: usize = 5;
 /// The interval at which the operator reads the pod of the same node.
 const READ_AGAIN: Duration = Duration::from_secs(600);
-/// The shortest pause between two checks.
-const MIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// The nodes whose config daemon makes no progress.
 #[derive(Default)]
@@ -79,7 +72,6 @@ pub(crate) struct StalledNodeFinder {
     client: Client,
     /// The pods of the config daemon.
     pods: Collection,
-    timeout: ProgressTimeout,
     metrics: Arc<Metrics>,
     /// The reasons that the pods of the listed nodes gave, with the time.
     reasons: Mutex<HashMap<Box<str>, (Instant, String)>>,
@@ -99,33 +91,19 @@ impl StalledNodeFinder {
             client: context.client.clone(),
             pods: Collection::of::<Pod>(Some(context.caches.namespace()))
                 .with_label("app", CONFIG_DAEMON),
-            timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
             metrics: Arc::clone(&context.metrics),
             reasons: Mutex::default(),
         }
     }
 
-    /// Finds the nodes that are stalled now.
-    pub(crate) async fn find(&self, now: Timestamp) -> StalledNodes {
+    /// Describes the nodes that are stalled now.
+    pub(super) async fn find(&self, table: &NodeTable) -> StalledNodes {
         let mut found = StalledNodes::default();
-        let mut stalled = Vec::new();
-        for (name, state) in self.unfinished_states() {
-            let Some(node) = self.caches.nodes.get("", &name) else {
-                continue;
-            };
-            let view = view_node(
-                Some(&node.body),
-                &state,
-                Observer::Operator(self.timeout),
-                now,
-            );
-            match view.trouble.failure {
-                Some(failure) => stalled.push((name, Arc::clone(&state), failure.text)),
-                None => found.check_in = found.check_in.into_iter().chain(view.check_in).min(),
-            }
-        }
+        let mut stalled = table.failed();
+        // The config daemon of such a node has finished.
+        stalled.retain(|(_, node)| node.verdict.phase != NodePhase::NotOffered);
         // List draining and drained nodes first, because other nodes wait for them.
-        stalled.sort_by_key(|(_, state, _)| !is_draining_or_drained(state.drain_progress()));
+        stalled.sort_by_key(|(_, node)| !node.verdict.drain.has_begun());
         let names: Vec<&str> = stalled.iter().map(|(name, ..)| &**name).collect();
         let waiting = self.find_waiting(&names).len();
         self.record_metrics(stalled.len(), waiting);
@@ -134,7 +112,12 @@ impl StalledNodeFinder {
         self.reasons
             .lock()
             .retain(|known, _| stalled.iter().any(|(name, ..)| name == known));
-        for (name, state, failure) in stalled {
+        for (name, JudgedNode { state, verdict }) in stalled {
+            let failure = match verdict.phase {
+                // The error comes and goes with each attempt, and each change would be another Event.
+                phase @ NodePhase::Failing => phase.text(),
+                _ => &verdict.text,
+            };
             let reason = self.reason(&name).await;
             let mut description = format!("{failure} ({reason})");
             let waiting = self.find_waiting(&[&*name]);
@@ -151,23 +134,8 @@ impl StalledNodeFinder {
                 description,
             });
         }
-        if found.count > 0 {
-            found.check_in = found.check_in.into_iter().chain([READ_AGAIN]).min();
-        }
-        found.check_in = found.check_in.map(|pause| pause.max(MIN_PAUSE));
+        found.check_in = (found.count > 0).then_some(READ_AGAIN);
         found
-    }
-
-    /// Returns the node states whose config daemon has not finished.
-    fn unfinished_states(&self) -> Vec<(Box<str>, Arc<Cached<NodeStateSummary>>)> {
-        self.caches.states.read(|states| {
-            let unfinished = states.iter().filter(|(_, state)| {
-                state.unfinished_since.is_some() || state.stored_failure().is_some()
-            });
-            unfinished
-                .map(|(key, state)| (key.name.clone(), Arc::clone(state)))
-                .collect()
-        })
     }
 
     fn find_waiting(&self, nodes: &[&str]) -> Vec<Arc<str>> {

@@ -1,14 +1,14 @@
 //! Lets a new pod of the device plugin start on a node that waits for its drain.
 //!
 //! Such a pod waits until the config daemon removes an annotation. A config daemon does not do this while it waits for a drain or for its
-//! node state, so the node would offer no VFs until a pause ends. The operator watches these pods only while a node waits.
+//! node state, so the node would offer no VFs until a pause ends.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use kube::ResourceExt;
 use tracing::info;
 
-use super::{DrainController, plugin_pods::PluginPods};
+use super::DrainController;
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, PLUGIN_ENABLED, event_reason::Reason},
     base::fingerprint::fingerprint,
@@ -28,18 +28,21 @@ const HOLD_CHECK: Duration = Duration::from_secs(5);
 impl DrainController {
     /// Lets the pods start whose config daemon waits.
     pub(super) async fn reconcile_plugins(&self) -> Result<ReconcileOutcome, Error> {
-        let nodes = self.waiting_nodes();
-        let known = self.plugin_pods.lock().take();
-        if nodes.is_empty() {
-            return Ok(ReconcileOutcome::Done);
-        }
-        let mut watch =
-            known.unwrap_or_else(|| PluginPods::watch(&self.client, &self.namespace, &self.queue));
-        let waiting = watch.waiting_on(&nodes);
-        let earlier = std::mem::take(&mut watch.decided);
+        let waiting: Vec<_> = self.component_pods.read(|pods| {
+            let waiting = pods.iter().filter(|(_, pod)| pod.waits_for_daemon);
+            waiting
+                .map(|(key, pod)| (key.clone(), Arc::clone(pod)))
+                .collect()
+        });
+        let (earlier, mut decided) = (
+            std::mem::take(&mut *self.decided_pods.lock()),
+            HashMap::new(),
+        );
         let (mut check_in, mut error) = (None, None);
         for (key, pod) in waiting {
-            let node = pod.waits_on().unwrap_or_default();
+            let Some(node) = pod.node.as_deref().filter(|node| self.is_waiting(node)) else {
+                continue;
+            };
             let state = self.caches.states.get(&self.namespace, node);
             // Without a hold, the node gets its node state in a moment.
             if state.is_none() && self.delays.get(node).hold.is_none() {
@@ -54,32 +57,27 @@ impl DrainController {
                 error = Some(failed);
                 continue;
             }
-            watch.decided.insert(pod.uid.clone(), versions);
+            decided.insert(pod.uid.clone(), versions);
         }
-        *self.plugin_pods.lock() = Some(watch);
+        *self.decided_pods.lock() = decided;
         error.map_or(Ok(ReconcileOutcome::Done.requeue_within(check_in)), Err)
     }
 
-    /// Returns the nodes with a device plugin whose config daemon waits for a drain or for its node state.
-    fn waiting_nodes(&self) -> BTreeSet<Box<str>> {
-        let enabled: Vec<(Box<str>, bool)> = self.caches.nodes.read(|nodes| {
-            let enabled = nodes.iter().filter(|(_, node)| {
-                matches!(
-                    node.labels.get(DEVICE_PLUGIN_LABEL),
-                    Some(PLUGIN_ENABLED | PLUGIN_DRA)
-                )
+    /// Returns true if a node has a device plugin, and its config daemon waits for a drain or for its node state.
+    fn is_waiting(&self, name: &str) -> bool {
+        let Some(node) = self.caches.nodes.get("", name) else {
+            return false;
+        };
+        let label = node.labels.get(DEVICE_PLUGIN_LABEL);
+        let waits = self
+            .caches
+            .states
+            .get(&self.namespace, name)
+            .is_none_or(|state| {
+                has_drain_request(node.daemon_request())
+                    && !is_draining_or_drained(state.drain_progress())
             });
-            enabled
-                .map(|(key, node)| (key.name.clone(), has_drain_request(node.daemon_request())))
-                .collect()
-        });
-        let waiting = enabled.into_iter().filter(|(name, has_request)| {
-            let state = self.caches.states.get(&self.namespace, name);
-            state
-                .is_none_or(|state| *has_request && !is_draining_or_drained(state.drain_progress()))
-                || self.needs_driver(name)
-        });
-        waiting.map(|(name, _)| name).collect()
+        matches!(label, Some(PLUGIN_ENABLED | PLUGIN_DRA)) && (waits || self.needs_driver(name))
     }
 
     /// Returns true if the config daemon would not let the DRA driver start, although the kubelet needs it to end pods with claims. This

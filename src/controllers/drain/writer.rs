@@ -5,11 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use kube::{
-    Api, Client, Resource,
-    api::{DynamicObject, Patch},
-    core::Request,
-};
+use kube::{Client, Resource, api::Patch, core::Request};
 use serde_json::{Value, json};
 
 use super::caches::DrainCaches;
@@ -20,10 +16,11 @@ use crate::{
     controllers::{
         ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
+        patcher::{Patcher, for_version},
     },
     k8s::{
         apply::{Kind, patch_params},
-        call::{CallSlots, patch_as_text},
+        call::CallSlots,
         collection::Collection,
     },
     rules::{
@@ -49,6 +46,8 @@ pub(crate) struct DrainWriter {
     slots: CallSlots,
     caches: Arc<DrainCaches>,
     namespace: String,
+    nodes: Patcher<NodeSummary>,
+    states: Patcher<NodeStateSummary>,
 }
 
 impl DrainWriter {
@@ -57,11 +56,14 @@ impl DrainWriter {
         slots: &CallSlots,
         caches: &Arc<DrainCaches>,
     ) -> Self {
+        let (calls, namespace) = ((&context.client, slots), context.caches.namespace());
         Self {
+            nodes: Patcher::new(calls, Kind::NODE, "", &caches.nodes),
+            states: Patcher::new(calls, NODE_STATE, namespace, &caches.states),
             client: context.client.clone(),
             slots: slots.clone(),
             caches: Arc::clone(caches),
-            namespace: context.caches.namespace().to_owned(),
+            namespace: namespace.to_owned(),
         }
     }
 
@@ -71,8 +73,7 @@ impl DrainWriter {
         name: &str,
         node: &Cached<NodeSummary>,
     ) -> Result<(), Error> {
-        self.patch_node(name, node, json!({ STATE: IDLE }), None)
-            .await
+        self.annotate_node(name, node, json!({ STATE: IDLE })).await
     }
 
     /// Sets the missing annotations of the node state to Idle.
@@ -105,7 +106,7 @@ impl DrainWriter {
             DRAIN_STARTED: time_now(),
             DRAIN_GIVEN_UP: null,
         });
-        let patch = Patch::Merge(versioned_annotation_patch(state, &annotations));
+        let patch = Patch::Merge(for_version(state, annotate(annotations)));
         let collection = SriovNetworkNodeState::url_path(&(), Some(&self.namespace));
         let written = async {
             let request = Request::new(collection).patch(name, &patch_params(), &patch);
@@ -116,8 +117,10 @@ impl DrainWriter {
             }
             self.client.request_text(request).await
         };
-        let written = self.slots.call("write", self.state(name), written).await?;
-        self.caches.states.record_written_text(&written);
+        let written = self
+            .slots
+            .call("write", self.states.describe(name), written);
+        self.caches.states.record_written_text(&written.await?);
         Ok(())
     }
 
@@ -184,8 +187,7 @@ impl DrainWriter {
     ) -> Result<(), Error> {
         let annotations = json!({ DESIRED_STATE: IDLE, DRAIN_CANCELED: generation });
         self.patch_state(name, state, annotations).await?;
-        self.patch_node(name, node, json!({ STATE: IDLE }), None)
-            .await
+        self.annotate_node(name, node, json!({ STATE: IDLE })).await
     }
 
     /// Reads a whole node state, because the cache has neither its spec nor its VFs.
@@ -205,14 +207,14 @@ impl DrainWriter {
         node: &Cached<NodeSummary>,
         annotations: Value,
     ) -> Result<(), Error> {
-        self.patch_node(name, node, annotations, None).await
+        self.nodes.patch(name, node, annotate(annotations)).await
     }
 
     /// Cordons a node, and records that the operator did it.
     pub(crate) async fn cordon(&self, name: &str, node: &Cached<NodeSummary>) -> Result<(), Error> {
-        let annotations = json!({ CORDONED_BY: CORDONED_BY_OPERATOR });
-        self.patch_node(name, node, annotations, Some(json!(true)))
-            .await
+        let mut patch = annotate(json!({ CORDONED_BY: CORDONED_BY_OPERATOR }));
+        patch["spec"] = json!({ "unschedulable": true });
+        self.nodes.patch(name, node, patch).await
     }
 
     /// Removes the record of the cordon, and also the cordon if `uncordon` is set.
@@ -222,9 +224,11 @@ impl DrainWriter {
         node: &Cached<NodeSummary>,
         uncordon: bool,
     ) -> Result<(), Error> {
-        let annotations = json!({ CORDONED_BY: null });
-        self.patch_node(name, node, annotations, uncordon.then_some(Value::Null))
-            .await
+        let mut patch = annotate(json!({ CORDONED_BY: null }));
+        if uncordon {
+            patch["spec"] = json!({ "unschedulable": null });
+        }
+        self.nodes.patch(name, node, patch).await
     }
 
     /// Writes the conditions of the config.
@@ -268,34 +272,15 @@ impl DrainWriter {
         pool: &Cached<MachinePool>,
         pause: bool,
     ) -> Result<(), Error> {
+        let Some(openshift) = &self.caches.openshift else {
+            return Ok(());
+        };
         let (record, paused) = pause::fields_to_write(pause);
-        let mut body = versioned_annotation_patch(pool, &json!({ STATE: record }));
-        body["spec"] = json!({ "paused": paused });
-        let api = Kind::MACHINE_CONFIG_POOL.api(&self.client, "");
-        let verb = if pause { "pause" } else { "resume" };
-        let written = self.patch(verb, &api, format!("MachineConfigPool {name}"), name, body);
-        let written = written.await?;
-        if let Some(openshift) = &self.caches.openshift {
-            openshift.machine_pools.record_written_text(&written);
-        }
-        Ok(())
-    }
-
-    async fn patch_node(
-        &self,
-        name: &str,
-        node: &Cached<NodeSummary>,
-        annotations: Value,
-        unschedulable: Option<Value>,
-    ) -> Result<(), Error> {
-        let mut body = versioned_annotation_patch(node, &annotations);
-        if let Some(unschedulable) = unschedulable {
-            body["spec"] = json!({ "unschedulable": unschedulable });
-        }
-        let api = Kind::NODE.api(&self.client, "");
-        let written = self.patch("write", &api, format!("Node {name}"), name, body);
-        self.caches.nodes.record_written_text(&written.await?);
-        Ok(())
+        let mut patch = annotate(json!({ STATE: record }));
+        patch["spec"] = json!({ "paused": paused });
+        let (calls, kind) = ((&self.client, &self.slots), Kind::MACHINE_CONFIG_POOL);
+        let pools = Patcher::new(calls, kind, "", &openshift.machine_pools);
+        pools.patch(name, pool, patch).await
     }
 
     async fn patch_state(
@@ -304,28 +289,7 @@ impl DrainWriter {
         state: &Cached<NodeStateSummary>,
         annotations: Value,
     ) -> Result<(), Error> {
-        let api = NODE_STATE.api(&self.client, &self.namespace);
-        let body = versioned_annotation_patch(state, &annotations);
-        let written = self.patch("write", &api, self.state(name), name, body);
-        self.caches.states.record_written_text(&written.await?);
-        Ok(())
-    }
-
-    async fn patch(
-        &self,
-        verb: &'static str,
-        api: &Api<DynamicObject>,
-        object: String,
-        name: &str,
-        body: Value,
-    ) -> Result<String, Error> {
-        let (params, patch) = (patch_params(), Patch::Merge(body));
-        let written = patch_as_text(api, name, &params, &patch);
-        self.slots.call(verb, object, written).await
-    }
-
-    fn state(&self, name: &str) -> String {
-        format!("SriovNetworkNodeState {}/{name}", self.namespace)
+        self.states.patch(name, state, annotate(annotations)).await
     }
 }
 
@@ -334,8 +298,9 @@ fn time_now() -> String {
     annotation_text(time::now())
 }
 
-/// Returns a merge patch of annotations that fails if the object is not the version that the operator read.
-fn versioned_annotation_patch<T>(object: &Cached<T>, annotations: &Value) -> Value {
-    let version = object.version.to_string();
-    json!({ "metadata": { "uid": object.uid, "resourceVersion": version, "annotations": annotations } })
+/// Returns the merge patch for these annotations.
+fn annotate(annotations: Value) -> Value {
+    let mut patch = json!({});
+    patch["metadata"]["annotations"] = annotations;
+    patch
 }

@@ -92,6 +92,21 @@ impl NetworkCaches {
         }
     }
 
+    /// Returns the networks of all kinds.
+    pub(crate) fn all_networks(&self) -> Vec<NetworkRef> {
+        let mut all = Vec::new();
+        for kind in NetworkKind::ALL {
+            self.networks(kind).read(|networks| {
+                all.extend(
+                    networks
+                        .keys()
+                        .map(|key| network(kind, &key.namespace, &key.name)),
+                );
+            });
+        }
+        all
+    }
+
     /// The networks of a kind.
     pub(crate) fn networks(&self, kind: NetworkKind) -> &Cache<StoredNetwork> {
         of_kind(&self.networks, kind)

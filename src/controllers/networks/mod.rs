@@ -76,6 +76,14 @@ impl Controller for NetworkController {
         }
     }
 
+    fn keys(&self) -> Vec<NetworkKey> {
+        self.caches
+            .all_networks()
+            .into_iter()
+            .map(NetworkKey::Network)
+            .collect()
+    }
+
     async fn reconcile(&self, key: &NetworkKey) -> Result<ReconcileOutcome, Error> {
         match key {
             NetworkKey::Network(network) => {

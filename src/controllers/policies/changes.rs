@@ -1,8 +1,9 @@
-//! The keys that a change of a Node or a node state affects. `has_dra_image` is false if no node can move to the DRA driver.
+//! The keys that a change of a Node, a node state or a verdict affects. `has_dra_image` is false if no node can move to the DRA driver.
 
 use super::key::{PolicyKey, PolicyQueue};
 use crate::{
     caches::{Cache, CacheChange},
+    controllers::node_table::VerdictChange,
     rules::{
         model::{NodeSummary, allocation::AllocationMode},
         rollout::stored::NodeStateSummary,
@@ -20,8 +21,8 @@ pub(super) fn on_node(
     {
         queue.add(PolicyKey::Node(change.key.name.clone()));
     }
-    // With other labels, one of the first nodes of a pool can leave the pool.
-    if change.has_changed(parts_for_holds) {
+    // With other labels, a canary can leave its pool.
+    if change.has_changed(|node| &node.labels) {
         queue.decide_soon();
     }
 }
@@ -44,19 +45,16 @@ pub(super) fn on_state(
     if can_begin_move || change.has_changed(|state| (&state.nics, &state.written)) {
         queue.add(PolicyKey::Node(name.clone()));
     }
-    let mut versions = change.before.into_iter().chain(change.after);
-    let is_canary = versions.any(|state| state.written.canary.is_some());
-    if is_canary || change.has_changed(NodeStateSummary::drain_progress) {
-        queue.decide_soon();
-    }
 }
 
-/// Returns the parts of a Node that affect the holds.
-fn parts_for_holds(node: &NodeSummary) -> impl PartialEq + use<'_> {
-    (
-        &node.labels,
-        node.drain_request(),
-        node.is_down,
-        &node.devices,
-    )
+pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
+    let is_canary = change.concerns(|node| node.state.written.canary.is_some());
+    if is_canary || change.has_changed(|verdict| verdict.drain) {
+        queue.decide_soon();
+    }
+    // The phase decides if the time of an incomplete report counts.
+    let has_gaps = change.concerns(|node| node.state.written.nics.has_gaps(&node.state.nics));
+    if has_gaps && change.has_changed(|verdict| verdict.phase) {
+        queue.add(PolicyKey::Node(change.name.into()));
+    }
 }

@@ -41,7 +41,7 @@ use tracing::warn;
 
 pub use self::key::PolicyKey;
 use self::{
-    changes::{on_node, on_state},
+    changes::{on_node, on_state, on_verdict},
     deleted_states::DeletedStates,
     key::PolicyQueue,
     plugin_config::{PluginConfig, plugin_map_of},
@@ -54,12 +54,18 @@ use super::{
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
+    node_table::{NodeTable, TableReader},
+    patcher::Patcher,
     queue::ReconcileOutcome,
 };
 use crate::{
-    api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
+    api::{SriovOperatorConfig, event_reason::Reason},
     caches::{Cache, Cached, ClusterStores, node_selector},
-    k8s::{apply::LiveObject, call::CallSlots, events::Events},
+    k8s::{
+        apply::{Kind, LiveObject},
+        call::CallSlots,
+        events::Events,
+    },
     rules::{
         model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
         node::dra::DRIVER_DAEMON_SET,
@@ -71,7 +77,6 @@ use crate::{
         rollout::{
             hold::{HoldReason, rollout_settings},
             plugin_map,
-            status::ProgressTimeout,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
         },
@@ -87,6 +92,8 @@ pub struct PolicyController {
     config: Cache<SriovOperatorConfig>,
     nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
+    table: Arc<NodeTable>,
+    _reader: TableReader,
     deleted_states: DeletedStates,
     reports: Mutex<HashMap<Box<str>, NicReports>>,
     policies: Cache<StoredPolicy>,
@@ -94,6 +101,7 @@ pub struct PolicyController {
     daemon_sets: Cache<LiveObject>,
     plugin: PluginConfig,
     writer: NodeWriter,
+    patcher: Patcher<NodeSummary>,
     new_leader: NewLeader,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
@@ -104,7 +112,7 @@ pub struct PolicyController {
     queue: PolicyQueue,
     namespace: String,
     stale_after: Duration,
-    progress_timeout: ProgressTimeout,
+    progress_timeout: Duration,
     has_external_drainer: bool,
     has_dra_image: bool,
 }
@@ -127,8 +135,13 @@ impl Controller for PolicyController {
             &context.delays.with_metrics(&context.metrics),
         );
         queue.record(RolloutEvent::LeadershipBegan);
+        let table = context.node_table();
+        let reader = table.subscribe({
+            let queue = queue.clone();
+            move |change| on_verdict(change, &queue)
+        });
         let config = queue.watch(inputs, caches.config(), |change, queue| {
-            if change.has_changed(relevant_parts) {
+            if change.has_changed(spec_version) {
                 queue.add(PolicyKey::All);
             }
             if change.has_changed(|config| rollout_settings(Some(config))) {
@@ -196,8 +209,11 @@ impl Controller for PolicyController {
             cluster: Arc::clone(&context.cluster),
             new_leader: NewLeader::new(context),
             config,
+            patcher: Patcher::new((client, &slots), Kind::NODE, "", &nodes),
             nodes,
             states,
+            table,
+            _reader: reader,
             deleted_states,
             reports: Mutex::default(),
             policies,
@@ -212,10 +228,16 @@ impl Controller for PolicyController {
             queue,
             namespace: namespace.to_owned(),
             stale_after: context.settings.components.stale_node_state_cleanup_delay,
-            progress_timeout: ProgressTimeout(context.settings.components.node_progress_timeout),
+            progress_timeout: context.settings.components.node_progress_timeout,
             has_external_drainer: context.settings.components.use_external_drainer,
             has_dra_image,
         }
+    }
+
+    fn keys(&self) -> Vec<PolicyKey> {
+        let nodes = self.node_names().into_iter().map(PolicyKey::Node);
+        let policies = self.policies.names().into_iter().map(PolicyKey::Policy);
+        nodes.chain(policies).chain([PolicyKey::Rollout]).collect()
     }
 
     async fn reconcile(&self, key: &PolicyKey) -> Result<ReconcileOutcome, Error> {
@@ -273,15 +295,13 @@ fn nodes_of<'a>(
     })
 }
 
-/// Returns the parts of the config that affect nodes.
-fn relevant_parts(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
+/// Returns a value that changes with each field of the spec, because a list of the fields that matter would miss one.
+fn spec_version(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
+    let metadata = &config.metadata;
     (
-        &config.metadata.uid,
-        config.metadata.deletion_timestamp.is_some(),
-        &config.spec.config_daemon_node_selector,
-        manages_bridges(config),
-        config.spec.features().is_enabled(Feature::DraPools),
-        config.spec.disable_drain,
+        &metadata.uid,
+        metadata.generation,
+        metadata.deletion_timestamp.is_some(),
     )
 }
 
@@ -295,25 +315,26 @@ impl PolicyController {
         ResourceRef::new(NODE_STATE, &self.namespace, node, &state.uid).for_events()
     }
 
+    /// Returns the names of the Nodes, and of the deleted ones that have left objects behind.
+    fn node_names(&self) -> Vec<Box<str>> {
+        let mut nodes = self.nodes.names();
+        nodes.extend(self.states.names());
+        nodes.extend(self.plugin.nodes());
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes
+    }
+
     /// Adds a key for each node, node state and policy. Records errors in the node selectors of the config and the pools.
     async fn reconcile_all(&self) -> Result<ReconcileOutcome, NodeWriteError> {
-        let mut nodes: Vec<Box<str>> = self
-            .cluster
-            .read(|cluster| cluster.nodes().names().map(Box::from).collect());
-        nodes.extend(self.states.read(|states| {
-            let names = states.keys().map(|key| key.name.clone());
-            names.collect::<Vec<_>>()
-        }));
-        nodes.extend(self.plugin.nodes());
+        let nodes = self.node_names();
         self.queue.record(RolloutEvent::NodesListed(&nodes));
         for node in nodes {
             self.queue.add(PolicyKey::Node(node));
         }
-        self.policies.read(|policies| {
-            for key in policies.keys() {
-                self.queue.add(PolicyKey::Policy(key.name.clone()));
-            }
-        });
+        for policy in self.policies.names() {
+            self.queue.add(PolicyKey::Policy(policy));
+        }
         let Some(config) = self.config() else {
             self.plugin.remove().await?;
             return Ok(ReconcileOutcome::Done);
@@ -378,6 +399,7 @@ impl PolicyController {
         });
         if let (DaemonPlacement::Selected(selected), Some(state)) = (&mut placement, state) {
             selected.set_nics(&state.nics);
+            selected.set_configured(&state.written.nics);
         }
         placement
     }
@@ -400,7 +422,7 @@ impl PolicyController {
                 self.drift.forget(&name.into());
                 self.deleted_states.forget(name);
                 if has_label {
-                    self.writer.set_label(name, None, None).await?;
+                    self.remove_label(name).await?;
                 }
                 Ok(ReconcileOutcome::Done)
             }

@@ -1,10 +1,14 @@
 //! Chooses between the device plugin and the DRA driver for a node, begins its move, and writes the label that starts one of them.
 //! The controller of drains takes the other steps of [`crate::rules::rollout::moves`].
 
+use serde_json::{Value, json};
+
 use super::{PolicyController, writer::NodeWriteError};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, event_reason::Reason},
     caches::Cached,
+    controllers::{Error, patcher::for_version},
+    k8s::call::found,
     rules::{
         drain::protocol::is_draining_or_drained,
         model::{
@@ -21,6 +25,11 @@ use crate::{
         },
     },
 };
+
+/// Returns the patch that sets or removes the label of the device plugin.
+pub(super) fn label_patch(value: Option<&str>) -> Value {
+    json!({ "metadata": { "labels": { DEVICE_PLUGIN_LABEL: value } } })
+}
 
 impl PolicyController {
     /// Writes the changes of the mode that no hold delays. Returns the state of the node if a move should begin.
@@ -96,6 +105,17 @@ impl PolicyController {
             .await
     }
 
+    /// Removes the mode and the move of a retired node, because the driver and its classes stay while a node has this mode.
+    pub(super) async fn forget_allocation(&self, name: &str) -> Result<(), NodeWriteError> {
+        let plain = NodeAllocation::default();
+        match self.nodes.get("", name) {
+            Some(node) if node.allocation() != plain || node.allocation_problem().is_some() => {
+                self.write_allocation(name, &node, plain, None).await
+            }
+            _ => Ok(()),
+        }
+    }
+
     async fn write_allocation(
         &self,
         name: &str,
@@ -105,12 +125,8 @@ impl PolicyController {
     ) -> Result<(), NodeWriteError> {
         let mut annotations = allocation_patch(node.allocation(), next);
         annotations[ALLOCATION_PROBLEM] = problem.into();
-        let written = self
-            .writer
-            .annotate_node(name, node.version, &annotations)
-            .await?;
-        self.nodes.record_written_text(&written);
-        Ok(())
+        let patch = json!({ "metadata": { "annotations": annotations } });
+        Ok(self.patcher.patch(name, node, patch).await?)
     }
 
     /// Sets the label that starts the program of the node. `is_enabled` is true if the node should have VFs.
@@ -129,11 +145,17 @@ impl PolicyController {
         if node.labels.get(DEVICE_PLUGIN_LABEL) != Some(label) {
             // A late write must not start the program that a move has stopped. Other nodes are spared the conflicts.
             let can_move = self.has_dra_image || node.allocation() != NodeAllocation::default();
-            self.writer
-                .set_label(name, Some(label), can_move.then_some(node.version))
-                .await?;
+            let mut patch = label_patch(Some(label));
+            if can_move {
+                patch = for_version(&node, patch);
+            }
+            found(self.patcher.patch_any(name, patch).await)?;
         }
         Ok(())
+    }
+
+    pub(super) async fn remove_label(&self, name: &str) -> Result<(), Error> {
+        found(self.patcher.patch_any(name, label_patch(None)).await).map(drop)
     }
 
     /// Returns true if a node offers VFs, or does so after its move.

@@ -2,18 +2,24 @@
 
 use std::time::Duration;
 
-use tracing::warn;
+use serde_json::json;
+use tracing::{debug, warn};
 
-use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
+use super::{PolicyController, ReconcileOutcome, mode::label_patch, writer::NodeWriteError};
 use crate::{
-    api::{SriovNetworkNodeStateSpec, event_reason::Reason},
+    api::{PLUGIN_DISABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
     base::{fingerprint::fingerprint, time},
     caches::{Cached, ObjectKey},
     controllers::drift::WriteCause,
-    k8s::apply::{FieldManagerConflict, RepairReason},
+    k8s::{
+        apply::{FieldManagerConflict, RepairReason},
+        call::found,
+    },
     rules::{
-        drain::protocol::has_drain_request,
-        node_state::{NodePlan, ResourceNames, hash_spec, placement::SelectedNode},
+        drain::{IDLE, STATE, protocol::has_drain_request},
+        node_state::{
+            FORMER_RESOURCES, NodePlan, ResourceNames, hash_spec, placement::SelectedNode,
+        },
         rollout::{
             hold::{CanaryMark, PendingChange},
             plugin_map::PluginEdit,
@@ -170,10 +176,13 @@ impl PolicyController {
     /// Saves the controller of drains its own write of a new Node. After a failure, the usual write sets the label or reports the error.
     async fn initialize_node(&self, name: &str) {
         let node = self.nodes.get("", name);
-        if let Some(node) = node.filter(|node| node.daemon_request().is_none())
-            && let Ok(written) = self.writer.initialize_node(name, node.version).await
-        {
-            self.nodes.record_written_text(&written);
+        let Some(node) = node.filter(|node| node.daemon_request().is_none()) else {
+            return;
+        };
+        let mut patch = label_patch(Some(PLUGIN_DISABLED));
+        patch["metadata"]["annotations"] = json!({ STATE: IDLE });
+        if let Err(error) = self.patcher.patch(name, &node, patch).await {
+            debug!(node = name, %error, "failed to initialize a new Node");
         }
     }
 
@@ -194,9 +203,9 @@ impl PolicyController {
         let Some(former) = former else {
             return Ok(());
         };
-        match self.writer.set_former_resources(name, &former).await {
-            Ok(Some(node)) => self.nodes.record_written_text(&node),
-            Ok(None) => {}
+        let patch = json!({ "metadata": { "annotations": { FORMER_RESOURCES: former } } });
+        match found(self.patcher.patch_any(name, patch).await) {
+            Ok(_) => {}
             // A node can fill its annotations, which must not keep its spec from changing.
             Err(error) if error.is_invalid() => {
                 warn!(node = name, %error, "failed to record the former resources of a node");

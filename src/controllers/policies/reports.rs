@@ -4,7 +4,9 @@ use tokio::time::Instant;
 
 use super::PolicyController;
 use crate::rules::{
-    node::config_daemon::settle_time, node_state::DoubtedReport, rollout::stored::NodeStateSummary,
+    node::config_daemon::settle_time,
+    node_state::DoubtedReport,
+    rollout::{status::NodePhase, stored::NodeStateSummary},
 };
 
 impl PolicyController {
@@ -15,13 +17,22 @@ impl PolicyController {
             return None;
         }
         let is_down = self.nodes.get("", name).is_some_and(|node| node.is_down);
+        // A config daemon does not look at the NICs again during an attempt.
+        let judged = self.table.get(name);
+        let is_busy = judged.is_some_and(|node| node.verdict.phase == NodePhase::Configuring);
         let (time, now) = (
-            settle_time(self.progress_timeout.0),
+            settle_time(self.progress_timeout),
             Instant::now().into_std(),
         );
         let mut reports = self.reports.lock();
         let reports = reports.entry(name.into()).or_default();
-        reports.record(&state.nics, &state.written.nics, is_down, time, now)
+        reports.record(
+            &state.nics,
+            &state.written.nics,
+            is_down || is_busy,
+            time,
+            now,
+        )
     }
 
     /// Returns true if the report of a node lacks nothing, so that the policies and the report alone decide about its spec.

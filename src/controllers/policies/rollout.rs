@@ -14,7 +14,10 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
     base::time::{self, span},
     caches::{Cached, ObjectKey},
-    controllers::calls::{POOL, ResourceRef},
+    controllers::{
+        calls::{POOL, ResourceRef},
+        node_table::JudgedNode,
+    },
     rules::{
         drain::protocol::has_drain_request,
         model::{Cluster, pool::Pool},
@@ -26,10 +29,9 @@ use crate::{
                 PendingChange, RolloutDecisions, RolloutNode, RolloutState, decide,
                 is_drain_needed, rollout_settings,
             },
-            status::DaemonReport,
+            judge::{JudgeSettings, NodeHistory},
             stored::{NodeStateSummary, WrittenState},
             tracker::{ChangeRelease, RolloutEvent, RolloutTracker},
-            view::{Observer, view_node},
         },
     },
 };
@@ -177,17 +179,17 @@ impl PolicyController {
         holds: &CurrentHolds<'_>,
         now: Timestamp,
     ) -> Vec<RolloutNode<'a>> {
+        // From here on, the table has each spec and each mark that this controller has written.
+        self.states.wait_for_subscribers();
         let view = |name: &'a str| {
             let waiting = self.delays.get(name).waiting;
-            let state = self.last_state(name);
-            // A new leader does not know the deleted node state of a node that waits.
-            let state = state.or_else(|| waiting.is_some().then(unknown_state))?;
-            let node = self.nodes.get("", name);
-            let node = node.as_ref().map(|node| &node.body);
-            let observed = view_node(node, &state, Observer::Operator(self.progress_timeout), now);
-            let mut view = self
+            let JudgedNode { state, verdict } = match self.table.get(name) {
+                Some(judged) => judged,
+                None => self.judge_deleted(name, waiting.is_some(), now)?,
+            };
+            let view = self
                 .cluster
-                .read(|cluster| observed.rollout_node(name, holds, cluster))?;
+                .read(|cluster| verdict.rollout_node((name, &state), holds, cluster))?;
             let is_canary = waiting
                 .as_ref()
                 .is_some_and(|waiting| waiting.release == Some(ChangeRelease::Canary));
@@ -198,16 +200,6 @@ impl PolicyController {
                 self.queue.add(PolicyKey::Node(name.into()));
                 change = Some(PendingChange::DRAIN);
             }
-            if let Some(mark) = mark {
-                let is_working = matches!(state.report, DaemonReport::InProgress(_));
-                self.queue.record(RolloutEvent::CanaryReported {
-                    node: name,
-                    since: mark.since,
-                    is_working,
-                    progress: &view.progress,
-                });
-                view.progress = self.delays.get(name).canary_progress(view.progress);
-            }
             Some(RolloutNode {
                 change,
                 canary: mark.or_else(|| is_canary.then(CanaryMark::default)),
@@ -215,6 +207,17 @@ impl PolicyController {
             })
         };
         names.iter().map(AsRef::as_ref).filter_map(view).collect()
+    }
+
+    /// Judges a node by its deleted node state. A new leader does not know that of a node that waits.
+    fn judge_deleted(&self, name: &str, is_waiting: bool, now: Timestamp) -> Option<JudgedNode> {
+        let node = self.nodes.get("", name)?;
+        let state = self
+            .last_state(name)
+            .or_else(|| is_waiting.then(unknown_state))?;
+        let mut history = NodeHistory::recover(&node, &state, Some(now));
+        let verdict = Arc::new(history.judge(&node, &state, JudgeSettings::default(), now));
+        Some(JudgedNode { state, verdict })
     }
 
     /// Returns the new spec of a node with its hash, if its config daemon has reported all NICs.

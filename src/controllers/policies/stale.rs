@@ -85,7 +85,7 @@ impl PolicyController {
         self.drift.forget(&name.into());
         self.deleted_states.forget(name);
         if has_label {
-            self.writer.set_label(name, None, None).await?;
+            self.remove_label(name).await?;
         }
         if self.plugin.get(name).is_some()
             && let Some(owner) = self.config().and_then(|config| config.metadata.uid.clone())
@@ -99,6 +99,10 @@ impl PolicyController {
         let node = node.as_ref().map(|node| &node.body);
         match next_step(state, node, time::now(), self.stale_after) {
             StaleStep::Delete => {
+                // Without VFs, no pod can have a claim. Otherwise, the annotations keep the device plugin away if the node returns.
+                if !state.has_vfs() {
+                    self.forget_allocation(name).await?;
+                }
                 if self.writer.delete_state(name, state).await? == Deletion::Finished {
                     self.states
                         .record_deletion(&self.namespace, name, &state.uid);

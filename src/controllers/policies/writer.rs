@@ -1,7 +1,7 @@
-//! Writes the node state and the label of a node, and restarts its device plugin.
+//! Writes the node state of a node, and restarts its device plugin.
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::api::core::v1::Pod;
 use kube::{
     Api, Client,
     api::{DeleteParams, GetParams, ObjectMeta, Patch, Preconditions},
@@ -12,22 +12,18 @@ use serde_json::{Value, json};
 use tracing::{debug, info};
 
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, PLUGIN_DISABLED, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
     caches::Cached,
     controllers::{Error, calls::undecodable},
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{
-            CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, patch_as_text, with_uid,
-        },
+        call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
         collection::Collection,
         object::RawObject,
     },
     rules::{
-        drain::{IDLE, STATE},
-        node_state::FORMER_RESOURCES,
         render::DEVICE_PLUGIN,
         rollout::{
             state_object::{new_state, state_patch},
@@ -49,7 +45,6 @@ pub(crate) enum NodeWriteError {
 pub(crate) struct NodeWriter {
     client: Client,
     states: Api<SriovNetworkNodeState>,
-    nodes: Api<Node>,
     pods: Api<Pod>,
     slots: CallSlots,
 }
@@ -59,7 +54,6 @@ impl NodeWriter {
         Self {
             client: client.clone(),
             states: Api::namespaced(client.clone(), namespace),
-            nodes: Api::all(client.clone()),
             pods: Api::namespaced(client.clone(), namespace),
             slots: slots.clone(),
         }
@@ -198,71 +192,6 @@ impl NodeWriter {
         });
         let request = delete(&self.states, node, &params);
         self.slots.call("delete", state_of(node), request).await
-    }
-
-    /// Gives a new Node its label, and the annotation that its config daemon waits for. Returns the Node as text.
-    pub(crate) async fn initialize_node(&self, node: &str, version: u64) -> Result<String, Error> {
-        let metadata = json!({
-            "resourceVersion": version.to_string(),
-            "labels": { DEVICE_PLUGIN_LABEL: PLUGIN_DISABLED },
-            "annotations": { STATE: IDLE },
-        });
-        self.patch_node(node, &metadata).await
-    }
-
-    /// Changes the annotations of this version of a Node. Returns the Node as text.
-    pub(crate) async fn annotate_node(
-        &self,
-        node: &str,
-        version: u64,
-        annotations: &Value,
-    ) -> Result<String, Error> {
-        let metadata =
-            json!({ "resourceVersion": version.to_string(), "annotations": annotations });
-        self.patch_node(node, &metadata).await
-    }
-
-    async fn patch_node(&self, node: &str, metadata: &Value) -> Result<String, Error> {
-        let (params, patch) = (
-            patch_params(),
-            Patch::Merge(json!({ "metadata": metadata })),
-        );
-        let written = patch_as_text(&self.nodes, node, &params, &patch);
-        self.slots
-            .call("write", format!("Node {node}"), written)
-            .await
-    }
-
-    /// Sets or removes the label of a Node. With `version`, the write applies only to this version.
-    pub(crate) async fn set_label(
-        &self,
-        node: &str,
-        value: Option<&str>,
-        version: Option<u64>,
-    ) -> Result<(), Error> {
-        debug!(node, value, "writing the label of the Node");
-        let mut patch = json!({ "metadata": { "labels": { DEVICE_PLUGIN_LABEL: value } } });
-        if let Some(version) = version {
-            patch["metadata"]["resourceVersion"] = version.to_string().into();
-        }
-        let (params, patch) = (patch_params(), Patch::Merge(&patch));
-        let labeled = self.nodes.patch_metadata(node, &params, &patch);
-        found(
-            self.slots
-                .call("label", format!("Node {node}"), labeled)
-                .await,
-        )
-        .map(drop)
-    }
-
-    /// Sets the former resources of a Node. Returns the Node as text, unless it is deleted.
-    pub(crate) async fn set_former_resources(
-        &self,
-        node: &str,
-        former: &str,
-    ) -> Result<Option<String>, Error> {
-        let metadata = json!({ "annotations": { FORMER_RESOURCES: former } });
-        found(self.patch_node(node, &metadata).await)
     }
 
     /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which read the new configuration.

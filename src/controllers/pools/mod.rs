@@ -140,6 +140,10 @@ impl Controller for PoolController {
         }
     }
 
+    fn keys(&self) -> Vec<()> {
+        vec![()]
+    }
+
     async fn reconcile(&self, (): &()) -> Result<ReconcileOutcome, Error> {
         let pools: StoredPools = self.pools.read(|pools| {
             let pools = pools.iter();

@@ -86,6 +86,10 @@ impl Controller for ResourceMetricsController {
         }
     }
 
+    fn keys(&self) -> Vec<()> {
+        vec![()]
+    }
+
     async fn reconcile(&self, (): &()) -> Result<ReconcileOutcome, Error> {
         let policies = self.policies.list();
         let policies = policies.iter().filter_map(|it| it.parsed.as_deref().ok());

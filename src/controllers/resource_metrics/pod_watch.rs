@@ -17,8 +17,9 @@ use crate::{
         watch::{self, AnyCache},
     },
     rules::model::{
+        pod_fields::PodFields,
         vf_totals::{HeldVfs, VfTotals},
-        vf_use::{DevicePod, HOLDING_PODS},
+        vf_use::HOLDING_PODS,
     },
 };
 
@@ -72,7 +73,7 @@ struct PodStore {
 
 impl PodStore {
     /// Returns `None` for a pod that cannot hold VFs.
-    fn decode(&self, pod: &RawObject) -> Option<DevicePod> {
+    fn decode(&self, pod: &RawObject) -> Option<PodFields> {
         // Most pods do not contain the prefix, and the search is much faster than the decoding.
         if !pod.text.contains(&self.prefix) {
             return None;
@@ -82,7 +83,7 @@ impl PodStore {
             .ok()
     }
 
-    fn replace(&self, key: &ObjectKey, pod: Option<&DevicePod>) {
+    fn replace(&self, key: &ObjectKey, pod: Option<&PodFields>) {
         let mut held = self.held.lock();
         let had_vfs = held.remove(&key.namespace, &key.name);
         let has_vfs = pod.is_some_and(|pod| held.add(pod, &self.prefix));

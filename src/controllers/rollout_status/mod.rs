@@ -2,7 +2,7 @@
 //! pools.
 //!
 //! ```text
-//! node states, Nodes -> NodeTable: history by node ---+-> conditions of the node state --+
+//! NodeTable: verdict by node -------------------------+-> conditions of the node state --+
 //! held nodes, blocked drains -------------------------+-> nodes that a policy or a pool -+-> RolloutStatusWriter: what differs
 //!                                                         selects: counts, conditions
 //! ```
@@ -13,7 +13,6 @@
 //! A policy is ready only after the controller of node policies has compared the node states with this version of the policy. So this
 //! controller asks for the nodes that are pending there.
 
-mod nodes;
 mod selected;
 mod writer;
 
@@ -24,24 +23,25 @@ use serde_json::json;
 use tokio::time::Instant;
 use tracing::debug;
 
-use self::{nodes::NodeTable, writer::RolloutStatusWriter};
+use self::writer::RolloutStatusWriter;
 use super::{
     calls::NODE_STATE,
-    config::follow_plugin_pods,
     controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
+    node_table::{JudgedNode, NodeTable, TableReader},
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::SriovOperatorConfig,
     base::time,
     caches::{Cache, ClusterStores, ObjectKey},
+    k8s::apply::Repairs,
     rules::rollout::{
         hold::Hold,
-        status::{NodeHold, ProgressTimeout, StoredConditions},
-        stored::{StoredPolicy, StoredPool},
+        status::{NodeHold, StoredConditions},
+        stored::{NodeStateSummary, StoredPolicy, StoredPool},
         tracker::RolloutTracker,
     },
 };
@@ -69,7 +69,11 @@ type PendingSince = HashMap<StatusKey, Instant>;
 pub struct RolloutStatusController {
     namespace: String,
     config: Cache<SriovOperatorConfig>,
-    nodes: Arc<NodeTable>,
+    states: Cache<NodeStateSummary>,
+    table: Arc<NodeTable>,
+    _reader: TableReader,
+    /// The node states that lose their conditions. The config daemon of version 1.5 replaces the whole status every 30 seconds.
+    lost: Arc<Mutex<Repairs<Box<str>>>>,
     selecting: SelectingObjects,
     delays: NodeDelays,
     pending_since: Mutex<PendingSince>,
@@ -87,70 +91,45 @@ impl Controller for RolloutStatusController {
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
         let caches = &context.caches;
-        let timeout = ProgressTimeout(context.settings.components.node_progress_timeout);
-        let nodes = Arc::new(NodeTable::new(
-            caches,
-            timeout,
-            &context.settings.components.resource_prefix,
-        ));
+        let table = context.node_table();
         let selecting = SelectingObjects {
             cluster: Arc::clone(&context.cluster),
             policies: caches.policies(),
             pools: caches.pools(),
         };
-        inputs.watch(caches.node_states(), {
-            let (nodes, selecting) = (Arc::clone(&nodes), selecting.clone());
+        let reader = table.subscribe({
+            let (selecting, queue) = (selecting.clone(), inputs.queue().clone());
+            move |change| selecting.add_with_node(change.name, &queue)
+        });
+        let lost: Arc<Mutex<Repairs<Box<str>>>> = Arc::default();
+        let states = inputs.watch(caches.node_states(), {
+            let lost = Arc::clone(&lost);
             move |change, queue| {
-                if nodes.record_state(change) {
-                    selecting.add_of(&change.key.name, queue);
+                let name = &change.key.name;
+                match change.before.zip(change.after) {
+                    Some((before, after)) if before.uid == after.uid => {
+                        if after.conditions.is_empty() && !before.conditions.is_empty() {
+                            lost.lock()
+                                .record_repair(name, None, Instant::now().into_std());
+                        }
+                    }
+                    _ => lost.lock().forget(name),
                 }
-                queue.add_after(StatusKey::NodeState(change.key.name.clone()), BATCH_DELAY);
+                queue.add_after(StatusKey::NodeState(name.clone()), BATCH_DELAY);
             }
         });
         inputs.watch(caches.nodes(), {
-            let (nodes, selecting) = (Arc::clone(&nodes), selecting.clone());
+            let selecting = selecting.clone();
             move |change, queue| {
-                let name = &change.key.name;
-                let is_changed = nodes.record_node(name);
                 if change.before.is_some() && change.has_changed(|node| &node.labels) {
                     // The policies that selected the node before are not known.
                     selecting.add_all(queue);
-                } else if is_changed {
-                    selecting.add_of(name, queue);
                 }
                 if change.before.is_none() || change.after.is_none() {
                     selecting.add_waiting(queue);
                 }
-                if is_changed
-                    || change.has_changed(|node| {
-                        let mode = (node.allocation(), node.allocation_problem());
-                        (
-                            node.drain_request(),
-                            node.boot,
-                            node.is_down,
-                            &node.devices,
-                            mode,
-                        )
-                    })
-                {
-                    queue.add_after(StatusKey::NodeState(name.clone()), BATCH_DELAY);
-                }
             }
         });
-        let plugin_pods = follow_plugin_pods(caches, {
-            let (nodes, selecting, queue) = (
-                Arc::clone(&nodes),
-                selecting.clone(),
-                inputs.queue().clone(),
-            );
-            move |name, created| {
-                if nodes.record_plugin_pod(name, created) {
-                    selecting.add_of(name, &queue);
-                    queue.add_after(StatusKey::NodeState(name.into()), BATCH_DELAY);
-                }
-            }
-        });
-        inputs.subscriptions.push(plugin_pods);
         inputs.watch(caches.policies(), {
             let selecting = selecting.clone();
             move |change, queue| {
@@ -166,7 +145,7 @@ impl Controller for RolloutStatusController {
         let config = inputs.watch(caches.config(), {
             let selecting = selecting.clone();
             move |change, queue| {
-                if change.has_changed(|config| &config.spec.config_daemon_node_selector) {
+                if change.has_changed(|config| (&config.metadata.uid, config.metadata.generation)) {
                     selecting.add_all(queue);
                 }
             }
@@ -174,7 +153,10 @@ impl Controller for RolloutStatusController {
         Self {
             namespace: caches.namespace().to_owned(),
             config,
-            nodes,
+            states,
+            table,
+            _reader: reader,
+            lost,
             selecting,
             delays: context.delays.clone(),
             pending_since: Mutex::default(),
@@ -187,11 +169,14 @@ impl Controller for RolloutStatusController {
     async fn follow(&self) {
         loop {
             for node in self.delays.changed().await {
-                self.selecting.add_of(&node, &self.queue);
-                self.queue
-                    .add_after(StatusKey::NodeState(node), BATCH_DELAY);
+                self.selecting.add_with_node(&node, &self.queue);
             }
         }
+    }
+
+    fn keys(&self) -> Vec<StatusKey> {
+        let states = self.states.names().into_iter().map(StatusKey::NodeState);
+        states.chain(self.selecting.keys()).collect()
     }
 
     async fn reconcile(&self, key: &StatusKey) -> Result<ReconcileOutcome, Error> {
@@ -206,69 +191,72 @@ impl Controller for RolloutStatusController {
 impl RolloutStatusController {
     async fn reconcile_node_state(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         self.recover_reboots(name).await;
-        // The operator deletes the state of a node that does not exist or does not run the config daemon.
-        let Some(node) = self.nodes.get(name) else {
+        let times = self.table.refresh(name);
+        // The operator deletes the state of a node that does not exist.
+        let Some(JudgedNode { state, verdict }) = self.table.get(name) else {
             return Ok(ReconcileOutcome::Done);
         };
-        if let Some(left) = self.settles_in(&node.state.conditions) {
-            return Ok(ReconcileOutcome::RequeueAfter(left));
+        let done = ReconcileOutcome::Done.requeue_within(times.check_in);
+        if let Some(left) = self.settles_in(&state.conditions) {
+            return Ok(done.requeue_within(Some(left)));
         }
         let (delay, is_pending) = self.delays.get_with_pending(name);
         if delay.is_undecided || self.is_starting() && is_pending {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
-        // Time has passed, so that the node can be stalled now.
-        if self.nodes.refresh(name) {
-            self.selecting.add_of(name, &self.queue);
+        let (hold, blocked) = (
+            delay.hold.as_ref().map(node_hold),
+            delay.blocked_drain.as_deref(),
+        );
+        let conditions = verdict.conditions_of((name, &state), hold, blocked, time::now());
+        if state.conditions.is_equal_to(&conditions) {
+            return Ok(done);
         }
-        let hold = delay.hold.as_ref().map(node_hold);
-        let view = node.view();
-        let blocked = delay.blocked_drain.as_deref();
-        let wanted = view
-            .node_progress(name)
-            .conditions_with(&view.trouble, hold, blocked);
-        let stored = &node.state.conditions;
-        let conditions = stored.next(&wanted, node.state.generation, time::now());
-        let pause = self.nodes.pause(name);
-        if !stored.is_equal_to(&conditions) && pause.is_none() {
-            // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
-            if self.delays.read(RolloutTracker::has_backlog) {
-                return Ok(ReconcileOutcome::RequeueAfter(BACKLOG_CHECK));
-            }
-            // In a large rollout, one write follows the answer of the config daemon. Until then, the conditions have the old generation.
-            let now = Instant::now().into_std();
-            let is_large = self.delays.read(|tracker| tracker.had_backlog(now));
-            if let Some(left) = view.answer_in.filter(|_| is_large) {
-                return Ok(ReconcileOutcome::RequeueAfter(left));
-            }
-            let status = json!({ "conditions": conditions });
-            let version = self.writer.apply(&NODE_STATE, name, &node.state, &status);
-            if let Some(version) = version.await? {
-                let body = node.state.with_conditions(stored.written(&conditions));
-                let written = node.state.with(version, body);
-                self.nodes.states.record(&self.object(name), written);
-            }
+        if let Some(pause) = self.write_pause(name, times.answer_in) {
+            return Ok(done.requeue_within(Some(pause)));
         }
-        let again = [view.check_in, pause].into_iter().flatten();
-        Ok(again
-            .min()
-            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+        let status = json!({ "conditions": conditions });
+        if let Some(version) = self
+            .writer
+            .apply(&NODE_STATE, name, &state, &status)
+            .await?
+        {
+            let body = state.with_conditions(state.conditions.written(&conditions));
+            self.states
+                .record(&self.object(name), state.with(version, body));
+        }
+        Ok(done)
+    }
+
+    /// Returns how long new conditions of a node state wait. `answer_in` is the time that the config daemon has to answer its spec.
+    fn write_pause(&self, name: &str, answer_in: Option<Duration>) -> Option<Duration> {
+        let now = Instant::now().into_std();
+        if let Err(conflict) = self.lost.lock().check_repair(&name.into(), now) {
+            return Some(conflict.retry_in);
+        }
+        // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
+        if self.delays.read(RolloutTracker::has_backlog) {
+            return Some(BACKLOG_CHECK);
+        }
+        // In a large rollout, one write follows the answer of the config daemon. Until then, the conditions have the old generation.
+        answer_in.filter(|_| self.delays.read(|tracker| tracker.had_backlog(now)))
     }
 
     /// Counts the reboots of a node that happened before this replica became the leader.
     async fn recover_reboots(&self, name: &str) {
-        let Some(node) = self
-            .nodes
-            .get(name)
-            .filter(|_| self.nodes.take_needs_events(name))
-        else {
+        if !self.table.take_needs_events(name) {
             return;
-        };
+        }
         let config = self.config.current();
         let skips_drains = config.is_some_and(|config| config.spec.disable_drain == Some(true));
-        if skips_drains || node.view().is_draining_or_drained() {
+        if skips_drains
+            || self
+                .table
+                .get(name)
+                .is_some_and(|it| it.verdict.drain.has_begun())
+        {
             match self.writer.read_reboot_events(name).await {
-                Ok(events) => self.nodes.record_reboot_events(name, &node, events),
+                Ok(events) => self.table.record_reboot_events(name, events),
                 Err(error) => debug!(node = name, %error, "failed to list the reboots of a node"),
             }
         }
@@ -303,8 +291,9 @@ struct SelectingObjects {
 }
 
 impl SelectingObjects {
-    /// Adds the policies and pools that select a node.
-    fn add_of(&self, node: &str, queue: &Queue<StatusKey>) {
+    /// Adds the node state of a node, and the policies and pools that select the node.
+    fn add_with_node(&self, node: &str, queue: &Queue<StatusKey>) {
+        queue.add_after(StatusKey::NodeState(node.into()), BATCH_DELAY);
         let pools = self.pools.node_pools();
         let keys = self.cluster.read(|cluster| {
             let Some(node) = cluster.nodes().get(node) else {
@@ -338,17 +327,15 @@ impl SelectingObjects {
         });
     }
 
-    /// Adds all policies and pools.
     fn add_all(&self, queue: &Queue<StatusKey>) {
-        self.policies.read(|policies| {
-            for key in policies.keys() {
-                queue.add_after(StatusKey::Policy(key.name.clone()), BATCH_DELAY);
-            }
-        });
-        self.pools.read(|pools| {
-            for key in pools.keys() {
-                queue.add_after(StatusKey::Pool(key.name.clone()), BATCH_DELAY);
-            }
-        });
+        for key in self.keys() {
+            queue.add_after(key, BATCH_DELAY);
+        }
+    }
+
+    /// Returns the keys of all policies and pools.
+    fn keys(&self) -> impl Iterator<Item = StatusKey> {
+        let policies = self.policies.names().into_iter().map(StatusKey::Policy);
+        policies.chain(self.pools.names().into_iter().map(StatusKey::Pool))
     }
 }

@@ -16,7 +16,7 @@ use crate::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
         node_state::{placement::daemon_selector, refusal::find_fault},
         rollout::{
-            selection::NodeSelection,
+            selection::{LabeledNode, NodeSelection},
             status::{AwaitedNodes, PolicyFindings, SelectedNodes},
             stored::{StoredPolicy, StoredPool, StoredStatus},
         },
@@ -104,11 +104,7 @@ impl RolloutStatusController {
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.read(|cluster| {
             let selected = nodes.selected_nodes(cluster.nodes());
-            self.selection(
-                NodeSelection::default(),
-                selected.map(Node::name).collect(),
-                cluster,
-            )
+            self.selection(None, selected.map(Node::name).collect(), cluster)
         });
         let selection = StatusSelection {
             invalid: nodes.selector_problem(),
@@ -131,49 +127,63 @@ impl RolloutStatusController {
         let selection = nodes.selection(policy.node_selector());
         let selected = selection.map_or_else(Vec::new, |selection| nodes.selected(&selection));
         let names: Vec<&str> = selected.iter().map(|node| node.name()).collect();
-        let selection = self.selection(NodeSelection::of_policy(policy), names, cluster);
+        let selection = self.selection(Some(policy), names, cluster);
         let fault = find_fault(policy, &selected, cluster);
         let findings = PolicyFindings {
             selected: &selected,
             matched: selection.nodes.matched(),
-            fault: fault.as_deref(),
+            fault: fault.as_ref().map(|fault| &*fault.text),
+            is_refused: fault.as_ref().is_some_and(|fault| fault.is_refusal),
             missing_vfs: selection.missing_vfs.as_deref(),
         };
         StatusSelection {
             awaited: AwaitedNodes::find(policy, findings, cluster),
-            invalid: fault,
+            invalid: fault.map(|fault| fault.text),
             ..selection
         }
     }
 
-    /// Collects the progress of the nodes that run the config daemon.
+    /// Collects the progress of the nodes that run the config daemon. `policy` is `None` for a pool.
     fn selection(
         &self,
-        mut selection: NodeSelection<'_>,
+        policy: Option<&ParsedPolicy>,
         mut names: Vec<&str>,
         cluster: &Cluster,
     ) -> StatusSelection {
-        let (mut has_pending, mut nics) = (false, Vec::new());
         names.sort_unstable();
-        for name in names {
-            // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
-            let (delay, is_pending) = self.delays.get_with_pending(name);
-            let hold = delay.hold.as_ref().map(node_hold);
-            let is_pending = is_pending && hold.is_none();
-            let standing = self.nodes.standing(name);
-            // A deleted node state does not return during a hold.
-            if standing.is_some() || hold.is_some() {
-                has_pending |= is_pending;
-                selection.add(name, standing.as_deref(), hold, is_pending);
-                nics.extend(cluster.nics(name).map(|nics| (name, nics)));
-            }
-        }
+        // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
+        let facts = names
+            .iter()
+            .map(|name| (self.delays.get_with_pending(name), self.table.get(name)));
+        let facts: Vec<_> = facts.collect();
+        let nodes = names
+            .iter()
+            .zip(&facts)
+            .filter_map(|(name, ((delay, is_pending), judged))| {
+                let hold = delay.hold.as_ref().map(node_hold);
+                let judged = judged.as_ref().filter(|it| it.verdict.is_in_rollout());
+                // A deleted node state does not return during a hold.
+                (judged.is_some() || hold.is_some()).then(|| LabeledNode {
+                    name,
+                    judged: judged.map(|it| (&it.state.body, &*it.verdict)),
+                    hold,
+                    is_pending: *is_pending && hold.is_none(),
+                })
+            });
+        let nodes: Vec<LabeledNode<'_>> = nodes.collect();
+        let selection = match policy {
+            Some(policy) => NodeSelection::of_policy(policy, &nodes),
+            None => NodeSelection::of_pool(&nodes),
+        };
+        let nics = nodes
+            .iter()
+            .filter_map(|node| Some((node.name, cluster.nics(node.name)?)));
         StatusSelection {
             invalid: None,
             awaited: None,
-            missing_vfs: selection.missing_vfs(&nics),
+            missing_vfs: selection.missing_vfs(&nics.collect::<Vec<_>>()),
             nodes: selection.nodes,
-            has_pending,
+            has_pending: nodes.iter().any(|node| node.is_pending),
         }
     }
 

@@ -73,6 +73,11 @@ impl<T: Send + Sync + 'static> Cache<T> {
         self.read(|objects| objects.values().cloned().collect())
     }
 
+    /// Returns the names of all objects.
+    pub(crate) fn names(&self) -> Vec<Box<str>> {
+        self.read(|objects| objects.keys().map(|key| key.name.clone()).collect())
+    }
+
     /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the cache wait meanwhile.
     pub fn read<R>(&self, read: impl FnOnce(&BTreeMap<ObjectKey, Arc<Cached<T>>>) -> R) -> R {
         read(&self.0.objects.read())

@@ -1,18 +1,12 @@
 //! The pods of a draining node, cut down to the parts that decide about an eviction.
 
-use std::collections::BTreeMap;
-
-use k8s_openapi::{
-    api::core::v1::ResourceRequirements, apimachinery::pkg::apis::meta::v1::OwnerReference,
-};
-use serde::{Deserialize, de::IgnoredAny};
-
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
     api::DEVICE_PLUGIN_APP,
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
     rules::model::{
-        pod_claims::{MAX_POD_CLAIMS, PodClaim, claim_names},
+        pod_claims::{MAX_POD_CLAIMS, claim_names},
+        pod_fields::PodFields,
         vf_use::is_finished,
     },
 };
@@ -52,61 +46,6 @@ pub(crate) enum PodDeletion {
     Interrupted,
 }
 
-/// The decoded fields of a pod. Other fields are skipped, because an error in one of them would hide the pod from the drain.
-#[derive(Deserialize)]
-pub(crate) struct PodFields {
-    metadata: PodMetadataFields,
-    spec: Option<PodSpecFields>,
-    status: Option<PodStatusFields>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct PodMetadataFields {
-    namespace: Option<String>,
-    name: Option<String>,
-    labels: Option<PodLabelFields>,
-    annotations: Option<BTreeMap<String, String>>,
-    owner_references: Option<Vec<OwnerReference>>,
-    finalizers: Option<Vec<IgnoredAny>>,
-    deletion_timestamp: Option<IgnoredAny>,
-    deletion_grace_period_seconds: Option<i64>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct PodSpecFields {
-    node_name: Option<Box<str>>,
-    containers: Vec<ContainerFields>,
-    init_containers: Option<Vec<ContainerFields>>,
-    resource_claims: Option<Vec<PodClaim>>,
-}
-
-#[derive(Deserialize)]
-struct PodLabelFields {
-    app: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct ContainerFields {
-    resources: Option<ResourceRequirements>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct PodStatusFields {
-    phase: Option<String>,
-    resource_claim_statuses: Option<Vec<PodClaim>>,
-    extended_resource_claim_status: Option<PodClaim>,
-}
-
-impl PodFields {
-    /// Returns the node of the pod, if it has one.
-    pub(crate) fn node(&self) -> Option<&str> {
-        self.spec.as_ref()?.node_name.as_deref()
-    }
-}
-
 impl DrainedPod {
     /// `resources` are those of the pod's node.
     pub(crate) fn new(pod: PodFields, resources: &VfResources) -> Self {
@@ -132,7 +71,6 @@ impl DrainedPod {
                 // The API server does not check the name, which becomes a part of a path.
                 && check_dns_subdomain(&owner.name).is_ok()
         });
-        let (spec, status) = (spec.unwrap_or_default(), status.unwrap_or_default());
         let is_finished = is_finished(status.phase.as_deref());
         let entries = spec
             .resource_claims
@@ -158,9 +96,9 @@ impl DrainedPod {
             claims.clear();
         }
         Self {
-            namespace: metadata.namespace.unwrap_or_default().into(),
-            name: metadata.name.unwrap_or_default().into(),
-            node: spec.node_name.unwrap_or_default(),
+            namespace: metadata.namespace.into(),
+            name: metadata.name.into(),
+            node: spec.node_name.unwrap_or_default().into(),
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
             claims: claims.into_iter().map(Box::from).collect(),

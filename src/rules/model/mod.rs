@@ -23,6 +23,7 @@ mod node_summary;
 mod nodes;
 pub mod platform;
 pub(crate) mod pod_claims;
+pub(crate) mod pod_fields;
 mod policies;
 pub mod pool;
 pub mod rollout_settings;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{NodeSummary, ParsedPolicy, vf_use::DevicePod};
+use super::{NodeSummary, ParsedPolicy, pod_fields::PodFields};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{fingerprint::fingerprint, names::check_resource_name},
@@ -44,7 +44,7 @@ pub(crate) struct HeldVfs(BTreeMap<(u64, u64), u32>);
 impl HeldVfs {
     /// Adds a pod that this map does not contain. Counts all resources with the prefix, because a policy can define one later. Returns
     /// true if the pod holds one.
-    pub(crate) fn add(&mut self, pod: &DevicePod, prefix: &str) -> bool {
+    pub(crate) fn add(&mut self, pod: &PodFields, prefix: &str) -> bool {
         let Some((_, held)) = pod.held_devices() else {
             return false;
         };
@@ -106,7 +106,7 @@ mod tests {
             .collect()
     }
 
-    fn pod(namespace: &str, requests: &Value) -> DevicePod {
+    fn pod(namespace: &str, requests: &Value) -> PodFields {
         let spec = json!({"nodeName": "a", "containers": [{"resources": {"requests": requests}}]});
         from_value(json!({"metadata": {"namespace": namespace, "name": "p"}, "spec": spec}))
             .unwrap()

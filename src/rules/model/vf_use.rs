@@ -6,12 +6,14 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::{
-    api::core::v1::{Container, Pod, ResourceRequirements},
+    api::core::v1::{Container, Pod},
     apimachinery::pkg::api::resource::Quantity,
 };
-use serde::Deserialize;
 
-use super::pod_claims::{PodClaim, PodClaims};
+use super::{
+    pod_claims::PodClaims,
+    pod_fields::{ContainerFields, PodFields, PodSpecFields},
+};
 use crate::base::quantity::ParsedQuantity;
 
 /// The field selector of the pods that can hold devices.
@@ -21,51 +23,7 @@ pub(crate) const HOLDING_PODS: &str =
 /// The number of devices, by the name of the resource with its prefix.
 pub(crate) type DeviceCounts = BTreeMap<String, i64>;
 
-/// The parts of a pod that decide about its devices. Other fields are skipped, because an error in one of them would hide the pod.
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct DevicePod {
-    #[serde(default)]
-    pub(crate) metadata: DevicePodName,
-    #[serde(default)]
-    spec: DevicePodSpec,
-    #[serde(default)]
-    status: DevicePodStatus,
-}
-
-/// The namespace and the name of a pod.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct DevicePodName {
-    pub(crate) namespace: String,
-    pub(crate) name: String,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct DevicePodSpec {
-    node_name: Option<String>,
-    containers: Vec<DeviceContainer>,
-    init_containers: Option<Vec<DeviceContainer>>,
-    overhead: Option<BTreeMap<String, Quantity>>,
-    resource_claims: Option<Vec<PodClaim>>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct DeviceContainer {
-    resources: Option<ResourceRequirements>,
-    restart_policy: Option<String>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct DevicePodStatus {
-    phase: Option<String>,
-    resource_claim_statuses: Option<Vec<PodClaim>>,
-    extended_resource_claim_status: Option<PodClaim>,
-}
-
-impl DevicePod {
+impl PodFields {
     /// Returns the node of the pod and the devices that the pod holds there, or `None` if it holds none.
     pub(crate) fn held_devices(&self) -> Option<(&str, DeviceCounts)> {
         let node = self.holding_node()?;
@@ -91,7 +49,7 @@ impl DevicePod {
     }
 }
 
-impl DevicePodSpec {
+impl PodSpecFields {
     /// The sidecars run beside the containers. Each other init container runs alone, beside the sidecars that are listed before it.
     fn requested(&self) -> DeviceCounts {
         let (mut running, mut most) = (DeviceCounts::new(), DeviceCounts::new());
@@ -117,7 +75,7 @@ impl DevicePodSpec {
     }
 }
 
-impl DeviceContainer {
+impl ContainerFields {
     /// The limits do not count, because the API server copies them to missing requests.
     fn requested(&self) -> DeviceCounts {
         let resources = self.resources.iter();
@@ -135,12 +93,12 @@ pub(crate) fn requested_devices(pod: &Pod) -> DeviceCounts {
     let Some(spec) = &pod.spec else {
         return DeviceCounts::new();
     };
-    let container = |container: &Container| DeviceContainer {
+    let container = |container: &Container| ContainerFields {
         resources: container.resources.clone(),
         restart_policy: container.restart_policy.clone(),
     };
     let init_containers = spec.init_containers.iter().flatten();
-    let spec = DevicePodSpec {
+    let spec = PodSpecFields {
         node_name: None,
         containers: spec.containers.iter().map(container).collect(),
         init_containers: Some(init_containers.map(container).collect()),
@@ -182,6 +140,7 @@ fn count(quantity: &str) -> i64 {
 
 #[cfg(test)]
 mod tests {
+    use serde::Deserialize;
     use serde_json::{Value, json};
 
     use super::*;
@@ -203,7 +162,7 @@ mod tests {
     }
 
     fn held(pod: &Value) -> Option<DeviceCounts> {
-        let pod = DevicePod::deserialize(pod).unwrap();
+        let pod = PodFields::deserialize(pod).unwrap();
         pod.held_devices().map(|(_, devices)| devices)
     }
 

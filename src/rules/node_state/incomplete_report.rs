@@ -21,10 +21,10 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfiguredNics(Box<[ConfiguredNic]>);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 struct ConfiguredNic {
     pci_address: u64,
-    name: Option<u64>,
+    name: Option<Box<str>>,
     external_vfs: i64,
 }
 
@@ -36,7 +36,7 @@ impl ConfiguredNics {
             .flatten()
             .map(|interface| ConfiguredNic {
                 pci_address: fingerprint(interface.pci_address.as_str()),
-                name: non_empty(interface.name.as_ref()).map(fingerprint),
+                name: non_empty(interface.name.as_ref()).map(Box::from),
                 external_vfs: external_vfs(interface),
             });
         Self(nics.collect())
@@ -47,13 +47,40 @@ impl ConfiguredNics {
         !self.0.iter().all(|configured| {
             reported.iter().any(|nic| {
                 fingerprint(&*nic.pci_address) == configured.pci_address
-                    && configured
-                        .name
-                        .is_none_or(|name| fingerprint(&*nic.name) == name)
+                    && (is_virtual(nic)
+                        || configured
+                            .name
+                            .as_ref()
+                            .is_none_or(|name| *nic.name == **name))
                     && nic.num_vfs >= configured.external_vfs
             })
         })
     }
+
+    /// Gives the NICs of a virtual machine the names that they have in the stored spec. Such a NIC has no name while a pod uses it, and
+    /// each new spec restarts the device plugin. The config daemon finds these NICs by their addresses.
+    pub(super) fn keep_virtual_names(
+        &self,
+        spec: &mut SriovNetworkNodeStateSpec,
+        reported: &[Nic],
+    ) {
+        for interface in spec.interfaces.iter_mut().flatten() {
+            let address = interface.pci_address.as_str();
+            let nic = reported.iter().find(|nic| *nic.pci_address == *address);
+            if nic.is_some_and(is_virtual)
+                && let Some(stored) = self
+                    .0
+                    .iter()
+                    .find(|it| it.pci_address == fingerprint(address))
+            {
+                interface.name = stored.name.as_deref().map(str::to_owned);
+            }
+        }
+    }
+}
+
+fn is_virtual(nic: &Nic) -> bool {
+    nic.net_filter.is_some()
 }
 
 /// A report that lacks parts of the stored spec.
@@ -79,6 +106,8 @@ impl<'a> IncompleteReport<'a> {
             nics.retain(|nic| !is_same(nic) || !is_lost_by_rename(&interface, nic, view.policies));
             match nics.iter_mut().find(|nic| is_same(nic)) {
                 Some(nic) => nic.num_vfs = nic.num_vfs.max(external_vfs(&interface)),
+                // If two NICs have exchanged their names, the config daemon would configure one by address and the other by name.
+                None if has_moved(&interface, view.nics) => {}
                 None => kept.push(interface),
             }
         }
@@ -144,6 +173,15 @@ fn external_vfs(interface: &Interface) -> i64 {
         .num_vfs
         .filter(|_| is_external)
         .unwrap_or_default()
+}
+
+/// Returns true if the report shows the name of a NIC at another address.
+fn has_moved(interface: &Interface, reported: &[Nic]) -> bool {
+    let name = non_empty(interface.name.as_ref());
+    let mut others = reported
+        .iter()
+        .filter(|nic| *nic.pci_address != *interface.pci_address);
+    others.any(|nic| name == Some(&*nic.name))
 }
 
 /// Returns true if a NIC has another name, and one of its policies no longer selects it.

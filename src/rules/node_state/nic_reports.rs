@@ -13,7 +13,7 @@ use crate::rules::model::nic_selector::Nic;
 pub(crate) struct NicReports {
     /// The last report that the operator believed.
     believed: Arc<[Nic]>,
-    /// The current report if it lacks something, and the time since which the node is up and reports it.
+    /// The current report if it lacks something, and the time since which the config daemon could have corrected it.
     doubted: Option<(Arc<[Nic]>, Instant)>,
 }
 
@@ -27,13 +27,13 @@ pub(crate) struct DoubtedReport {
 }
 
 impl NicReports {
-    /// Records the current report. Returns `None` if the spec may follow it. The time in which the node is down does not count,
-    /// because its config daemon cannot correct the report.
+    /// Records the current report. Returns `None` if the spec may follow it. `is_silent` is true while the config daemon
+    /// cannot correct the report, for example because the node is down. This time does not count.
     pub(crate) fn record(
         &mut self,
         nics: &Arc<[Nic]>,
         configured: &ConfiguredNics,
-        is_down: bool,
+        is_silent: bool,
         settle_time: Duration,
         now: Instant,
     ) -> Option<DoubtedReport> {
@@ -41,10 +41,10 @@ impl NicReports {
         let earlier = self
             .doubted
             .take()
-            .filter(|(known, _)| known == nics && !is_down);
+            .filter(|(known, _)| known == nics && !is_silent);
         if completed.is_some() || configured.has_gaps(nics) {
             let since = earlier.map_or(now, |(_, since)| since);
-            self.doubted = (!is_down).then(|| (Arc::clone(nics), since));
+            self.doubted = (!is_silent).then(|| (Arc::clone(nics), since));
             let left = settle_time.saturating_sub(now.duration_since(since));
             if !left.is_zero() {
                 let nics = completed.unwrap_or_else(|| Arc::clone(nics));

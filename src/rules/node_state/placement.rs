@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     desired_state::{NodePlan, NodeView},
+    incomplete_report::ConfiguredNics,
     plan,
     plugin::Resource,
     rdma::{self, RdmaMode},
@@ -51,6 +52,8 @@ pub struct SelectedNode {
     /// The uid of the config.
     pub owner: Box<str>,
     nics: Arc<[Nic]>,
+    /// The NICs in the spec of its node state.
+    configured: ConfiguredNics,
     policies: Vec<Arc<ParsedPolicy>>,
     nic_ids: NicIds,
     bridges: bool,
@@ -63,6 +66,11 @@ impl SelectedNode {
     /// Replaces the NICs that the node reports.
     pub fn set_nics(&mut self, nics: &Arc<[Nic]>) {
         self.nics = Arc::clone(nics);
+    }
+
+    /// Sets the NICs in the spec of the node state, for a caller that does not have the whole spec.
+    pub(crate) fn set_configured(&mut self, configured: &ConfiguredNics) {
+        self.configured.clone_from(configured);
     }
 
     /// Computes the desired state of the node. `stored` is the spec of its node state, of which a node with an incomplete report keeps a
@@ -80,6 +88,9 @@ impl SelectedNode {
             rdma_mode: self.rdma_mode.as_deref(),
             stored,
         });
+        let configured = stored.map(ConfiguredNics::new);
+        let configured = configured.as_ref().unwrap_or(&self.configured);
+        configured.keep_virtual_names(&mut plan.spec, &self.nics);
         plan.problems.extend(refused);
         if let Some(resources) = &mut plan.resources {
             resources.retain(|it| socket_error(&self.resource_prefix, &it.resource_name).is_none());
@@ -127,6 +138,7 @@ pub fn find_placement<'a>(
     };
     DaemonPlacement::Selected(Box::new(SelectedNode {
         nics: cluster.shared_nics(name),
+        configured: ConfiguredNics::default(),
         policies: cluster.policies_of(node).into_iter().cloned().collect(),
         nic_ids: cluster.nic_ids().clone(),
         bridges: manages_bridges(config),
@@ -228,6 +240,33 @@ mod tests {
             panic!("the node is selected");
         };
         assert!(!node.plan(None).enabled);
+    }
+
+    #[test]
+    fn a_pod_that_takes_the_nic_of_a_virtual_machine_changes_no_spec() {
+        let filter = "openstack/NetworkID:a";
+        let spec = json!({"resourceName": "vm", "numVfs": 1, "nodeSelector": {}, "nicSelector": {"netFilter": filter}});
+        let policy = ParsedPolicy::parse("vm", &serde_json::from_value(spec).unwrap()).0;
+        let DaemonPlacement::Selected(mut node) = placement("worker", Some(&config(&json!({}))))
+        else {
+            panic!("the node is selected");
+        };
+        node.policies = vec![Arc::new(policy)];
+        let nics = |name: &str| -> Arc<[Nic]> {
+            let nic = json!({"name": name, "pciAddress": "0000:00:05.0", "netFilter": filter, "totalvfs": 1, "numVfs": 1});
+            [serde_json::from_value(nic).unwrap()].into()
+        };
+        for (first, later) in [("eth1", ""), ("", "eth1")] {
+            node.set_configured(&ConfiguredNics::default());
+            node.set_nics(&nics(first));
+            let stored = node.plan(None).spec;
+            assert_eq!(stored.interfaces.iter().flatten().count(), 1);
+            node.set_nics(&nics(later));
+            assert_eq!(node.plan(Some(&stored)).spec, stored);
+            node.set_configured(&ConfiguredNics::new(&stored));
+            assert_eq!(node.plan(None).spec, stored);
+            assert!(!node.configured.has_gaps(&node.nics));
+        }
     }
 
     #[test]

@@ -27,7 +27,7 @@ use crate::{
 /// The effect of a policy that the device plugin rejects.
 const NOT_OFFERED: &str = "the virtual functions are created, but not offered";
 /// The effect of a policy that exceeds a limit of a NIC.
-pub(crate) const NOT_APPLIED: &str = "the policy is not applied to this node";
+const NOT_APPLIED: &str = "the policy is not applied to this node";
 
 /// Removes the policies that the NICs of a node cannot get, and returns the reasons.
 pub(crate) fn remove_refused(
@@ -145,14 +145,24 @@ pub(crate) fn resource_error(policy: &ParsedPolicy, prefix: &str) -> Option<Fiel
     )
 }
 
+/// The reason why a policy does not work on a node.
+pub(crate) struct PolicyFault {
+    pub(crate) text: String,
+    /// True if the policy is not applied to the node. Otherwise, the node gets the VFs, but does not offer them.
+    pub(crate) is_refusal: bool,
+}
+
 /// Returns the first reason why a policy does not work on one of the nodes that it selects, for its condition.
 pub(crate) fn find_fault(
     policy: &ParsedPolicy,
     nodes: &[&Node],
     cluster: &Cluster,
-) -> Option<String> {
+) -> Option<PolicyFault> {
     if let Some(error) = resource_error(policy, &cluster.installation().resource_prefix) {
-        return Some(error.to_string());
+        return Some(PolicyFault {
+            text: error.to_string(),
+            is_refusal: false,
+        });
     }
     let settings = cluster.daemon_settings();
     let mut others = ClusterView::from(cluster).policies_except(policy.name());
@@ -170,13 +180,17 @@ pub(crate) fn find_fault(
         let mut policies = policies_of(cluster, node);
         let mut refused = remove_refused(&mut policies, nics, settings).into_iter();
         let refused = refused.find(|problem| &*problem.policy == policy.name());
+        let is_refusal = refused.is_some();
         let fault = refused
             .map(|problem| problem.error.to_string())
             .or_else(|| {
                 let policies = applied(&policies);
                 describe_filter(policy, &merge(nics, &policies, &mut Vec::new()))
             })?;
-        Some(format!("node {}: {fault}", node.name()))
+        Some(PolicyFault {
+            text: format!("node {}: {fault}", node.name()),
+            is_refusal,
+        })
     })
 }
 

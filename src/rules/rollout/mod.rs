@@ -1,9 +1,10 @@
 //! The way of a change to the nodes: [`plan`] sums up its effect, [`hold`] permits it, and [`status`] reports its progress.
-//! `view` is the one view of a node, which it computes from the objects in [`stored`]. `selection` sums up the views for a policy
-//! or a pool. `tracker` remembers what waits. `plugin_map` and
-//! `state_object` are the writes that carry a change to a node. `moves` takes a node to the DRA driver and back.
+//! `judge` decides how a node is doing, from the objects in [`stored`]. `selection` sums up the verdicts for a policy or a pool.
+//! `tracker` remembers what waits. `plugin_map` and `state_object` are the writes that carry a change to a node.
+//! `moves` takes a node to the DRA driver and back.
 
 pub mod hold;
+pub(crate) mod judge;
 pub(crate) mod moves;
 pub mod plan;
 pub(crate) mod plugin_map;
@@ -14,4 +15,3 @@ pub mod stored;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod tracker;
-pub(crate) mod view;

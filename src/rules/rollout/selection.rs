@@ -1,12 +1,14 @@
-//! The status of a policy or a pool, from the views of the nodes that it selects.
+//! The status of a policy or a pool, from the verdicts about the nodes that it selects.
 //!
-//! A policy is ready if it creates VFs, and if each selected node is up, has applied its spec, and offers the resource. A node without a
-//! matching NIC needs no resource.
+//! A policy is ready if it creates VFs, and if each selected node is up, has applied its spec, and offers the resource. A node that has
+//! reported no matching NIC does not count.
+
+use std::borrow::Cow;
 
 use super::{
-    hold::UsedPolicies,
-    status::{NodeHold, NodeReadiness, SelectedNodes},
-    view::ObservedNode,
+    judge::NodeVerdict,
+    status::{NodeHold, NodePhase, NodeReadiness, SelectedNodes},
+    stored::NodeStateSummary,
 };
 use crate::{
     base::text::ShortList,
@@ -16,36 +18,15 @@ use crate::{
     },
 };
 
-/// The parts of the view of a node that policies and pools need.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NodeStanding {
-    readiness: NodeReadiness,
-    /// The reason why the node is not ready.
-    text: Box<str>,
-    policies: UsedPolicies,
-    /// The resources that a ready node does not offer.
-    missing: Box<[Box<str>]>,
-    is_overdue: bool,
-}
-
-impl NodeStanding {
-    /// `prefix` is the prefix of the resources.
-    pub(crate) fn new(name: &str, view: &ObservedNode<'_>, prefix: &str) -> Self {
-        let progress = view.node_progress(name);
-        let readiness = progress.readiness_with(&view.trouble);
-        let (text, missing) = if readiness.is_ready() {
-            (String::new(), view.missing_resources(Some(prefix)))
-        } else {
-            (progress.text_with(&view.trouble), Vec::new())
-        };
-        Self {
-            readiness,
-            text: text.into(),
-            policies: view.state.written.policies.clone(),
-            is_overdue: !missing.is_empty() && view.are_resources_due(),
-            missing: missing.into_iter().map(Box::from).collect(),
-        }
-    }
+/// A node with the labels of a policy or a pool.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LabeledNode<'a> {
+    pub(crate) name: &'a str,
+    /// `None` for a held node whose node state is deleted.
+    pub(crate) judged: Option<(&'a NodeStateSummary, &'a NodeVerdict)>,
+    pub(crate) hold: Option<NodeHold<'a>>,
+    /// True if the operator may still change the node state.
+    pub(crate) is_pending: bool,
 }
 
 /// The nodes that a policy or a pool selects.
@@ -57,53 +38,88 @@ pub(crate) struct NodeSelection<'a> {
     has_vfs: bool,
 }
 
+/// Returns true if the node has VFs of the policy, or may get some.
+fn is_concerned(policy: &ParsedPolicy, node: &LabeledNode<'_>) -> bool {
+    node.judged.is_none_or(|(state, _)| {
+        // A config daemon that starts reports no NICs.
+        let is_unknown = state.nics.is_empty() && !state.is_applied_empty();
+        is_unknown
+            || state.written.policies.contains(policy.name())
+            || state.nics.iter().any(|nic| policy.nics().is_match(nic))
+    })
+}
+
+/// Returns true if a node is down, and no rollout has to wait for it.
+fn is_idle_and_down(node: &LabeledNode<'_>) -> bool {
+    node.judged.is_some_and(|(state, verdict)| {
+        verdict.phase == NodePhase::Down && verdict.findings.is_empty() && !state.has_vfs()
+    })
+}
+
 impl<'a> NodeSelection<'a> {
-    pub(crate) fn of_policy(policy: &'a ParsedPolicy) -> Self {
-        Self {
+    /// Sums up the nodes of a policy, which are sorted by name.
+    pub(crate) fn of_policy(policy: &'a ParsedPolicy, nodes: &[LabeledNode<'_>]) -> Self {
+        let mut selection = Self {
             policy: Some(policy),
             ..Self::default()
+        };
+        // If no node has a matching NIC, all of them count, so that the conditions name this mistake.
+        let is_mistake = !nodes.iter().any(|node| is_concerned(policy, node));
+        for node in nodes {
+            if is_mistake || is_concerned(policy, node) {
+                selection.add(node);
+            }
         }
+        selection
     }
 
-    /// Adds a node, in the order of the names. `standing` is `None` for a held node whose node state is deleted. `is_pending` is true
-    /// if the operator may still change the node state.
-    pub(crate) fn add(
+    /// Sums up the nodes of a pool, which are sorted by name.
+    pub(crate) fn of_pool(nodes: &[LabeledNode<'_>]) -> Self {
+        let mut selection = Self::default();
+        for node in nodes.iter().filter(|node| !is_idle_and_down(node)) {
+            selection.add(node);
+        }
+        selection
+    }
+
+    fn add(&mut self, node: &LabeledNode<'_>) {
+        let (readiness, text) = match node.judged {
+            Some((state, verdict)) if !node.is_pending || !verdict.readiness().is_ready() => {
+                self.progress_of(node.name, state, verdict)
+            }
+            _ => (
+                NodeReadiness::UNCHECKED,
+                "the operator has not written the node state yet".into(),
+            ),
+        };
+        self.nodes
+            .add_with_text(node.name, readiness, node.hold, &text);
+    }
+
+    /// Returns the readiness of a node for this policy or pool, and what the node lacks.
+    fn progress_of<'v>(
         &mut self,
         name: &str,
-        standing: Option<&NodeStanding>,
-        hold: Option<NodeHold<'_>>,
-        is_pending: bool,
-    ) {
-        let Some(node) = standing.filter(|node| !is_pending || !node.readiness.is_ready()) else {
-            let text = "the operator has not written the node state yet";
-            return self
-                .nodes
-                .add_with_text(name, NodeReadiness::UNCHECKED, hold, text);
+        state: &NodeStateSummary,
+        verdict: &'v NodeVerdict,
+    ) -> (NodeReadiness, Cow<'v, str>) {
+        let own = (verdict.readiness(), verdict.text_with_advice(name));
+        let Some(policy) = self.policy else {
+            return own;
         };
-        let policy = self
-            .policy
-            .filter(|policy| node.policies.contains(policy.name()));
-        self.has_vfs |= policy.is_some();
-        let resource = policy.map(|policy| policy.spec().resource_name.as_str());
-        let Some(resource) =
-            resource.filter(|resource| node.missing.iter().any(|missing| **missing == **resource))
-        else {
-            return self
-                .nodes
-                .add_with_text(name, node.readiness, hold, &node.text);
-        };
-        let (readiness, text) = if node.is_overdue {
-            let text = format!(
-                "the node does not offer the resource {resource}; see: sriov-operator explain node/{name}"
-            );
-            (NodeReadiness::OVERDUE, text)
-        } else {
-            (
+        let has_vfs = state.written.policies.contains(policy.name());
+        self.has_vfs |= has_vfs;
+        let resource = policy.spec().resource_name.as_str();
+        let is_missing = has_vfs && verdict.missing.iter().any(|it| **it == *resource);
+        match verdict.phase {
+            NodePhase::Offering if is_missing => (
                 NodeReadiness::UNCHECKED,
-                format!("the node does not offer the resource {resource} yet"),
-            )
-        };
-        self.nodes.add_with_text(name, readiness, hold, &text);
+                format!("the node does not offer the resource {resource} yet").into(),
+            ),
+            // The resource of another policy is missing.
+            NodePhase::NotOffered if !is_missing => (NodeReadiness::READY, Cow::default()),
+            _ => own,
+        }
     }
 
     /// Returns why the policy lacks its VFs, although no node fails. `nodes` has the selected nodes with their NICs.
@@ -165,10 +181,7 @@ mod tests {
     use super::*;
     use crate::rules::{
         model::NodeSummary,
-        rollout::{
-            stored::NodeStateSummary,
-            view::{Observer, view_node},
-        },
+        rollout::judge::{JudgeSettings, NodeHistory},
     };
 
     /// Returns the conditions that are True for the policy `fast`, and the message of `Ready`. Its only node has finished `seconds` ago.
@@ -191,15 +204,20 @@ mod tests {
         let (state, node): (_, NodeSummary) =
             (state.unwrap(), serde_json::from_value(node).unwrap());
         let now = Timestamp::from_second(seconds).unwrap();
-        let view = view_node(Some(&node), &state, Observer::Command, now);
-        let mut selection = NodeSelection::of_policy(&policy);
-        selection.add(
-            "w",
-            Some(&NodeStanding::new("w", &view, "example.com")),
-            None,
-            false,
-        );
-        let missing = selection.missing_vfs(&[("w", view.nics)]);
+        let settings = JudgeSettings {
+            timeout: Some(std::time::Duration::from_secs(1800)),
+            prefix: Some("example.com"),
+        };
+        let verdict = NodeHistory::recover(&node, &state, state.changed_at)
+            .judge(&node, &state, settings, now);
+        let labeled = LabeledNode {
+            name: "w",
+            judged: Some((&state, &verdict)),
+            hold: None,
+            is_pending: false,
+        };
+        let selection = NodeSelection::of_policy(&policy, &[labeled]);
+        let missing = selection.missing_vfs(&[("w", &state.nics)]);
         let conditions = selection.nodes.conditions(missing.as_deref());
         let true_ones = conditions.iter().filter(|condition| condition.status);
         (
@@ -213,8 +231,8 @@ mod tests {
         let lacks = "w: the node does not offer the resource fast";
         for (allocatable, seconds, expected, said) in [
             (json!({"example.com/fast": "4"}), 1, "Ready", "1 of 1"),
-            (json!({"example.com/fast": "0"}), 239, "Progressing", lacks),
-            (json!({"example.com/fast": "0"}), 240, "Degraded", lacks),
+            (json!({"example.com/fast": "0"}), 1799, "Progressing", lacks),
+            (json!({"example.com/fast": "0"}), 1800, "Degraded", lacks),
             (json!({"other.com/fast": "4"}), 1, "Progressing", lacks),
             (json!({"example.com/fast": "2"}), 59, "Progressing", lacks),
             (json!({"example.com/fast": "2"}), 60, "Ready", "1 of 1"),

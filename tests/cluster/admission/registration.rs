@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
-use tokio::sync::watch;
+use tokio::{sync::watch, time::Instant};
 
 use crate::support::kinds::{CONFIG, POLICY};
 use crate::support::scene::{BOTH_WEBHOOKS, OPERATOR_WEBHOOKS, Scene, both_webhooks};
@@ -76,6 +76,7 @@ async fn a_webhook_that_only_the_operator_cannot_reach_is_registered_after_30_se
     scene
         .configure(&json!({ "enableOperatorWebhook": true, "enableInjector": false }))
         .await?;
+    let started = Instant::now();
     scene.operator.start()?;
     // The start of the operator comes before the 30 seconds, and a reconcile after them.
     eventually(2 * CALL_LIMIT, "the webhooks", async || {
@@ -84,6 +85,8 @@ async fn a_webhook_that_only_the_operator_cannot_reach_is_registered_after_30_se
         Ok(())
     })
     .await?;
+    let waited = started.elapsed();
+    ensure!(waited >= Duration::from_secs(30), "only {waited:?}");
     scene
         .records_events(&[("WebhookUnreachable", "operator-webhook is registered")])
         .await?;

@@ -14,10 +14,9 @@ use crate::{
         lists::for_each,
     },
     k8s::collection::Collection,
-    rules::drain::{
-        DrainRequest, VfResources,
-        drained_pod::{DrainedPod, PodFields},
-        pods::should_evict,
+    rules::{
+        drain::{DrainRequest, VfResources, drained_pod::DrainedPod, pods::should_evict},
+        model::pod_fields::PodFields,
     },
 };
 

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::{
@@ -76,18 +75,16 @@ pub(super) struct NodeComparison<'a> {
     state: &'a ClusterState,
     before: &'a Baseline,
     planner: NodeStatePlanner<'a>,
-    now: Timestamp,
     /// The policies that a node with other changes does not get.
     pub(super) notes: Vec<String>,
 }
 
 impl<'a> NodeComparison<'a> {
-    pub(super) fn new(state: &'a ClusterState, before: &'a Baseline, now: Timestamp) -> Self {
+    pub(super) fn new(state: &'a ClusterState, before: &'a Baseline) -> Self {
         Self {
             state,
             before,
             planner: NodeStatePlanner::new(state),
-            now,
             notes: Vec::new(),
         }
     }
@@ -111,11 +108,9 @@ impl<'a> NodeComparison<'a> {
         let texts = refused
             .iter()
             .map(|it| format!("policy {}: {}", it.policy, it.error));
-        let view = self.state.view(name, self.now);
-        let is_used = |policy: &str| {
-            view.as_ref()
-                .is_some_and(|it| it.state.written.policies.contains(policy))
-        };
+        let stored_state = self.state.node_state(name);
+        let is_used =
+            |policy: &str| stored_state.is_some_and(|it| it.written.policies.contains(policy));
         let is_held = refused.iter().any(|it| is_used(&it.policy));
         if is_held || (!refused.is_empty() && changes.is_empty() && !has_new_plugin) {
             let failures = texts.map(|text| NodeChange::of_node(NodeEffect::Fail, text));
@@ -129,7 +124,7 @@ impl<'a> NodeComparison<'a> {
         // The request of a node that moves can be that of its move.
         let request = match node {
             Some(node) if allocation.step.is_some() => node.daemon_request(),
-            _ => view.and_then(|view| view.request),
+            _ => stored_state.and_then(|state| state.drain_request(node)),
         };
         changes.extend(request.and_then(|request| requested_change(request, &changes)));
         let is_applied = has_new_plugin || certain_effect(&changes) != NodeEffect::Nothing;

@@ -17,10 +17,9 @@ use crate::{
         },
     },
     k8s::{collection::Collection, object::ObjectKey},
-    rules::drain::{
-        DrainRequest, VfResources,
-        drained_pod::{DrainedPod, PodFields},
-        pods::should_evict,
+    rules::{
+        drain::{DrainRequest, VfResources, drained_pod::DrainedPod, pods::should_evict},
+        model::pod_fields::PodFields,
     },
 };
 

@@ -21,7 +21,7 @@ use crate::{
         },
     },
     rules::{
-        drain::{DrainRequest, queue::drain_queues},
+        drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
         model::ClusterView,
         node::config_daemon::NodeEffect,
         validate::node_policy::find_wait,
@@ -76,7 +76,7 @@ struct PlannedDrains {
 impl RolloutReport {
     /// Compares all nodes with their future states.
     pub(crate) fn new(state: &ClusterState, before: &Baseline) -> Self {
-        let mut comparison = NodeComparison::new(state, before, time::now());
+        let mut comparison = NodeComparison::new(state, before);
         let mut names: Vec<&str> = state.cluster.nodes().names().collect();
         names.sort_unstable();
         let mut notes = state.ignored.clone();
@@ -149,12 +149,11 @@ impl RolloutReport {
 
 /// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
 fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
-    let now = time::now();
-    let is_draining_or_drained = |node: &&&str| {
-        let view = state.view(node, now);
-        view.is_some_and(|view| view.is_draining_or_drained())
+    let is_busy = |node: &&&str| {
+        let node_state = state.node_state(node);
+        node_state.is_some_and(|state| is_draining_or_drained(state.drain_progress()))
     };
-    let busy: ShortList = nodes.iter().filter(is_draining_or_drained).collect();
+    let busy: ShortList = nodes.iter().filter(is_busy).collect();
     (!busy.is_empty()).then(|| {
         let nodes = busy.join(", ");
         format!("the drain of {nodes} has begun, and continues after a pause or a revert")

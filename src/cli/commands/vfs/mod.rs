@@ -27,10 +27,7 @@ use crate::{
     },
     k8s::collection::Collection,
     process,
-    rules::model::{
-        NodeSummary,
-        vf_use::{DevicePod, HOLDING_PODS},
-    },
+    rules::model::{NodeSummary, pod_fields::PodFields, vf_use::HOLDING_PODS},
     settings::{DEFAULT_RESOURCE_PREFIX, GivenSettings},
 };
 
@@ -120,7 +117,7 @@ impl VfQuery {
             reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {
                 defined.extend(policy.spec.map(|spec| spec.resource_name));
             }),
-            reader.for_each_containing(&all_pods, &mentions, |pod: DevicePod| {
+            reader.for_each_containing(&all_pods, &mentions, |pod: PodFields| {
                 pods.extend(report::HoldingPod::new(&pod));
             }),
         );

@@ -10,10 +10,8 @@ use crate::{
     base::text::{ShortList, quote},
     cli::output,
     rules::model::{
-        NodeSummary,
-        pod_claims::PodClaims,
-        vf_range::VfRange,
-        vf_use::{DeviceCounts, DevicePod},
+        NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_range::VfRange,
+        vf_use::DeviceCounts,
     },
 };
 
@@ -96,7 +94,7 @@ struct NodeEntry {
 }
 
 impl HoldingPod {
-    pub(super) fn new(pod: &DevicePod) -> Option<Self> {
+    pub(super) fn new(pod: &PodFields) -> Option<Self> {
         let (node, claims) = (pod.holding_node()?, pod.claims());
         let devices = pod.held_devices().map(|(_, devices)| devices);
         if devices.is_none() && claims.all().next().is_none() {

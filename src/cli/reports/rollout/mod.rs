@@ -16,19 +16,21 @@ use crate::{
     api::{
         Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
-        condition::{MatchedNodesStatus, READY},
+        condition::{DRAINING, MatchedNodesStatus, READY},
+        condition_reason::{
+            DRAIN_BLOCKED, NO_MATCHING_NODES, UNSUPPORTED_CONFIGURATION, WAITING_FOR_NODES,
+        },
         node_policy::DEFAULT_POLICY_NAME,
     },
     base::text::{MAX_LINE, shorten},
-    cli::snapshot::node::ReadNode,
+    cli::snapshot::judged_node::{NodeContext, ReadNode},
     rules::{
         model::{NodeSummary, pool::Pool},
-        node_state::refusal::NOT_APPLIED,
         rollout::{
             hold::HoldReason,
             moves::{NO_DRIVER, is_used},
-            status::{ConditionKind, DaemonReport, NodePower},
-            stored::{NodeStateSummary, StoredPool},
+            status::{ConditionKind, DaemonReport, NodePhase},
+            stored::StoredPool,
         },
     },
 };
@@ -123,7 +125,7 @@ impl RolloutReport {
             Some(ready) => {
                 // The operator retries after other errors.
                 let state = match &*ready.reason {
-                    "UnsupportedConfiguration" => RolloutPhase::Failed,
+                    UNSUPPORTED_CONFIGURATION => RolloutPhase::Failed,
                     _ => RolloutPhase::Waiting,
                 };
                 self.add(object(), state, &ready.reason, &ready.message);
@@ -134,7 +136,7 @@ impl RolloutReport {
     /// Adds the cause of blocked drains to a rollout that waits.
     pub(crate) fn add_blocked_drains(&mut self, config: &SriovOperatorConfig) {
         let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
-        let blocked = conditions.find(|it| it.type_ == "Draining" && it.reason == "DrainBlocked");
+        let blocked = conditions.find(|it| it.type_ == DRAINING && it.reason == DRAIN_BLOCKED);
         if let Some(blocked) = blocked.filter(|_| self.state == RolloutPhase::Waiting) {
             let object = format!("config/{}", config.name_any());
             self.add(object, self.state, &blocked.reason, &blocked.message);
@@ -148,7 +150,7 @@ impl RolloutReport {
             let is_empty = policy.spec.as_ref().is_some_and(|spec| spec.num_vfs == 0);
             let (object, status) = (format!("policy/{name}"), policy.status.as_ref());
             self.add_selection(object, &policy.metadata, status, |ready, matched| {
-                is_empty && matched > 0 || ready.reason == "WaitingForNodes"
+                is_empty && matched > 0 || ready.reason == WAITING_FOR_NODES
             });
         }
     }
@@ -159,7 +161,7 @@ impl RolloutReport {
         if pool.spec.offload_pool().is_none() {
             let object = format!("pool/{}", pool.name_any());
             self.add_selection(object, &pool.metadata, pool.status.as_ref(), |ready, _| {
-                ready.reason == "NoMatchingNodes"
+                ready.reason == NO_MATCHING_NODES
             });
         }
     }
@@ -186,8 +188,6 @@ impl RolloutReport {
             (RolloutPhase::Failed, progressing)
         } else if let Some(degraded) = degraded.filter(|it| it.status == "True") {
             (RolloutPhase::Failed, Some(&*degraded.reason))
-        } else if ready.message.contains(NOT_APPLIED) {
-            (RolloutPhase::Failed, None)
         } else if has_work {
             (RolloutPhase::Waiting, progressing)
         } else if is_intended(ready, matched) {
@@ -207,9 +207,12 @@ impl RolloutReport {
         policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
         now: Timestamp,
     ) {
-        let Some((phase, reason, message)) =
-            judge_node(node, state, policies, now).or_else(|| self.judge_mode(node, state))
+        let Some(read) = ReadNode::new(Some(node.clone()), state, NodeContext::default(), now)
         else {
+            return;
+        };
+        let found = find_unfinished(&read, state, policies).or_else(|| self.find_unmoved(&read));
+        let Some((phase, reason, message)) = found else {
             return;
         };
         // The first failure is always listed, because it decides the state.
@@ -223,12 +226,9 @@ impl RolloutReport {
         }
     }
 
-    /// Judges a node that lacks the mode of its pool. No condition shows this at once, because an annotation has no generation.
-    fn judge_mode(
-        &self,
-        node: &NodeSummary,
-        state: &SriovNetworkNodeState,
-    ) -> Option<(RolloutPhase, String, String)> {
+    /// Describes a node that lacks the mode of its pool. No condition shows this at once, because an annotation has no generation.
+    fn find_unmoved(&self, read: &ReadNode) -> Option<(RolloutPhase, String, String)> {
+        let node = &read.node;
         let pool = self
             .pools
             .iter()
@@ -236,7 +236,8 @@ impl RolloutReport {
         let mode = node.allocation().mode;
         if pool.allocation() == Ok(mode)
             || node.is_down
-            || !is_used(node, &NodeStateSummary::of(state).ok()?)
+            || !read.verdict.is_in_rollout()
+            || !is_used(node, &read.state)
         {
             return None;
         }
@@ -259,39 +260,30 @@ impl RolloutReport {
 }
 
 /// Returns the state, the reason and the message of a node that has not finished.
-fn judge_node(
-    node: &NodeSummary,
+fn find_unfinished(
+    read: &ReadNode,
     state: &SriovNetworkNodeState,
     policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
-    now: Timestamp,
 ) -> Option<(RolloutPhase, String, String)> {
-    let (name, read) = (state.name_any(), ReadNode::new(Some(node.clone()), state)?);
-    let view = read.view(now);
+    let (node, verdict) = (&read.node, &read.verdict);
     let nics = state.spec.interfaces.as_deref().unwrap_or_default();
-    if !view.is_in_rollout() || nics.is_empty() && view.report == DaemonReport::Missing {
+    if !verdict.is_in_rollout() || nics.is_empty() && verdict.report == DaemonReport::Missing {
         return None;
     }
-    let conditions = state.status.as_ref().map_or(&[][..], |it| &it.conditions);
-    let conditions = CurrentConditions(&state.metadata, conditions);
-    let progress = view.node_progress(&name);
-    let text = || progress.text_with(&view.trouble);
-    if view.is_stuck() {
-        let reason = "ConfigurationFailed".to_owned();
-        return Some((RolloutPhase::Failed, reason, text()));
+    let text = || verdict.text_with_advice(&state.name_any()).into_owned();
+    if let Some(reason) = verdict.phase.failure_reason() {
+        return Some((RolloutPhase::Failed, reason.to_owned(), text()));
     }
-    let progressing = conditions.get(ConditionKind::Progressing.name());
-    let is_hold = |it: &&Condition| {
-        HoldReason::ALL
-            .iter()
-            .any(|hold| hold.as_str() == it.reason)
-    };
-    if let Some(hold) = progressing.filter(is_hold) {
-        let phase = if hold.reason == HoldReason::CanaryFailed.as_str() {
-            RolloutPhase::Failed
-        } else {
-            RolloutPhase::Waiting
+    if let Some(hold) = &read.hold {
+        let phase = match hold.reason {
+            HoldReason::CanaryFailed => RolloutPhase::Failed,
+            _ => RolloutPhase::Waiting,
         };
-        return Some((phase, hold.reason.clone(), hold.message.clone()));
+        return Some((
+            phase,
+            hold.reason.as_str().to_owned(),
+            hold.text.to_string(),
+        ));
     }
     let selects_node = |policy: &&SriovNetworkNodePolicy| {
         let mut labels = policy.spec.iter().flat_map(|spec| &spec.node_selector);
@@ -304,11 +296,15 @@ fn judge_node(
         return Some((RolloutPhase::Waiting, "NotReconciled".to_owned(), message));
     }
     // A node that is down and has applied its spec is no part of a rollout.
-    let is_idle = view.trouble.power == NodePower::Down && view.report == DaemonReport::Applied;
-    if is_idle || progress.readiness_with(&view.trouble).is_ready() {
+    let is_idle = verdict.phase == NodePhase::Down && verdict.report == DaemonReport::Applied;
+    if is_idle || verdict.readiness().is_ready() {
         return None;
     }
-    let reason = progressing.map_or("NotReconciled", |it| &it.reason);
+    let conditions = state.status.as_ref().map_or(&[][..], |it| &it.conditions);
+    let reason = CurrentConditions(&state.metadata, conditions).reason(ConditionKind::Progressing);
+    let reason = reason
+        .filter(|_| read.is_current)
+        .unwrap_or("NotReconciled");
     Some((RolloutPhase::Waiting, reason.to_owned(), text()))
 }
 

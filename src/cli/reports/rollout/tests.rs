@@ -91,7 +91,10 @@ fn a_policy_without_an_effect_fails_unless_this_is_intended() {
     awaiting.status.as_mut().unwrap().conditions[0].reason = "WaitingForNodes".to_owned();
     assert_eq!(judge(&awaiting).0, Complete);
     let held = one_node(&DaemonReport::Applied, Some(HoldReason::Paused));
-    assert_eq!(judge(&policy(&held, Some(NOT_APPLIED))).0, Failed);
+    let mut refused = policy(&held, Some("too many VFs"));
+    let degraded = &mut refused.status.as_mut().unwrap().conditions[2];
+    (degraded.status, degraded.reason) = ("True".to_owned(), "PolicyDoesNotFit".to_owned());
+    assert_eq!(judge(&refused), (Failed, "PolicyDoesNotFit".to_owned()));
     let mut without_vfs = policy(&one_node(&DaemonReport::Applied, None), Some("no VF"));
     assert_eq!(judge(&without_vfs).0, Failed);
     without_vfs.spec.as_mut().unwrap().num_vfs = 0;

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     api::{
-        API_VERSION, CA_SECRET, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        API_VERSION, CA_SECRET, DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy, SriovNetworkNodeState,
         SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     base::time,
@@ -29,19 +29,16 @@ use crate::{
     cli::snapshot::{
         client::ConnectedCluster,
         daemon_log::DaemonLog,
-        held_nodes::{self, HeldGroup},
+        held_nodes::{self, HeldGroup, HoldsByNode},
+        judged_node::{NodeContext, ReadNode},
         lists::list,
         live::Snapshot,
-        node::{NamedNode, NodesByName, ReadNode},
+        node::{NamedNode, NodesByName},
         part::Part,
         readable::Readable,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
-    rules::{
-        network::NetworkKind,
-        render::CONFIG_DAEMON,
-        rollout::{status::NodePower, view::DaemonProgress},
-    },
+    rules::{network::NetworkKind, render::CONFIG_DAEMON},
     settings::SecretNames,
 };
 
@@ -142,14 +139,15 @@ pub(crate) async fn gather(
         list(client, &pools).map(Readable::from),
         list(client, &machine_configs).map(Readable::from),
     );
-    let held_nodes = held_nodes::read(&snapshot).await;
-    let node_states = snapshot.all(Part::NodeStates).await.into();
+    let node_states = Readable::from(snapshot.all(Part::NodeStates).await);
     let nodes = Readable::from(snapshot.all::<NamedNode>(Part::Nodes).await);
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
     let now = time::now();
+    let judged = judge(&node_states, &nodes, now);
+    let held_nodes = read_holds(&snapshot, &judged, &nodes).await;
     StatusObjects {
         now,
-        daemon_logs: read_logs(cluster, now, &node_states, &nodes, &pods).await,
+        daemon_logs: read_logs(cluster, &judged, &pods).await,
         nodes,
         replica_nodes: replicas::read_nodes(client, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
@@ -178,29 +176,66 @@ pub(crate) async fn gather(
     }
 }
 
+/// Returns the nodes that have a node state, by name.
+fn judge(
+    states: &Readable<Vec<SriovNetworkNodeState>>,
+    nodes: &Readable<NodesByName>,
+    now: Timestamp,
+) -> BTreeMap<String, ReadNode> {
+    let judged = states.read().into_iter().flatten().filter_map(|state| {
+        let name = state.metadata.name.clone()?;
+        let node = nodes.read().and_then(|nodes| nodes.get(&name)).cloned();
+        Some((
+            name,
+            ReadNode::new(node, state, NodeContext::default(), now)?,
+        ))
+    });
+    judged.collect()
+}
+
+/// Returns the holds in the conditions. Decides only about the nodes that have no conditions.
+async fn read_holds(
+    snapshot: &Snapshot<'_>,
+    judged: &BTreeMap<String, ReadNode>,
+    nodes: &Readable<NodesByName>,
+) -> anyhow::Result<Vec<HeldGroup>> {
+    let is_shown = |name: &String| judged.get(name).is_some_and(ReadNode::shows_hold);
+    let are_all_shown = nodes.read().is_some_and(|nodes| {
+        let mut used = nodes
+            .iter()
+            .filter(|(_, node)| node.labels.get(DEVICE_PLUGIN_LABEL).is_some());
+        used.all(|(name, _)| is_shown(name)) && judged.keys().all(is_shown)
+    });
+    let mut decided = HoldsByNode::new();
+    if !are_all_shown {
+        decided = held_nodes::read(snapshot).await?;
+        decided.retain(|name, _| !is_shown(name));
+    }
+    let shown = judged
+        .iter()
+        .filter_map(|(name, node)| Some((name, node.hold.as_ref()?)));
+    let all = shown.chain(&decided);
+    Ok(HeldGroup::all(all.map(|(name, hold)| (&**name, hold))))
+}
+
 /// Returns the logs of the config daemons that have failed or make no progress. Only the log shows the first failed attempts, so the
 /// config daemons that are working come next.
 async fn read_logs(
     cluster: &ConnectedCluster,
-    now: Timestamp,
-    states: &Readable<Vec<SriovNetworkNodeState>>,
-    nodes: &Readable<NodesByName>,
+    judged: &BTreeMap<String, ReadNode>,
     pods: &Readable<Vec<Pod>>,
 ) -> BTreeMap<String, DaemonLog> {
-    let (Some(states), Some(pods)) = (states.read(), pods.read()) else {
+    let Some(pods) = pods.read() else {
         return BTreeMap::new();
     };
-    let unfinished = states.iter().filter_map(|state| {
-        let name = state.metadata.name.as_deref()?;
-        let node = ReadNode::new(
-            nodes.read().and_then(|nodes| nodes.get(name)).cloned(),
-            state,
-        )?;
-        let view = node.view(now);
-        let is_working = matches!(view.progress, DaemonProgress::Working(_))
-            && view.trouble.power == NodePower::Up;
-        let (is_stuck, state) = (view.is_stuck(), view.state);
-        (is_stuck || is_working).then_some((name, is_stuck, state.changed_at, state.generation))
+    let unfinished = judged.iter().filter_map(|(name, node)| {
+        let (verdict, generation) = (&node.verdict, node.state.generation);
+        node.has_daemon_work().then_some((
+            &**name,
+            verdict.phase.is_failure(),
+            verdict.since,
+            generation,
+        ))
     });
     let mut unfinished: Vec<_> = unfinished.collect();
     unfinished.sort_by_key(|(_, is_stuck, changed_at, _)| (!is_stuck, *changed_at));

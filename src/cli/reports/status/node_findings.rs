@@ -4,20 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     base::text::{ShortList, one_line},
-    cli::snapshot::{daemon_log::DaemonLog, readable::Readable},
+    cli::snapshot::{daemon_log::DaemonLog, judged_node::ReadNode, readable::Readable},
     rules::{
-        node::config_daemon::{failures::SETTLING, known_errors},
-        rollout::{
-            status::{DaemonReport, DrainPhase, NodePower},
-            view::ObservedNode,
-        },
+        model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
+        node::config_daemon::known_errors,
+        rollout::judge::NodeFinding,
     },
 };
 
 /// The findings about all nodes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct NodeFindings {
-    /// The number of nodes that are down or have just come up.
+    /// The number of nodes that are down, have just come up, or are being changed.
     pub(super) starting: usize,
     /// The number of other nodes whose device plugin restarts because of a change.
     pub(super) changing: usize,
@@ -30,17 +28,19 @@ pub(crate) struct NodeFindings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum NodeProblem {
     Down,
-    SpecUnread,
     NoLink,
     ShortResource,
     NotMoved,
+    Retired,
 }
 
 impl NodeProblem {
     fn text(self) -> &'static str {
         match self {
             Self::Down => "nodes are NotReady, so they get no change",
-            Self::SpecUnread => "the config daemon has not read the new settings on these nodes",
+            Self::Retired => {
+                "nodes without a config daemon keep the DRA driver and its classes deployed"
+            }
             Self::NoLink => "pods cannot reach other nodes",
             Self::NotMoved => "nodes do not follow the device allocation of their pool",
             Self::ShortResource => "VFs exist, but pods cannot use all of them",
@@ -49,62 +49,47 @@ impl NodeProblem {
 }
 
 impl NodeFindings {
-    /// Adds a node. `prefix` is the prefix of the resources.
-    pub(super) fn add(
-        &mut self,
-        name: &str,
-        view: &ObservedNode<'_>,
-        prefix: Option<&str>,
-        has_new_plugin: bool,
-    ) {
-        let is_working = matches!(
-            view.report,
-            DaemonReport::InProgress(_) | DaemonReport::Outdated
-        );
-        if view.is_starting() {
+    pub(super) fn add(&mut self, name: &str, node: &ReadNode, has_new_plugin: bool) {
+        if node.is_starting() {
             self.starting += 1;
-        } else if has_new_plugin
-            || is_working
-            || view.drain != DrainPhase::Idle
-            || view.has_step_within(SETTLING)
-        {
+        } else if has_new_plugin || !node.is_quiet() {
             self.changing += 1;
         }
-        if !view.is_in_rollout() {
-            return;
+        let verdict = &node.verdict;
+        if verdict.phase.is_failure() {
+            self.failures
+                .insert(name.to_owned(), verdict.text.to_string());
         }
-        if let Some(failure) = &view.trouble.failure {
-            self.failures.insert(name.to_owned(), failure.text.clone());
-        }
-        let mut add = |problem, details: String| {
+        for finding in &verdict.findings {
+            let (problem, details) = match finding {
+                NodeFinding::Down => (NodeProblem::Down, String::new()),
+                NodeFinding::NoLink(nics) => {
+                    (NodeProblem::NoLink, format!(" ({nics} has no link)"))
+                }
+                NodeFinding::NotMoved(cause) => {
+                    (NodeProblem::NotMoved, format!(" ({})", one_line(cause)))
+                }
+                // A device plugin that has just started is still searching for the VFs.
+                NodeFinding::ShortResource(_) if has_new_plugin => continue,
+                NodeFinding::ShortResource(it) => (
+                    NodeProblem::ShortResource,
+                    format!(
+                        " (offers {} of {} VFs of {})",
+                        it.offered, it.existing, it.resource
+                    ),
+                ),
+            };
             self.groups
                 .entry(problem)
                 .or_default()
                 .push((name.to_owned(), details));
-        };
-        if view.trouble.power == NodePower::Down {
-            add(NodeProblem::Down, String::new());
-        } else if view.trouble.is_spec_unread
-            && view.trouble.power == NodePower::Up
-            && !view.is_stuck()
-        {
-            add(NodeProblem::SpecUnread, String::new());
         }
-        if let Some(problem) = &view.trouble.allocation_problem {
-            add(NodeProblem::NotMoved, format!(" ({})", one_line(problem)));
-        }
-        if let Some(nics) = view.without_link() {
-            add(NodeProblem::NoLink, format!(" ({nics} has no link)"));
-        }
-        if view.is_settled()
-            && !has_new_plugin
-            && let Some((resource, offered, existing)) = view.short_resources(prefix).first()
-        {
-            add(
-                NodeProblem::ShortResource,
-                format!(" (offers {offered} of {existing} VFs of {resource})"),
-            );
-        }
+    }
+
+    /// Adds a node that has the mode of the DRA driver, but neither a config daemon nor a node state.
+    pub(super) fn add_retired(&mut self, name: &str) {
+        let nodes = self.groups.entry(NodeProblem::Retired).or_default();
+        nodes.push((name.to_owned(), String::new()));
     }
 
     /// Returns each problem with its remedy. `errors` has the errors that the config daemons report.
@@ -131,10 +116,14 @@ impl NodeFindings {
                 .iter()
                 .map(|(name, details)| format!("{name}{details}"))
                 .collect();
-            Some((
-                format!("{}: {}", problem.text(), names.join(", ")),
-                explain_command(&nodes.first()?.0),
-            ))
+            let (first, _) = nodes.first()?;
+            let remedy = match problem {
+                NodeProblem::Retired => format!(
+                    "when no pod of the node has a VF: kubectl annotate node {first} {DEVICE_ALLOCATION}- {ALLOCATION_MOVE}-"
+                ),
+                _ => explain_command(first),
+            };
+            Some((format!("{}: {}", problem.text(), names.join(", ")), remedy))
         });
         failed.chain(groups).collect()
     }

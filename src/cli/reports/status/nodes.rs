@@ -8,22 +8,21 @@ use serde::Serialize;
 use super::{gather::StatusObjects, node_findings::NodeFindings};
 use crate::{
     api::{
-        SriovNetworkNodeState,
+        DEVICE_PLUGIN_LABEL, SriovNetworkNodeState,
         node_state::{Interface, InterfaceStatus},
     },
     base::{
         text::{non_empty, shorten},
         time::annotation_text,
     },
-    cli::snapshot::node::{ReadNode, is_pod_new, resource_prefix, whole_error},
+    cli::snapshot::{
+        judged_node::{NodeContext, ReadNode},
+        node::{is_pod_new, resource_prefix},
+    },
     rules::{
         drain::IDLE,
-        model::{
-            NodeSummary,
-            allocation::{MoveStep, NodeAllocation},
-        },
+        model::allocation::{AllocationMode, MoveStep, NodeAllocation},
         render::DEVICE_PLUGIN,
-        rollout::view::ObservedNode,
     },
 };
 
@@ -49,6 +48,9 @@ pub(crate) struct NodesStatus {
 pub(crate) struct NodeStatus {
     pub name: String,
     pub sync_status: String,
+    /// `None` if the node state is malformed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phase: Option<PhaseStatus>,
     /// The NICs that the node state configures.
     pub interfaces: Vec<NicStatus>,
     /// The number of devices that the node offers of each resource in its spec. `None` if this is unknown.
@@ -60,6 +62,18 @@ pub(crate) struct NodeStatus {
     /// `None` if the node uses the device plugin and does not move.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allocation: Option<AllocationStatus>,
+}
+
+/// The phase of a node.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PhaseStatus {
+    pub name: &'static str,
+    /// The beginning of the phase, or its last step.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<String>,
+    /// False if the conditions of the operator are missing or outdated, so that the command has judged the node.
+    pub current: bool,
 }
 
 /// The program that gives the VFs of a node to pods.
@@ -131,30 +145,43 @@ impl NodesStatus {
         for state in reported {
             let name = state.metadata.name.as_deref().unwrap_or_default();
             let summary = gathered.nodes.read().and_then(|nodes| nodes.get(name));
-            let read = ReadNode::new(summary.cloned(), state);
-            let view = read.as_ref().map(|read| read.view(gathered.now));
-            let mut node = node(state, view.as_ref());
-            if let Some(view) = &view {
-                node.offered = summary.and_then(|summary| offered(summary, view, prefix));
-                nodes
-                    .findings
-                    .add(name, view, prefix, new_plugins.contains(name));
+            let context = NodeContext {
+                prefix,
+                events: &[],
+            };
+            let read = ReadNode::new(summary.cloned(), state, context, gathered.now);
+            let mut node = node(state, read.as_ref());
+            if let Some(read) = &read {
+                node.offered = summary.and_then(|_| offered(read, prefix));
+                nodes.findings.add(name, read, new_plugins.contains(name));
             }
             *nodes
                 .by_sync_status
                 .entry(node.sync_status.clone())
                 .or_default() += 1;
-            if let Some(error) = view.and_then(|view| whole_error(state, &view)) {
+            if let Some(error) = read.and_then(|read| read.whole_error(state)) {
                 nodes.errors.insert(node.name.clone(), error);
             }
             nodes.states.push(node);
         }
         nodes.states.sort_by(|a, b| a.name.cmp(&b.name));
+        for (name, node) in gathered.nodes.read().into_iter().flatten() {
+            let is_left = node.allocation().mode == AllocationMode::Dra
+                && node.labels.get(DEVICE_PLUGIN_LABEL).is_none();
+            if is_left
+                && nodes
+                    .states
+                    .binary_search_by(|it| it.name.cmp(name))
+                    .is_err()
+            {
+                nodes.findings.add_retired(name);
+            }
+        }
         nodes
     }
 }
 
-fn node(state: &SriovNetworkNodeState, view: Option<&ObservedNode<'_>>) -> NodeStatus {
+fn node(state: &SriovNetworkNodeState, read: Option<&ReadNode>) -> NodeStatus {
     let status = state.status.as_ref();
     let found = status
         .and_then(|status| status.interfaces.as_deref())
@@ -170,10 +197,15 @@ fn node(state: &SriovNetworkNodeState, view: Option<&ObservedNode<'_>>) -> NodeS
             .flatten()
             .map(|wanted| nic(wanted, found))
             .collect(),
+        phase: read.map(|read| PhaseStatus {
+            name: read.verdict.phase.name(),
+            since: read.verdict.since.map(annotation_text),
+            current: read.is_current,
+        }),
         offered: None,
-        drain: view.and_then(drain),
-        allocation: view
-            .map(|view| view.trouble.allocation)
+        drain: read.and_then(drain),
+        allocation: read
+            .map(|read| read.node.allocation())
             .filter(|it| *it != NodeAllocation::default())
             .map(|it| AllocationStatus {
                 mode: it.mode.as_str(),
@@ -183,12 +215,8 @@ fn node(state: &SriovNetworkNodeState, view: Option<&ObservedNode<'_>>) -> NodeS
     }
 }
 
-fn offered(
-    node: &NodeSummary,
-    view: &ObservedNode<'_>,
-    prefix: Option<&str>,
-) -> Option<BTreeMap<String, u32>> {
-    let resources = view.state.vfs.iter();
+fn offered(read: &ReadNode, prefix: Option<&str>) -> Option<BTreeMap<String, u32>> {
+    let (node, resources) = (&read.node, read.state.vfs.iter());
     resources
         .map(|(resource, _)| Some((resource.to_string(), node.offered(prefix, resource)?)))
         .collect()
@@ -212,10 +240,10 @@ fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
     }
 }
 
-fn drain(view: &ObservedNode<'_>) -> Option<DrainStatus> {
-    let state = view.state;
+fn drain(read: &ReadNode) -> Option<DrainStatus> {
+    let state = &read.state;
     let (asked, current) = (
-        view.request.unwrap_or(IDLE),
+        read.request().unwrap_or(IDLE),
         state.drain_progress().unwrap_or(IDLE),
     );
     // An unknown value is shown too, because it can stop the config daemon.

@@ -9,6 +9,10 @@ use super::{
     webhooks::WebhookStatus,
 };
 use crate::{
+    api::{
+        condition::{DRAINING, NODES_STALLED},
+        condition_reason::DRAIN_BLOCKED,
+    },
     cli::snapshot::readable::{Readable, UnreadableCause},
     k8s::pod::CREATING,
     rules::{model::node_policy::EFFECT_OF_INVALID, render::Component},
@@ -156,13 +160,13 @@ impl Problems<'_> {
                 format!("fix the problem in the message. Events have more details: {kubectl} events --for sriovoperatorconfig/default"),
             );
         }
-        if let Some(draining) = condition("Draining").filter(|it| it.reason == "DrainBlocked") {
+        if let Some(draining) = condition(DRAINING).filter(|it| it.reason == DRAIN_BLOCKED) {
             self.add(
                 format!("the operator cannot drain nodes: {}", draining.message),
                 "fix the problem in the message. The operator tries again. For one node: sriov-operator explain node/NAME",
             );
         }
-        if let Some(stalled) = condition("NodesStalled").filter(|it| it.status == "True") {
+        if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True") {
             self.add(
                 format!("nodes are not configured: {}", stalled.message),
                 "fix the problem in the message. For the errors of a config daemon: sriov-operator explain node/NAME",

@@ -18,6 +18,7 @@ use super::{
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
+    api::condition_reason::NOT_PROGRESSING,
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
@@ -329,7 +330,7 @@ impl PolicyStatus {
         };
         let ready = condition(ConditionKind::Ready);
         let is_resting =
-            condition(ConditionKind::Progressing).is_some_and(|it| it.reason == "NotProgressing");
+            condition(ConditionKind::Progressing).is_some_and(|it| it.reason == NOT_PROGRESSING);
         let is_degraded = condition(ConditionKind::Degraded).is_some_and(|it| it.status == "True");
         Self {
             ready: ready.map(|ready| ready.status.clone()).unwrap_or_default(),

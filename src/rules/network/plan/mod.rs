@@ -6,6 +6,9 @@ use super::{
     NadOwner, NetworkRef, NetworkSettings, StoredNad, WantedNad, stored_network::StoredNetwork,
 };
 use crate::{
+    api::condition_reason::{
+        DEFINITION_INVALID, DEFINITION_NOT_FOUND, NAMESPACE_NOT_FOUND, NETWORK_READY,
+    },
     base::{finalizers::FinalizerChange, object::Cached},
     rules::model::NamespaceSummary,
 };
@@ -76,13 +79,13 @@ impl NetworkReady {
     fn provisioned(namespace: &str) -> Self {
         Self {
             status: true,
-            reason: "NetworkReady",
+            reason: NETWORK_READY,
             message: format!("NetworkAttachmentDefinition is provisioned in namespace {namespace}"),
         }
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
-        Self::failed("NetworkAttachmentDefinitionInvalid", message)
+        Self::failed(DEFINITION_INVALID, message)
     }
 
     fn failed(reason: &'static str, message: impl Into<String>) -> Self {
@@ -199,11 +202,11 @@ impl NetworkView<'_> {
             None => match (self.namespace)(target) {
                 None => {
                     let message = format!("namespace {target} does not exist");
-                    (None, NetworkReady::failed("NamespaceNotFound", message))
+                    (None, NetworkReady::failed(NAMESPACE_NOT_FOUND, message))
                 }
                 Some(namespace) if namespace.is_terminating() => {
                     let message = format!("namespace {target} is being deleted");
-                    (None, NetworkReady::failed("NamespaceNotFound", message))
+                    (None, NetworkReady::failed(NAMESPACE_NOT_FOUND, message))
                 }
                 Some(_) => (Some(NadWrite::Create), NetworkReady::provisioned(target)),
             },
@@ -224,7 +227,7 @@ impl NetworkView<'_> {
                     let message = format!(
                         "NetworkAttachmentDefinition {target}/{name} is being deleted, and the operator creates it again afterwards"
                     );
-                    let reason = "NetworkAttachmentDefinitionNotFound";
+                    let reason = DEFINITION_NOT_FOUND;
                     (None, NetworkReady::failed(reason, message))
                 }
                 NadOwner::ThisNetwork => {

@@ -4,6 +4,7 @@
 //!   resets its request, it compares the node again, and repeats the request if it needs the drain.
 //! - If it has applied the spec before and the NICs match it again, it applies nothing, and never ends the request. A new config daemon
 //!   always applies the spec.
+//! - It writes a new report only if a PF has changed. So a VF that lacked its driver for a moment stays so in the report.
 //! - Until the node is drained, it does not let a new pod of the device plugin start.
 
 use super::{
@@ -21,9 +22,9 @@ use crate::{
 /// Says if the drain of a node still has a cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DrainCause {
-    /// The NICs differ from the spec, or they are unknown.
+    /// The PFs differ from the spec, or they are unknown.
     Present,
-    /// The NICs match the spec, but the config daemon may have other work, such as the removal of VFs.
+    /// The PFs match the spec, but the config daemon may have other work, such as the removal of VFs.
     Possible,
     Gone,
 }
@@ -45,8 +46,15 @@ pub(super) fn find_cause(
                 .any(|pf| *pf.pci_address == *it.pci_address)
         });
     }
-    if reported.pfs.is_empty() || first_difference(reported, &found).is_some() {
+    let mut of_pfs = found.clone();
+    for interface in of_pfs.interfaces.iter_mut().flatten() {
+        interface.vf_groups = None;
+    }
+    if reported.pfs.is_empty() || first_difference(reported, &of_pfs).is_some() {
         return DrainCause::Present;
+    }
+    if first_difference(reported, &found).is_some() {
+        return DrainCause::Possible;
     }
     let changes = predict(&RolloutView {
         reported: &ReportedNode {
@@ -135,6 +143,11 @@ mod tests {
             ),
             (json!({}), json!({"numVfs": 4}), DrainCause::Present),
             (json!({}), json!({"mtu": 9000}), DrainCause::Present),
+            (
+                json!({"Vfs": [{"vfID": 0, "pciAddress": "v"}]}),
+                json!({}),
+                DrainCause::Possible,
+            ),
             (
                 json!({}),
                 json!({"externallyManaged": true}),

@@ -13,8 +13,8 @@ use crate::api::SriovNetworkNodeStateSpec;
 pub(crate) const FAILED_ATTEMPTS: u32 = 4;
 /// The number of reboots for one spec that shows a loop. The config daemon prepares all settings before its first reboot.
 pub(crate) const LOOP_REBOOTS: u32 = 2;
-/// The time limit for a step that does not depend on the hardware, such as reading a spec or starting the device plugin.
-pub(crate) const STEP_WITHIN: Duration = Duration::from_secs(240);
+/// The number of drains after a success for the same spec that shows a loop. Two can have different causes.
+pub(crate) const LOOP_DRAINS: u32 = 3;
 /// The config daemon and the kubelet usually show a change within this time.
 pub(crate) const SETTLING: Duration = Duration::from_secs(60);
 /// The reason of the Event that the config daemon records before each reboot.

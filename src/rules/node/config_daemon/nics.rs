@@ -48,7 +48,15 @@ pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
                 .collect(),
         }
     });
-    changes.collect()
+    let mut changes: Vec<NodeChange> = changes.collect();
+    // The config daemon reports the VFs of an attempt only at its end.
+    let is_outdated = view.is_spec_changed && !view.reported.is_synced;
+    let has_physical_nic = view.reported.pfs.iter().any(|pf| !pf.is_virtual);
+    if is_outdated && has_physical_nic && changes.iter().all(|it| it.effect < Drain) {
+        let text = "if the unfinished attempt has created other VFs";
+        changes.push(NodeChange::of_node(Drain, text).uncertain());
+    }
+    changes
 }
 
 /// Returns the changes of a NIC that a policy selects.

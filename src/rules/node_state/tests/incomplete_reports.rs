@@ -83,6 +83,19 @@ fn a_policy_can_follow_the_new_name_of_its_nic() {
 }
 
 #[test]
+fn a_policy_follows_its_name_to_another_address() {
+    let policies = [fast(json!({}))];
+    let stored = planned(&policies, None, |_| {}).spec;
+    let plan = planned(&policies, Some(&stored), |nics| {
+        let other = nics.iter().position(|nic| &*nic.name == "ens1f1").unwrap();
+        first(nics).name = "ens1f1".into();
+        nics[other].name = "ens1f0".into();
+    });
+    assert_eq!(summary(&plan), ["ens1f0 4; fast 0-3 fast"]);
+    assert_eq!(plan.spec.interfaces.unwrap()[0].pci_address, "0000:18:00.1");
+}
+
+#[test]
 fn an_externally_managed_nic_keeps_its_vfs() {
     let policies = [fast(json!({"externallyManaged": true}))];
     let complete = planned(&policies, None, |nics| first(nics).num_vfs = 4);

@@ -45,7 +45,7 @@ fn offered(plan: &NodePlan) -> Vec<&str> {
 
 fn fault(cluster: &Cluster, policy: &str, node: &str) -> Option<String> {
     let (policy, node) = stored(cluster, policy, node);
-    find_fault(policy, &[node], cluster)
+    find_fault(policy, &[node], cluster).map(|fault| fault.text)
 }
 
 fn stored<'a>(cluster: &'a Cluster, policy: &str, node: &str) -> (&'a ParsedPolicy, &'a Node) {

@@ -35,9 +35,23 @@ impl<'a> CanaryGroup<'a> {
         state: &RolloutState<'_>,
         decisions: &mut RolloutDecisions<'a>,
     ) {
-        let canaries = self.canaries.iter();
-        let marks = canaries.filter_map(|node| Some((node.name, self.mark_change(node, state)?)));
-        decisions.marks.extend(marks);
+        for node in &self.canaries {
+            let passes_at = settings.canary.map(|canary| passes_at(node, canary));
+            let has_passed = passes_at.is_none_or(|at| at.is_some_and(|at| at <= state.now));
+            // A node that waits can lose its pending change for a moment, for example with an incomplete report. So the lack of such
+            // nodes alone does not end the rollout.
+            if has_passed && !self.is_pending {
+                let removal = (node.name, MarkChange::Remove);
+                decisions.marks.extend(state.is_complete.then_some(removal));
+                continue;
+            }
+            decisions
+                .marks
+                .extend(readiness_change(node).map(|change| (node.name, change)));
+            if !self.is_pending {
+                decisions.next = decisions.next.into_iter().chain(passes_at.flatten()).min();
+            }
+        }
         if self.free.is_empty() {
             return;
         }
@@ -59,19 +73,6 @@ impl<'a> CanaryGroup<'a> {
                 _ => HoldDecision::Release { is_canary },
             };
             decisions.nodes.insert(node.name, decision);
-        }
-    }
-
-    fn mark_change(&self, node: &RolloutNode<'_>, state: &RolloutState<'_>) -> Option<MarkChange> {
-        if !self.is_pending {
-            return state.is_complete.then_some(MarkChange::Remove);
-        }
-        let is_ready = node.progress == CanaryProgress::Ready && node.change.is_none();
-        let was_ready = node.canary.is_some_and(|mark| mark.ready_since.is_some());
-        match (was_ready, is_ready) {
-            (false, true) => Some(MarkChange::Ready),
-            (true, false) => Some(MarkChange::NotReady),
-            _ => None,
         }
     }
 
@@ -110,13 +111,7 @@ impl<'a> CanaryGroup<'a> {
             return Some((hold(HoldReason::CanaryFailed, text), None));
         }
         // `None` if a canary is not ready.
-        let ready_at = self.canaries.iter().map(|node| {
-            let mark = node.canary.filter(|_| node.change.is_none())?;
-            let ready_since = mark
-                .ready_since
-                .filter(|_| node.progress == CanaryProgress::Ready)?;
-            Some(after(ready_since, canary.ready_for).max(after(mark.since, READ_WITHIN)))
-        });
+        let ready_at = self.canaries.iter().map(|node| passes_at(node, canary));
         let ready_at: Option<Vec<Timestamp>> = ready_at.collect();
         let next = match ready_at.map(|times| times.into_iter().max()) {
             Some(None) => return None,
@@ -136,10 +131,32 @@ impl<'a> CanaryGroup<'a> {
         let mut names = ShortList::default();
         names.extend(self.canaries.iter().map(|node| node.name));
         let text = format!(
-            "the first nodes of {owner} must be ready for {} before the others change: {}",
+            "the canaries of {owner} must be ready for {} before the others change: {}",
             format_duration(canary.ready_for),
             names.join(", ")
         );
         Some((hold(HoldReason::WaitingForCanary, text), next))
+    }
+}
+
+/// Returns the time at which a canary has passed, or `None` while it is not ready.
+fn passes_at(node: &RolloutNode<'_>, canary: CanarySettings) -> Option<Timestamp> {
+    let mark = node.canary?;
+    if !is_ready(node) {
+        return None;
+    }
+    Some(after(mark.ready_since?, canary.ready_for).max(after(mark.since, READ_WITHIN)))
+}
+
+fn is_ready(node: &RolloutNode<'_>) -> bool {
+    node.progress == CanaryProgress::Ready && node.change.is_none()
+}
+
+fn readiness_change(node: &RolloutNode<'_>) -> Option<MarkChange> {
+    let was_ready = node.canary.is_some_and(|mark| mark.ready_since.is_some());
+    match (was_ready, is_ready(node)) {
+        (false, true) => Some(MarkChange::Ready),
+        (true, false) => Some(MarkChange::NotReady),
+        _ => None,
     }
 }

@@ -33,21 +33,10 @@ pub enum CanaryProgress {
     /// The node is configured, and does not drain.
     #[default]
     Ready,
-    /// The config daemon or the operator works on the node. Without progress, the node counts as failed at `fails_at`.
+    /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide again.
     Working { fails_at: Option<Timestamp> },
     /// The config daemon reports an error, or makes no progress.
     Failed { reason: String },
-}
-
-impl CanaryProgress {
-    /// Returns the progress of a node whose config daemon reports this error, which can be empty.
-    pub fn of_error(error: &str) -> Self {
-        let mut reason = "its config daemon reports an error".to_owned();
-        if !error.is_empty() {
-            reason = format!("{reason}: {error}");
-        }
-        Self::Failed { reason }
-    }
 }
 
 /// A node with a pending change, a drain that has not begun, or a canary mark.

@@ -19,8 +19,8 @@
 //! - A policy that cannot be parsed holds the changes of the nodes that have its virtual functions.
 //! - A closed maintenance window holds changes that need a drain, or all changes.
 //! - With canaries, the first nodes of the pool change, and the others wait until those are ready for some time. The node states of the
-//!   canaries have annotations, so that another leader continues the rollout. When no node of the pool has a pending change, the rollout
-//!   has ended, and the operator removes the annotations.
+//!   canaries have annotations, so that another leader continues the rollout. The operator removes them from a canary that has passed,
+//!   when no node of the pool has a pending change.
 //! - A node whose drain has begun does not wait for canaries. It may need the change to end its drain, and the canaries may need its share of `maxUnavailable`.
 
 mod canaries;
@@ -75,7 +75,10 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
             decisions
                 .nodes
                 .insert(node.name, HoldDecision::Hold { hold, pool: None });
-            decisions.marks.extend(node.canary.map(|_| removal));
+            // After the correction of the policy, a canary that has not passed must hold the others again.
+            if node.canary.is_some() && node.progress == CanaryProgress::Ready {
+                decisions.marks.push(removal);
+            }
             continue;
         }
         let group = groups.entry(canary_pool(node, state.pools)).or_default();

@@ -7,9 +7,9 @@ use std::sync::Arc;
 pub enum HoldReason {
     /// An annotation of the pool or of the config pauses the rollout, or an object is invalid.
     Paused,
-    /// The first nodes of the pool must be ready for some time.
+    /// The canaries of the pool must be ready for some time.
     WaitingForCanary,
-    /// One of the first nodes of the pool has failed, so that the others keep their settings.
+    /// A canary of the pool has failed, so that the others keep their settings.
     CanaryFailed,
     /// The maintenance window is closed.
     OutsideMaintenanceWindow,
@@ -22,6 +22,11 @@ impl HoldReason {
         Self::CanaryFailed,
         Self::OutsideMaintenanceWindow,
     ];
+
+    /// Returns the hold with this reason of a condition.
+    pub(crate) fn parse(reason: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|hold| hold.as_str() == reason)
+    }
 
     pub fn as_str(self) -> &'static str {
         match self {

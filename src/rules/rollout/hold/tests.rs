@@ -290,7 +290,16 @@ fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
         ),
         (
             vec![canary("b", "", working()), canary("c", "", ready())],
-            json!(["", "b Remove, c Remove", null]),
+            json!(["", "c Ready", null]),
+        ),
+        // No node waits now, but only a canary that has passed loses its mark.
+        (
+            vec![
+                canary("a", "", failed()),
+                canary("b", "2026-12-19T11:55:00Z", ready()),
+                canary("c", "2026-12-19T11:00:00Z", ready()),
+            ],
+            json!(["", "c Remove", "2026-12-19T12:05:00Z"]),
         ),
     ] {
         assert_eq!(decide_at(&pool, &nodes, NOW), expected, "{nodes:?}");
@@ -331,7 +340,7 @@ fn a_node_in_several_pools_waits_for_the_canaries_of_one_of_them() {
 #[test]
 fn a_rollout_ends_only_after_all_nodes_were_compared() {
     let pools = [pool(&[(CANARY_NODES, "1")])];
-    let nodes = [canary("a", "", CanaryProgress::Ready)];
+    let nodes = [canary("a", "2026-12-19T11:00:00Z", CanaryProgress::Ready)];
     let config = no_config();
     let decisions = decide(&RolloutState {
         pools: &pools,

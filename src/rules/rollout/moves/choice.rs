@@ -17,7 +17,8 @@ use crate::{
     },
 };
 
-/// The problem of a node for which there is no driver.
+/// The problem of a node for which there is no driver. This is a stored value of an annotation, which the commands of other releases
+/// compare. So it must not change.
 pub(crate) const NO_DRIVER: &str = "the DRA driver is not deployed. It needs the chart value dra.enabled, and Kubernetes with the feature DRAExtendedResource; see the Events of the SriovOperatorConfig";
 
 /// The input of [`choose_mode`].

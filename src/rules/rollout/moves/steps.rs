@@ -24,7 +24,7 @@ pub(crate) struct MoveFacts<'a> {
     pub(crate) offers_all: bool,
     /// The config daemon has not applied the spec.
     pub(crate) is_daemon_working: bool,
-    /// The step has taken longer than it should.
+    /// The step has taken longer than the progress timeout.
     pub(crate) is_late: bool,
 }
 
@@ -50,7 +50,8 @@ pub(crate) fn next_step(
         Some(MoveStep::Stop) if facts.has_program || facts.label != Some(PLUGIN_DISABLED) => {
             Err(MoveWait::OldProgram)
         }
-        // Without a driver, a slice gives no pod a VF. Its record stays if the chart value was turned off too early.
+        // Without a driver, a slice gives no pod a VF. If `dra.enabled` of the chart was turned off before the move, nobody removes
+        // the annotation `dra-devices`, so the node seems to offer VFs without end.
         Some(MoveStep::Stop)
             if facts.offers_any && !(facts.is_late && node.mode == AllocationMode::Dra) =>
         {

@@ -7,24 +7,23 @@ use super::{
     WantedCondition,
 };
 use crate::{
+    api::condition_reason::{POLICY_DOES_NOT_FIT, WAITING_FOR_NODES},
     base::text::ShortList,
     rules::model::{Cluster, Node, ParsedPolicy, nic_selector::Nic},
 };
 
-/// The reason of `Ready` and `Progressing` while no selected node runs the config daemon.
-const WAITING_FOR_NODES: &str = "WaitingForNodes";
-/// The reason of `Ready` and `Degraded` if the policy cannot be applied to a node that has joined.
-const DOES_NOT_FIT: &str = "PolicyDoesNotFit";
 /// The most NICs in a message.
 const MAX_NICS: usize = 8;
 
-/// The effect of the annotation `wait-for-nodes` on the conditions of a policy.
+/// The effect of missing and unfit nodes on the conditions of a policy.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum AwaitedNodes {
     /// No selected node runs the config daemon. The text is the message.
     Missing(String),
     /// The policy does not fit a node. The text is the message.
     Unfit(String),
+    /// A policy without the annotation exceeds a limit of a NIC. The text is the message.
+    Refused(String),
     /// The conditions follow from the nodes. The text is added to the message of `Ready`.
     Note(String),
 }
@@ -38,18 +37,23 @@ pub(crate) struct PolicyFindings<'a> {
     pub(crate) matched: usize,
     /// The reason why the policy does not work on a node.
     pub(crate) fault: Option<&'a str>,
+    /// True if the fault keeps the policy from being applied to that node.
+    pub(crate) is_refused: bool,
     /// The reason why the policy lacks its VFs.
     pub(crate) missing_vfs: Option<&'a str>,
 }
 
 impl AwaitedNodes {
-    /// Returns `None` if the annotation changes no condition.
+    /// Returns `None` if no condition changes.
     pub(crate) fn find(
         policy: &ParsedPolicy,
         findings: PolicyFindings<'_>,
         cluster: &Cluster,
     ) -> Option<Self> {
         if !policy.may_wait_for_nodes() {
+            if findings.is_refused {
+                return findings.fault.map(|fault| Self::Refused(fault.to_owned()));
+            }
             let error = policy.annotation_error()?;
             return Some(Self::Note(format!("{error}; the annotation has no effect")));
         }
@@ -94,10 +98,12 @@ impl AwaitedNodes {
                 (Self::Missing(text), Ready | Progressing) => {
                     WantedCondition::new(kind, false, WAITING_FOR_NODES, text)
                 }
-                (Self::Unfit(text), Ready) => WantedCondition::new(kind, false, DOES_NOT_FIT, text),
+                (Self::Unfit(text), Ready) => {
+                    WantedCondition::new(kind, false, POLICY_DOES_NOT_FIT, text)
+                }
                 // The failure of a node keeps its reason.
-                (Self::Unfit(text), Degraded) if !condition.status => {
-                    WantedCondition::new(kind, true, DOES_NOT_FIT, text)
+                (Self::Unfit(text) | Self::Refused(text), Degraded) if !condition.status => {
+                    WantedCondition::new(kind, true, POLICY_DOES_NOT_FIT, text)
                 }
                 (Self::Note(note), Ready) => WantedCondition {
                     message: format!("{}; {note}", condition.message),
@@ -165,6 +171,7 @@ mod tests {
             selected: &selected,
             matched: cluster.daemon_nodes().count(),
             fault,
+            is_refused: false,
             missing_vfs,
         };
         let mut conditions = SelectedNodes::default().conditions(fault.or(missing_vfs));

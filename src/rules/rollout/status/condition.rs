@@ -55,7 +55,7 @@ pub struct WantedCondition {
 }
 
 impl WantedCondition {
-    pub(super) fn new(
+    pub(crate) fn new(
         kind: ConditionKind,
         status: bool,
         reason: &'static str,

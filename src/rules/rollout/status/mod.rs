@@ -1,15 +1,15 @@
 //! Computes how far a rollout is: the conditions of a node state, and the counts and conditions of a policy or a pool.
 //!
 //! ```text
-//! node state, Node, hold -> NodeProgress -+-> conditions of the node state -----------+
-//!                                         '-> readiness -> SelectedNodes: conditions -+-> StoredConditions: what differs
-//!                                                          of a policy or a pool
+//! verdict of the judge, hold -+-> conditions of the node state -----------+
+//!                             '-> readiness -> SelectedNodes: conditions -+-> StoredConditions: what differs
+//!                                              of a policy or a pool
 //! ```
 //!
 //! # The rules
 //!
 //! - A node is ready if it is up, its config daemon reports success for this spec, the NICs have its settings, and no drain runs.
-//! - A node whose config daemon fails, reboots it in a loop or makes no progress is degraded.
+//! - A node is degraded if its phase is a failure.
 //! - A held node waits for an administrator: it is neither ready nor progressing. A change that runs already continues.
 //! - A policy or a pool is ready if it selects nodes and all of them are ready. `selection` adds the rules for resources. It is progressing or degraded if one of them is.
 //! - A policy with the annotation `wait-for-nodes` waits without nodes, and is degraded if it does not fit a node.
@@ -18,19 +18,20 @@
 mod awaited_nodes;
 mod condition;
 mod node;
+mod phase;
 mod progress_timeout;
 mod selected_nodes;
 mod stored;
-mod trouble;
 
 pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
 pub use condition::{ConditionKind, WantedCondition};
+pub(crate) use node::NodeMotion;
 pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
+pub(crate) use phase::{NodePhase, PHASE};
 pub(crate) use progress_timeout::changed_at;
 pub use progress_timeout::{ProgressTimeout, last_change};
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
-pub(crate) use trouble::{NodeFailure, NodePower, NodeTrouble};
 
 /// The field manager of the conditions and counts. It is not the field manager of the specs, because an apply removes the fields that
 /// it leaves out.

@@ -6,7 +6,10 @@ use super::{
     ConditionKind::{Degraded, Progressing, Ready},
     NodeHold, NodeReadiness, WantedCondition,
 };
-use crate::base::text::{ShortList, node_count};
+use crate::{
+    api::condition_reason as reason,
+    base::text::{ShortList, node_count},
+};
 
 /// The progress of the selected nodes.
 #[derive(Clone, Debug, Default)]
@@ -86,26 +89,26 @@ impl SelectedNodes {
     pub fn conditions(&self, invalid: Option<&str>) -> Vec<WantedCondition> {
         let is_ready = invalid.is_none() && self.matched > 0 && self.ready == self.matched;
         let ready = if is_ready {
-            "PolicyReady"
+            reason::POLICY_READY
         } else if invalid.is_none() && self.matched == 0 {
-            "NoMatchingNodes"
+            reason::NO_MATCHING_NODES
         } else if invalid.is_none() && self.ready > 0 {
-            "PartiallyApplied"
+            reason::PARTIALLY_APPLIED
         } else {
-            "PolicyNotReady"
+            reason::POLICY_NOT_READY
         };
         let is_progressing = self.progressing > 0;
         let progressing = match self.held.keys().next().copied() {
-            _ if is_progressing => "SomeNodesProgressing",
+            _ if is_progressing => reason::SOME_NODES_PROGRESSING,
             Some(reason) => reason,
-            None if is_ready => "AllNodesConfigured",
-            None => "NotProgressing",
+            None if is_ready => reason::ALL_NODES_CONFIGURED,
+            None => reason::NOT_PROGRESSING,
         };
         let is_degraded = self.degraded > 0;
         let degraded = if is_degraded {
-            "SomeNodesFailed"
+            reason::SOME_NODES_FAILED
         } else {
-            "NotDegraded"
+            reason::NOT_DEGRADED
         };
         let text = invalid.map_or_else(|| self.text(), str::to_owned);
         vec![

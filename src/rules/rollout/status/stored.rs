@@ -5,20 +5,14 @@ use std::collections::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::{
-    ConditionKind, STATUS_MANAGER, WantedCondition,
-    trouble::{APPLYING, NodeFailure, REBOOT_LOOP, SEE, SPEC_NOT_READ},
-};
+use super::{ConditionKind, NodePhase, PHASE, STATUS_MANAGER, WantedCondition};
 use crate::{
-    api::{Condition, UPSTREAM_FIELD_MANAGER},
-    base::{
-        fingerprint::fingerprint,
-        text::{one_line, shorten},
+    api::{
+        Condition, UPSTREAM_FIELD_MANAGER,
+        condition_reason::{CONFIGURATION_FAILED, NODE_READY, REBOOT_LOOP, SPEC_NOT_READ},
     },
+    base::fingerprint::fingerprint,
 };
-
-/// The longest failure that is kept. A compromised node can write its conditions.
-const MAX_FAILURE_BYTES: usize = 1024;
 
 /// The conditions of an object in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,29 +26,32 @@ pub struct StoredConditions {
     pub(crate) verdict: StoredVerdict,
 }
 
-/// The findings in the conditions of a node state. Only the leader sees the history of a node, so the commands and the next leader take
-/// them from here.
+/// The verdict in the conditions of a node state, from which the commands and the next leader continue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct StoredVerdict {
     /// The generation that the conditions describe.
     pub(crate) generation: Option<i64>,
-    /// The config daemon had not begun to configure the node.
-    pub(crate) is_applying: bool,
+    pub(crate) phase: Option<NodePhase>,
+    /// The beginning of the phase. Release 0.1.0 stores none.
+    pub(crate) since: Option<Timestamp>,
     pub(crate) is_spec_unread: bool,
-    pub(crate) failure: Option<Box<NodeFailure>>,
 }
 
 impl StoredVerdict {
-    fn add(&mut self, kind: ConditionKind, condition: &Condition) {
+    fn add(&mut self, condition: &Condition) {
         self.generation = self.generation.or(condition.observed_generation);
-        self.is_applying |= condition.reason == APPLYING;
-        self.is_spec_unread |= condition.reason == SPEC_NOT_READ;
-        if kind == ConditionKind::Degraded && condition.status == "True" {
-            let text = condition.message.split(SEE).next().unwrap_or_default();
-            self.failure = Some(Box::new(NodeFailure {
-                is_reboot_loop: condition.reason == REBOOT_LOOP,
-                text: shorten(&one_line(text), MAX_FAILURE_BYTES).into_owned(),
-            }));
+        if condition.type_ == PHASE {
+            self.phase = NodePhase::parse(&condition.reason);
+            self.since = condition.last_transition_time.parse().ok();
+            return;
+        }
+        // Release 0.1.0 has no condition `Phase`, but these reasons show the phases that must last.
+        match &*condition.reason {
+            SPEC_NOT_READ => self.is_spec_unread = true,
+            NODE_READY => self.phase = Some(NodePhase::Ready),
+            CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
+            REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
+            _ => {}
         }
     }
 }
@@ -123,7 +120,7 @@ impl StoredConditions {
             let Some(condition) = condition.filter(|_| !others.contains(&kind)) else {
                 continue;
             };
-            verdict.add(kind, condition);
+            verdict.add(condition);
             let Condition {
                 type_,
                 status,
@@ -137,8 +134,11 @@ impl StoredConditions {
                 transitions.push((kind, status == "True", time));
             }
         }
+        let phase = conditions.iter().find(|it| it.type_ == PHASE);
+        let phase = phase.inspect(|phase| verdict.add(phase));
+        let phase = phase.map(|it| (&it.reason, &it.message, verdict.since));
         Self {
-            content: fingerprint(content),
+            content: fingerprint((content, phase)),
             transitions: transitions.into(),
             others,
             verdict,

@@ -17,8 +17,7 @@ use crate::{
     rules::{
         drain::{
             CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
-            StateView,
-            protocol::{is_daemon_next, is_draining_or_drained},
+            StateView, protocol::is_draining_or_drained,
         },
         model::{
             NodeSummary,
@@ -30,7 +29,7 @@ use crate::{
         rollout::{
             hold::{CanaryMark, UsedPolicies},
             status::{
-                ConditionKind, DaemonReport, NodeFailure, OwnedFields, STATUS_MANAGER,
+                ConditionKind, DaemonReport, NodePhase, OwnedFields, STATUS_MANAGER,
                 StoredConditions, changed_at, last_change,
             },
         },
@@ -54,6 +53,7 @@ pub struct NodeStateSummary {
     /// The config daemon is configuring the node. Unlike `report`, this does not change when the operator writes a new spec.
     pub is_in_progress: bool,
     /// The time when the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
+    #[doc(hidden)]
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, see [`retain_usable`].
     pub ignored_nics: usize,
@@ -351,25 +351,27 @@ impl NodeStateSummary {
         self.drain.current.as_deref()
     }
 
-    /// Returns the failure in the condition `Degraded`, if that is about the current spec.
-    pub(crate) fn stored_failure(&self) -> Option<&NodeFailure> {
-        let verdict = &self.conditions.verdict;
-        verdict
-            .failure
-            .as_deref()
-            .filter(|_| verdict.generation == self.generation)
+    /// Returns the phase in the conditions and its beginning, if they are about the current spec.
+    pub(crate) fn stored_phase(&self) -> Option<(NodePhase, Option<Timestamp>)> {
+        let stored = &self.conditions.verdict;
+        if stored.generation != self.generation {
+            return None;
+        }
+        let phase = match (stored.phase?, stored.since, &self.report) {
+            // Release 0.1.0 gives a stall the same reason as a failed attempt.
+            (NodePhase::Failing, None, DaemonReport::Missing | DaemonReport::Differing(_)) => {
+                NodePhase::Stalled
+            }
+            (NodePhase::Failing, None, _) if stored.is_spec_unread => NodePhase::Stalled,
+            (phase, ..) => phase,
+        };
+        Some((phase, stored.since))
     }
 
     /// Returns the request of the config daemon. The Node has the original, and the node state has a copy.
     pub(crate) fn drain_request<'a>(&'a self, node: Option<&'a NodeSummary>) -> Option<&'a str> {
         let original = node.and_then(NodeSummary::drain_request);
         original.or(self.drain.request.as_deref())
-    }
-
-    /// Returns when the state has changed last, if the config daemon has to do the next step. `request` is its drain request.
-    pub fn idle_since(&self, request: Option<&str>) -> Option<Timestamp> {
-        self.unfinished_since
-            .filter(|_| is_daemon_next(request, self.drain_progress()))
     }
 
     /// Returns the time when the operator began to drain the node.
@@ -399,9 +401,11 @@ impl NodeStateSummary {
             .any(|nic| nic.num_vfs > 0 || nic.net_filter.is_some())
     }
 
-    /// Returns true if other nodes wait for this one, because it drains or is a canary.
+    /// Returns true if a rollout waits for this node, because it drains, is a canary or is being configured.
     pub(crate) fn is_awaited(&self) -> bool {
-        is_draining_or_drained(self.drain_progress()) || self.written.canary.is_some()
+        is_draining_or_drained(self.drain_progress())
+            || self.written.canary.is_some()
+            || self.is_in_progress
     }
 
     /// The state as the rules for drains see it.

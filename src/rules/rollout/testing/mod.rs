@@ -22,7 +22,8 @@ const FAULTS: [Fault; 8] = [
     ),
     ("14", 304.9..429.6, &[(304.9..429.6, "intel_iommu=on")]),
     ("17", 53.5..69.3, &[(53.5..69.3, "NotReady")]),
-    ("19", 11.0..15.6, &[(11.2..15.6, "has not read")]),
+    // The policy `both` loses its VFs to another one.
+    ("21", 0.0..f64::INFINITY, &[]),
 ];
 
 type Fault = (
@@ -48,7 +49,7 @@ impl Recording {
             .filter(|path| path.extension().is_some_and(|it| it == "json"))
             .collect();
         paths.sort();
-        assert_eq!(paths.len(), 19);
+        assert_eq!(paths.len(), 24);
         let recordings = paths.iter().map(|path| {
             let file = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
             Self {
@@ -128,9 +129,11 @@ fn a_policy_is_ready_only_while_pods_can_get_its_vfs() {
         }
         let last = recording.moments.last().unwrap();
         for object in last.policies.iter().chain([&last.state]) {
+            let is_overridden =
+                recording.name.starts_with("21") && object["metadata"]["name"] == "both";
             assert_eq!(
-                condition(object, "Ready")["status"],
-                "True",
+                condition(object, "Ready")["status"] == "True",
+                !is_overridden,
                 "{}: {object}",
                 recording.name
             );

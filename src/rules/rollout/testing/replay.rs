@@ -16,10 +16,10 @@ use crate::{
         node_state::{hash_spec, interfaces},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{
-            selection::{NodeSelection, NodeStanding},
-            status::{ProgressTimeout, STATUS_MANAGER, StoredConditions},
+            judge::{JudgeSettings, NodeHistory, NodeVerdict},
+            selection::{LabeledNode, NodeSelection},
+            status::{STATUS_MANAGER, StoredConditions},
             stored::NodeStateSummary,
-            view::{NodeHistory, Observer, view_with_history},
         },
     },
 };
@@ -44,6 +44,9 @@ pub(crate) struct Moment {
     pub(crate) events: Vec<Value>,
     /// The config daemon has reported success after the last change of the spec.
     pub(crate) is_applied: bool,
+    is_installed: bool,
+    /// The last report about the NICs, which outlasts the node state.
+    nics: Value,
 }
 
 fn decode<T: DeserializeOwned>(value: &Value) -> T {
@@ -74,8 +77,9 @@ pub(super) fn moments(recording: &Value) -> Vec<Moment> {
     steps.sort_by(|a, b| a.0.total_cmp(&b.0));
 
     let mut moment = Moment::before(recording);
-    let mut history = NodeHistory::start(&decode(&moment.node), &moment.summary());
-    moment.write_conditions(&history);
+    let mut history =
+        NodeHistory::recover(&decode(&moment.node), &moment.summary(), Some(moment.now));
+    moment.write_conditions(&mut history);
     let mut moments = Vec::new();
     for steps in steps.chunk_by(|a, b| a.0.total_cmp(&b.0).is_eq()) {
         moment.seconds = steps[0].0;
@@ -85,10 +89,12 @@ pub(super) fn moments(recording: &Value) -> Vec<Moment> {
         );
         for entry in steps.iter().filter_map(|(_, entry)| *entry) {
             moment.apply(entry, &mut history);
-            history.record(&decode(&moment.node), &moment.summary(), moment.now);
+            moment.judge(&mut history);
         }
-        moment.write_conditions(&history);
-        moments.push(moment.clone());
+        if moment.is_installed {
+            moment.write_conditions(&mut history);
+            moments.push(moment.clone());
+        }
     }
     moments
 }
@@ -98,9 +104,11 @@ impl Moment {
         let (before, state) = (&recording["before"], &recording["before"]["nodeState"]);
         let mut status = state["status"].clone();
         status["conditions"] = json!([]);
+        let is_applied = status["syncStatus"] == "Succeeded";
         let mut moment = Self {
             seconds: 0.0,
-            now: EARLIER.parse().unwrap(),
+            // The beginning of a running attempt is not recorded.
+            now: if is_applied { EARLIER } else { START }.parse().unwrap(),
             node: json!({
                 "metadata": {
                     "name": NODE, "annotations": {STATE: "Idle"},
@@ -127,7 +135,9 @@ impl Moment {
             policies: Vec::new(),
             pods: Vec::new(),
             events: Vec::new(),
-            is_applied: true,
+            is_applied,
+            is_installed: true,
+            nics: state["status"]["interfaces"].clone(),
         };
         for (name, spec) in before["policies"].as_object().unwrap() {
             moment.set_policy(name, Some(spec));
@@ -166,6 +176,9 @@ impl Moment {
         match (text(&entry["action"]), text(&entry["object"]), text(&entry["field"])) {
             ("apply", ..) => self.set_policy(text(&entry["policy"]), Some(&entry["spec"])),
             ("delete", ..) => self.set_policy(text(&entry["policy"]), None),
+            ("helm uninstall", ..) => self.is_installed = false,
+            (_, "nodeState", "state") => assert_eq!(value, "deleted"),
+            (_, "nodeState", "generation") if !self.is_installed => *history = self.create_state(),
             (_, "nodeState", field) => self.change_state(field, value),
             (_, "node", "desired-state") => self.node["metadata"]["annotations"][STATE] = value,
             (_, "node", "unschedulable") => {
@@ -192,6 +205,23 @@ impl Moment {
         }
     }
 
+    /// A new installation creates the node state. Returns the history of its first leader.
+    fn create_state(&mut self) -> NodeHistory {
+        let now = annotation_text(self.now);
+        let metadata = &mut self.state["metadata"];
+        for entry in metadata["managedFields"].as_array_mut().unwrap() {
+            entry["time"] = Value::Null;
+        }
+        json_patch::merge(
+            metadata,
+            &json!({"generation": 1, "creationTimestamp": now}),
+        );
+        (self.state["spec"], self.state["status"]) = (json!({}), json!({}));
+        (self.is_installed, self.is_applied) = (true, false);
+        self.touch(0);
+        NodeHistory::recover(&decode(&self.node), &self.summary(), Some(self.now))
+    }
+
     fn change_state(&mut self, field: &str, value: Value) {
         match field {
             "generation" => {
@@ -208,6 +238,7 @@ impl Moment {
             "syncStatus" => {
                 self.is_applied = value == "Succeeded";
                 self.state["status"]["syncStatus"] = value;
+                self.state["status"]["interfaces"] = self.nics.clone();
                 self.touch(1);
             }
             field => {
@@ -219,10 +250,7 @@ impl Moment {
 
     /// Sets the status of a NIC. A recording has only the different drivers and MTUs of the VFs, and the first VFs have the largest MTU.
     fn set_nic(&mut self, name: &str, recorded: &Value) {
-        let mut nics = self.state["status"]["interfaces"]
-            .as_array_mut()
-            .unwrap()
-            .iter_mut();
+        let mut nics = self.nics.as_array_mut().unwrap().iter_mut();
         let nic = nics.find(|nic| nic["name"] == name).unwrap();
         for field in ["numVfs", "mtu", "linkAdminState", "linkSpeed"] {
             json_patch::merge(nic, &json!({field: recorded[field]}));
@@ -230,6 +258,7 @@ impl Moment {
         let mtu = recorded["vfMtus"].as_array().unwrap().last();
         let vfs = (0..recorded["numVfs"].as_i64().unwrap()).map(|id| json!({"vfID": id, "pciAddress": format!("{name}.{id}"), "driver": recorded["vfDrivers"][0], "mtu": mtu}));
         nic["Vfs"] = vfs.collect();
+        self.state["status"]["interfaces"] = self.nics.clone();
     }
 
     fn set_policy(&mut self, name: &str, spec: Option<&Value>) {
@@ -289,26 +318,34 @@ impl Moment {
         json!({"interfaces": interfaces(&self.summary().nics, &policies.iter().collect::<Vec<_>>())})
     }
 
-    fn write_conditions(&mut self, history: &NodeHistory) {
-        let (node, state): (NodeSummary, _) = (decode(&self.node), self.summary());
-        let observer = Observer::Operator(ProgressTimeout(Duration::from_secs(1800)));
-        let view = view_with_history(Some(&node), &state, history, observer, self.now);
-        let wanted = view
-            .node_progress(NODE)
-            .conditions_with(&view.trouble, None, None);
-        let conditions = state.conditions.next(&wanted, state.generation, self.now);
+    fn judge(&self, history: &mut NodeHistory) -> NodeVerdict {
+        let settings = JudgeSettings {
+            timeout: Some(Duration::from_secs(1800)),
+            prefix: Some("openshift.io"),
+        };
+        let node: NodeSummary = decode(&self.node);
+        history.judge(&node, &self.summary(), settings, self.now)
+    }
+
+    fn write_conditions(&mut self, history: &mut NodeHistory) {
+        let (state, verdict) = (self.summary(), self.judge(history));
+        let conditions = verdict.conditions_of((NODE, &state), None, None, self.now);
         if !state.conditions.is_equal_to(&conditions) {
             self.state["status"]["conditions"] = json!(conditions);
             self.touch(2);
         }
-        let standing = NodeStanding::new(NODE, &view, "openshift.io");
         let is_pending = hash_spec(&decode(&self.wanted_spec())) != state.written.spec_hash;
         for (parsed, policy) in self.parsed_policies().iter().zip(&mut self.policies) {
-            let mut selection = NodeSelection::of_policy(parsed);
-            selection.add(NODE, Some(&standing), None, is_pending);
+            let node = LabeledNode {
+                name: NODE,
+                judged: Some((&state, &verdict)),
+                hold: None,
+                is_pending,
+            };
+            let selection = NodeSelection::of_policy(parsed, &[node]);
             let wanted = selection
                 .nodes
-                .conditions(selection.missing_vfs(&[(NODE, view.nics)]).as_deref());
+                .conditions(selection.missing_vfs(&[(NODE, &state.nics)]).as_deref());
             policy["status"] =
                 json!({"conditions": StoredConditions::default().next(&wanted, Some(1), self.now)});
         }

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jiff::Timestamp;
-
-use crate::rules::rollout::hold::{CanaryProgress, HoldDecision, PendingChange};
+use crate::rules::rollout::hold::{HoldDecision, PendingChange};
 
 /// Something that a controller has done or found.
 #[derive(Clone, Copy, Debug)]
@@ -46,13 +44,6 @@ pub(crate) enum RolloutEvent<'a> {
     SpecWritten(&'a str),
     /// Another field manager keeps changing the node state, or has stopped.
     Conflict { node: &'a str, has_conflict: bool },
-    /// A canary that changed at `since` has this progress. `is_working` is true while its config daemon configures it.
-    CanaryReported {
-        node: &'a str,
-        since: Timestamp,
-        is_working: bool,
-        progress: &'a CanaryProgress,
-    },
     /// A node cannot drain until a user does something. `None` ends this.
     DrainBlocked {
         node: &'a str,

@@ -1,7 +1,7 @@
 //! The state of a rollout that no object contains: which nodes wait for a reconcile, for a decision or for an administrator.
 //!
-//! [`RolloutTracker`] takes a [`RolloutEvent`] and the time, and returns what the controllers have to do next. It is the only state
-//! that controllers share besides the caches.
+//! [`RolloutTracker`] takes a [`RolloutEvent`] and the time, and returns what the controllers have to do next. Besides it, the
+//! controllers share only the caches and the verdicts about the nodes.
 //!
 //! ```text
 //! Queued -> ReconcileBegan -> ChangeFound -> ReconcileEnded -> Decided -+-> held, until another decision
@@ -22,8 +22,6 @@
 mod event;
 mod node;
 mod reconciles;
-#[cfg(test)]
-mod simulation;
 #[cfg(test)]
 mod tests;
 
@@ -110,16 +108,6 @@ impl RolloutTracker {
             }
             RolloutEvent::Conflict { node, has_conflict } => {
                 self.update(node, &mut next, |node| node.has_conflict = has_conflict);
-            }
-            RolloutEvent::CanaryReported {
-                node,
-                since,
-                is_working,
-                progress,
-            } => {
-                self.update(node, &mut next, |node| {
-                    node.record_attempt(since, is_working, progress);
-                });
             }
             RolloutEvent::DrainBlocked { node, reason } => {
                 self.update(node, &mut next, |node| {

@@ -2,9 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use jiff::Timestamp;
-
-use crate::rules::rollout::hold::{CanaryProgress, Hold, HoldDecision, PendingChange};
+use crate::rules::rollout::hold::{Hold, HoldDecision, PendingChange};
 
 /// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not report which spec it has read. Newer
 /// config daemons keep their request.
@@ -23,7 +21,6 @@ pub(crate) struct TrackedNode {
     /// Another field manager keeps changing the node state, and the next repair has to wait.
     pub(super) has_conflict: bool,
     new_spec: Option<NewSpec>,
-    attempts: CanaryAttempts,
 }
 
 /// A change that is not in the node state yet.
@@ -51,16 +48,6 @@ enum NewSpec {
     Written(Instant),
 }
 
-/// The reports of a canary's config daemon since the node changed.
-#[derive(Clone, Debug, Default, PartialEq)]
-struct CanaryAttempts {
-    /// The time when the node changed.
-    since: Timestamp,
-    has_begun: bool,
-    /// The reason of the first failure.
-    failure: Option<String>,
-}
-
 impl TrackedNode {
     /// Returns the permission to apply the change, if there is one.
     pub(crate) fn release(&self) -> Option<ChangeRelease> {
@@ -74,13 +61,6 @@ impl TrackedNode {
             NewSpec::Unwritten { .. } => true,
             NewSpec::Written(at) => now.duration_since(at) < WITHDRAW_WITHIN,
         })
-    }
-
-    /// Returns the progress of a canary that reports `progress`. After a failure, its config daemon keeps retrying. Meanwhile the
-    /// canary counts as failed, because the conditions of all nodes that wait for it would change with each attempt.
-    pub(crate) fn canary_progress(&self, progress: CanaryProgress) -> CanaryProgress {
-        let failure = self.attempts.failure.clone();
-        failure.map_or(progress, |reason| CanaryProgress::Failed { reason })
     }
 
     pub(super) fn has_decision(&self) -> bool {
@@ -141,33 +121,10 @@ impl TrackedNode {
         }
     }
 
-    pub(super) fn record_attempt(
-        &mut self,
-        since: Timestamp,
-        is_working: bool,
-        progress: &CanaryProgress,
-    ) {
-        let attempts = &mut self.attempts;
-        if attempts.since != since || *progress == CanaryProgress::Ready {
-            *attempts = CanaryAttempts {
-                since,
-                ..CanaryAttempts::default()
-            };
-        }
-        // Before the first attempt, the config daemon reports the failure of the earlier spec.
-        attempts.has_begun |= is_working;
-        if let CanaryProgress::Failed { reason } = progress
-            && attempts.has_begun
-        {
-            attempts.failure.get_or_insert_with(|| reason.clone());
-        }
-    }
-
     /// Forgets the facts that need a config daemon on the node.
     pub(super) fn forget_daemon(&mut self) {
         self.has_conflict = false;
         self.new_spec = None;
-        self.attempts = CanaryAttempts::default();
     }
 
     /// Forgets the facts that the next controller of policies finds again.

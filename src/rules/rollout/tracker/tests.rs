@@ -1,7 +1,5 @@
-use jiff::Timestamp;
-
 use super::{RolloutEvent::*, node::WITHDRAW_WITHIN, *};
-use crate::rules::rollout::hold::{CanaryProgress, Hold, PendingChange};
+use crate::rules::rollout::hold::{Hold, PendingChange};
 
 fn send(tracker: &mut RolloutTracker, event: RolloutEvent<'_>) -> Requeues {
     tracker.apply(event, tokio::time::Instant::now().into_std())
@@ -95,38 +93,6 @@ fn a_new_leader_knows_all_changes_after_it_has_reconciled_all_nodes() {
     send(&mut tracker, NoChange("b"));
     send(&mut tracker, NodesListed(&["c".into()]));
     assert!(tracker.is_complete());
-}
-
-#[test]
-fn a_canary_counts_as_failed_until_it_is_ready_or_changes_again() {
-    let mut tracker = idle();
-    let failed = |reason: &str| CanaryProgress::Failed {
-        reason: reason.to_owned(),
-    };
-    let working = || CanaryProgress::Working { fails_at: None };
-    let (first, second) = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
-    for (since, is_working, progress, expected) in [
-        (first, false, failed("old"), failed("old")),
-        (first, true, working(), working()),
-        (first, false, failed("a"), failed("a")),
-        (first, true, working(), failed("a")),
-        (first, false, failed("b"), failed("a")),
-        (second, true, working(), working()),
-        (second, false, failed("b"), failed("b")),
-        (second, false, CanaryProgress::Ready, CanaryProgress::Ready),
-        (second, true, working(), working()),
-    ] {
-        send(
-            &mut tracker,
-            CanaryReported {
-                node: "a",
-                since,
-                is_working,
-                progress: &progress,
-            },
-        );
-        assert_eq!(tracker.node("a").canary_progress(progress), expected);
-    }
 }
 
 #[test]

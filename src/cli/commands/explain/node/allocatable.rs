@@ -8,13 +8,14 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::node::{is_pod_new, resource_prefix},
+        snapshot::node::is_pod_new,
     },
     k8s::pod::why_not_running,
     rules::{
         model::allocation::{AllocationMode, DRA_DEVICES},
         node::dra::DRIVER_DAEMON_SET,
         render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+        rollout::{judge::short_resources, status::NodePhase},
     },
     settings::DEFAULT_RESOURCE_PREFIX,
 };
@@ -23,32 +24,41 @@ use crate::{
 type AllocatableCause = (&'static str, Evidence, String);
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let plugin = facts.pod(DEVICE_PLUGIN);
-    if facts.settled_state().is_none() || plugin.is_some_and(|pod| is_pod_new(pod, facts.now)) {
+    let Some(judged) = facts.judged() else {
         return Vec::new();
-    }
-    let prefix = resource_prefix(plugin.and_then(|pod| pod.spec.as_ref()));
-    let is_dra = facts.view(|view| view.trouble.allocation.mode) == Some(AllocationMode::Dra);
+    };
+    let is_new = facts
+        .pod(DEVICE_PLUGIN)
+        .is_some_and(|pod| is_pod_new(pod, facts.now));
+    let explain = match judged.verdict.phase {
+        NodePhase::NotOffered => Explanation::problem,
+        NodePhase::Ready if !is_new => Explanation::problem,
+        NodePhase::Offering if !is_new && judged.is_quiet() => Explanation::information,
+        _ => return Vec::new(),
+    };
+    let (prefix, is_dra) = (
+        facts.prefix(),
+        judged.node.allocation().mode == AllocationMode::Dra,
+    );
     let (mut missing, mut evidence) = (Vec::new(), Vec::new());
-    facts.view(|view| {
-        for (resource, offered, existing) in view.short_resources(prefix) {
-            let field = if is_dra {
-                format!("{resource} in {}", annotation_path(DRA_DEVICES))
-            } else {
-                format!(
-                    "status.allocatable[{}/{resource}]",
-                    prefix.unwrap_or(DEFAULT_RESOURCE_PREFIX)
-                )
-            };
-            let value = format!("{offered}, but {existing} virtual functions exist");
-            evidence.push(Evidence::new(
-                &format!("Node {}", facts.name),
-                &field,
-                value,
-            ));
-            missing.push(resource.to_owned());
-        }
-    });
+    for short in short_resources(&judged.node, &judged.state, prefix) {
+        let (resource, offered, existing) = (&*short.resource, short.offered, short.existing);
+        let field = if is_dra {
+            format!("{resource} in {}", annotation_path(DRA_DEVICES))
+        } else {
+            format!(
+                "status.allocatable[{}/{resource}]",
+                prefix.unwrap_or(DEFAULT_RESOURCE_PREFIX)
+            )
+        };
+        let value = format!("{offered}, but {existing} virtual functions exist");
+        evidence.push(Evidence::new(
+            &format!("Node {}", facts.name),
+            &field,
+            value,
+        ));
+        missing.push(resource.to_owned());
+    }
     if missing.is_empty() {
         return Vec::new();
     }
@@ -60,7 +70,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     // The cause comes first, because the number of fields is limited.
     evidence.insert(0, field);
     let text = format!("Virtual functions exist, but pods cannot use all of them. {reason}");
-    vec![Explanation::problem(&text, evidence, next)]
+    vec![explain(&text, evidence, next)]
 }
 
 fn driver_cause(facts: &NodeFacts) -> AllocatableCause {

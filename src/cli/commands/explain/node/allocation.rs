@@ -3,38 +3,38 @@
 use super::facts::{NodeFacts, name_of};
 use crate::{
     base::field_error::annotation_path,
-    cli::commands::explain::{
-        events::last_event,
-        explanation::{Evidence, Explanation},
+    cli::{
+        commands::explain::explanation::{Evidence, Explanation},
+        snapshot::judged_node::ReadNode,
     },
     k8s::pod::why_not_running,
     rules::{
         model::allocation::{
             ALLOCATION_MOVE, ALLOCATION_PROBLEM, AllocationMode, DEVICE_ALLOCATION, MoveStep,
-            NodeAllocation,
         },
         render::DEVICE_PLUGIN,
     },
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let Some(trouble) = facts.view(|view| view.trouble.clone()) else {
+    let Some(judged) = facts.judged() else {
         return Vec::new();
     };
-    let mode = trouble.allocation.mode;
-    let kept = trouble.allocation_problem.map(|problem| {
+    let allocation = judged.node.allocation();
+    let mode = allocation.mode;
+    let kept = judged.node.allocation_problem().map(|problem| {
         let text = format!(
             "The node does not follow its pool, and uses {}: {problem}",
-            trouble.allocation.target()
+            allocation.target()
         );
         Explanation::problem(
             &text,
-            vec![show(facts, ALLOCATION_PROBLEM, &problem)],
+            vec![show(facts, ALLOCATION_PROBLEM, problem)],
             "sriov-operator plan".to_owned(),
         )
     });
-    let state = match trouble.allocation.step {
-        Some(step) => Some(explain_move(facts, trouble.allocation, step)),
+    let state = match allocation.step {
+        Some(step) => Some(explain_move(facts, &judged, step)),
         None => (mode == AllocationMode::Dra).then(|| {
             Explanation::information(
                 "The DRA driver gives the VFs of the node to pods, so status.allocatable does not contain them.",
@@ -54,7 +54,7 @@ fn show(facts: &NodeFacts, annotation: &str, value: &str) -> Evidence {
     )
 }
 
-fn explain_move(facts: &NodeFacts, allocation: NodeAllocation, step: MoveStep) -> Explanation {
+fn explain_move(facts: &NodeFacts, judged: &ReadNode, step: MoveStep) -> Explanation {
     let mut evidence = vec![show(facts, ALLOCATION_MOVE, step.as_str())];
     let mut next = format!(
         "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
@@ -69,15 +69,8 @@ fn explain_move(facts: &NodeFacts, allocation: NodeAllocation, step: MoveStep) -
         evidence
             .extend(reason.map(|reason| Evidence::new(&format!("Pod {name}"), "status", reason)));
     }
-    let event = last_event(&facts.events, |event| {
-        event
-            .reason
-            .as_deref()
-            .is_some_and(|reason| reason.starts_with("Drain") || reason == "NodeMoving")
-    });
-    let blocked = event.filter(|event| event.reason.as_deref() == Some("DrainBlocked"));
-    let text = format!("The node moves to {}", allocation.target());
-    match blocked.and_then(|event| event.message.as_deref()) {
+    let text = format!("The node moves to {}", judged.node.allocation().target());
+    match &judged.blocked_drain {
         Some(message) => Explanation::problem(
             &format!("{text}, but is blocked: {message}"),
             evidence,

@@ -1,18 +1,26 @@
 //! Checks that the NICs have the wanted settings after the config daemon has reported success.
 
 use super::facts::{NodeFacts, name_of};
-use crate::{cli::commands::explain::explanation::Explanation, rules::render::CONFIG_DAEMON};
+use crate::{
+    cli::{commands::explain::explanation::Explanation, snapshot::judged_node::ReadNode},
+    rules::render::CONFIG_DAEMON,
+};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let settled = facts.settled_state();
-    let Some(difference) = settled.and_then(|_| facts.difference()) else {
+    let settled = facts.judged().filter(ReadNode::is_settled);
+    let Some((node, difference)) = settled.zip(facts.difference()) else {
         return Vec::new();
     };
     let next = match facts.pod(CONFIG_DAEMON) {
         Some(pod) => facts.kubectl(&format!("delete pod {}", name_of(pod))),
         None => facts.kubectl("get pods -o wide"),
     };
-    vec![Explanation::problem(
+    let explain = if node.verdict.phase.is_failure() {
+        Explanation::problem
+    } else {
+        Explanation::information
+    };
+    vec![explain(
         "The config daemon reports success, but the NICs have other settings. Restart the config daemon, so that it compares them again.",
         vec![difference],
         next,

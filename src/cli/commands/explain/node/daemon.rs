@@ -34,7 +34,16 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
         .collect();
     if !missing.is_empty() {
         let selector = "spec.template.spec.nodeSelector";
-        return Some(Explanation::problem(
+        // The label of a driver container is missing after each boot, and the rollout waits for its return.
+        let is_away = facts
+            .judged()
+            .is_some_and(|node| node.state.is_daemon_away() && node.verdict.is_in_rollout());
+        let explain = if is_away {
+            Explanation::information
+        } else {
+            Explanation::problem
+        };
+        return Some(explain(
             "The config daemon does not run on the node, because the node lacks a label. Label the node, or change \
              spec.configDaemonNodeSelector of the SriovOperatorConfig.",
             vec![
@@ -62,9 +71,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     };
     let (name, reason) = (name_of(pod), why_not_running(pod)?);
     let is_new = is_pod_new(pod, facts.now);
-    let is_young = facts
-        .view(|view| is_new || view.is_starting())
-        .unwrap_or(is_new);
+    let is_young = is_new || facts.judged().is_some_and(|node| node.is_starting());
     let is_starting = is_young && reason.starts_with(CREATING);
     let evidence = vec![Evidence::new(&format!("Pod {name}"), "status", reason)];
     let next = facts.kubectl(&format!("describe pod {name}"));

@@ -1,4 +1,4 @@
-//! Explains why the node waits for its drain, drains again and again, or stays cordoned.
+//! Explains why the node waits for its drain, or stays cordoned.
 
 use super::facts::NodeFacts;
 use crate::{
@@ -7,33 +7,26 @@ use crate::{
         events::last_event,
         explanation::{Evidence, Explanation},
     },
-    k8s::event_time::last_seen,
     rules::{
         drain::{
             CORDONED_BY, CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER,
             protocol::has_drain_request,
         },
-        rollout::status::{ConditionKind, DrainPhase},
+        rollout::status::DrainPhase,
     },
 };
 
-/// The number of `DrainStarted` Events from which the command reports repeated drains. The API server keeps an Event for an hour.
-const MANY_DRAINS: usize = 3;
-
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let answers = [
-        explain_drain(facts),
-        explain_repetition(facts),
-        explain_cordon(facts),
-    ];
+    let answers = [explain_drain(facts), explain_cordon(facts)];
     answers.into_iter().flatten().collect()
 }
 
 fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let annotations = facts.state()?.metadata.annotations.as_ref()?;
     let annotation = |key: &str| annotations.get(key).map(String::as_str);
-    let (phase, has_request) = facts.view(|view| (view.drain, has_drain_request(view.request)))?;
-    if !has_request || phase == DrainPhase::Drained {
+    let judged = facts.judged()?;
+    let phase = judged.verdict.drain;
+    if !has_drain_request(judged.request()) || phase == DrainPhase::Drained {
         return None;
     }
     let object = facts.state_name();
@@ -51,19 +44,21 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         "The node waits until it may drain"
     }
     .to_owned();
+    // An Event expires, so it only adds the reason for a wait that needs nobody.
     let event = last_event(&facts.events, |event| {
         let reason = event.reason.as_deref();
         reason.is_some_and(|reason| reason.starts_with("Drain"))
     });
-    let message = event.and_then(|event| event.message.as_deref());
-    let reason = event.and_then(|event| event.reason.as_deref());
-    if let (Some(reason), Some(message)) = (reason, message) {
-        text = format!("{text}: {message}");
-        evidence.push(Evidence::new(
-            &object,
-            &format!("the Event {reason}"),
-            message,
-        ));
+    let waiting = event.filter(|event| event.reason.as_deref() == Some("DrainWaiting"));
+    let cause = match &judged.blocked_drain {
+        Some(cause) => Some(("status.conditions[DrainDegraded]", cause)),
+        None => {
+            Some("the Event DrainWaiting").zip(waiting.and_then(|event| event.message.as_ref()))
+        }
+    };
+    if let Some((field, cause)) = cause {
+        text = format!("{text}: {cause}");
+        evidence.push(Evidence::new(&object, field, cause));
     }
     let next = if phase == DrainPhase::Draining {
         let name = &facts.name;
@@ -71,31 +66,10 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     } else {
         "sriov-operator status".to_owned()
     };
-    Some(if reason == Some("DrainBlocked") {
+    Some(if judged.blocked_drain.is_some() {
         Explanation::problem(&text, evidence, next)
     } else {
         Explanation::information(&text, evidence, next)
-    })
-}
-
-/// Explains why the config daemon requests one drain after the other.
-fn explain_repetition(facts: &NodeFacts) -> Option<Explanation> {
-    let events = facts.events.read()?.iter();
-    // Earlier drains were for other settings, or have helped.
-    let unready_since =
-        facts.view(|view| view.state.conditions.since(ConditionKind::Ready, false))?;
-    let since = unready_since.max(facts.policies_changed_at());
-    let drains = events.filter(|event| {
-        event.reason.as_deref() == Some("DrainStarted") && last_seen(event) >= since
-    });
-    let (count, difference) = (drains.count(), facts.difference()?);
-    let drains = Evidence::new(&facts.state_name(), "the Events DrainStarted", count);
-    (count >= MANY_DRAINS).then(|| {
-        Explanation::problem(
-            "The node drains again and again, because it does not get the settings of its spec. The log of the config daemon says why.",
-            vec![difference, drains],
-            facts.show_daemon_log(),
-        )
     })
 }
 
@@ -105,12 +79,13 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
     if node.spec.as_ref()?.unschedulable != Some(true) {
         return None;
     }
-    if facts.view(|view| view.trouble.allocation.step.is_some())? {
+    let judged = facts.judged()?;
+    if judged.node.allocation().step.is_some() {
         return None;
     }
     let mut annotations = node.metadata.annotations.iter().flatten();
     let is_cordoned_by_operator = annotations.any(|(key, _)| key == CORDONED_BY);
-    let (text, next) = match facts.view(|view| view.drain)? {
+    let (text, next) = match judged.verdict.drain {
         DrainPhase::Drained => (
             "The node is drained, and stays cordoned until its config daemon has finished. Other nodes of its pool can wait for it.",
             facts.show_daemon_log(),
@@ -139,7 +114,7 @@ mod tests {
     use crate::rules::drain::DRAIN_COMPLETE;
 
     #[test]
-    fn the_last_event_says_why_a_drain_waits() {
+    fn an_event_says_why_a_drain_waits_and_the_condition_why_it_is_blocked() {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
         change_state(&mut facts, |state| {
@@ -152,61 +127,27 @@ mod tests {
                 "eventTime": format!("2027-01-15T{time}.000000Z"),
             }))
         };
-        let mut events = vec![event("07:00:00", "DrainWaiting", "draining now: worker-2")];
-        facts.events = Readable::Read(events.clone());
+        let events = vec![event("07:00:00", "DrainWaiting", "draining now: worker-2")];
+        facts.events = Readable::Read(events);
         let waiting = explain(&facts);
         assert!(!waiting[0].is_problem, "{waiting:?}");
         assert!(waiting[0].text.contains("draining now: worker-2"));
 
-        events.insert(
-            0,
-            event("07:30:00", "DrainBlocked", "pod a/b is not evicted"),
-        );
-        facts.events = Readable::Read(events);
+        // The Events have expired.
+        facts.events = Readable::Read(Vec::new());
         change_state(&mut facts, |state| {
             state["metadata"]["annotations"][CURRENT_STATE] = json!("Draining");
+            state["status"]["conditions"] = json!([{
+                "type": "DrainDegraded", "status": "True", "reason": "DrainFailed", "message": "pod a/b is not evicted",
+                "lastTransitionTime": "2027-01-15T06:00:00Z",
+            }]);
         });
         let said = [
             "pod a/b is not evicted",
-            "DrainBlocked",
+            "DrainDegraded",
             "spec.nodeName=worker-1",
         ];
         problem(&explain(&facts), &said);
-    }
-
-    #[test]
-    fn repeated_drains_are_explained_by_the_setting_that_differs() {
-        let mut facts = facts();
-        let event = json!({"metadata": {}, "involvedObject": {}, "reason": "DrainStarted"});
-        facts.events = Readable::Read(vec![object(event); 3]);
-        assert_eq!(explain(&facts), [], "the last drain has helped");
-        change_state(&mut facts, |state| {
-            state["spec"]["interfaces"][0]["numVfs"] = json!(8);
-        });
-        let said = ["again and again", "numVfs: 4 -> 8", "logs daemon-x"];
-        problem(&explain(&facts), &said);
-    }
-
-    #[test]
-    fn the_drains_of_earlier_changes_are_no_loop() {
-        let mut facts = facts();
-        let event = |time: &str| {
-            let time = format!("2027-01-15T{time}:00Z");
-            object(
-                json!({"metadata": {}, "involvedObject": {}, "reason": "DrainStarted", "lastTimestamp": time}),
-            )
-        };
-        facts.events = Readable::Read(["07:40", "07:50", "07:59"].map(event).into());
-        for (unready_since, answers) in [("07:58", 0), ("07:39", 1)] {
-            let time = format!("2027-01-15T{unready_since}:00Z");
-            change_state(&mut facts, |state| {
-                state["spec"]["interfaces"][0]["numVfs"] = json!(8);
-                state["status"]["conditions"] = json!([{
-                    "type": "Ready", "status": "False", "reason": "NotReady", "message": "", "lastTransitionTime": time,
-                }]);
-            });
-            assert_eq!(explain(&facts).len(), answers, "{unready_since}");
-        }
     }
 
     #[test]

@@ -14,13 +14,16 @@ use crate::{
     cli::{
         commands::explain::explanation::Evidence,
         snapshot::{
-            daemon_log::DaemonLog, held_nodes::HeldGroup, node::ReadNode, readable::Readable,
+            daemon_log::DaemonLog,
+            judged_node::{NodeContext, ReadNode},
+            node::resource_prefix,
+            readable::Readable,
         },
     },
     k8s::pod::find_pod,
     rules::{
-        render::CONFIG_DAEMON,
-        rollout::{status::changed_at, view::ObservedNode},
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        rollout::{hold::Hold, status::changed_at},
     },
 };
 
@@ -43,7 +46,7 @@ pub(crate) struct NodeFacts {
     /// The log of the config daemon, if it has not finished.
     pub(super) log: Option<DaemonLog>,
     /// The reason why a change of the node or its drain waits.
-    pub(super) held: Option<HeldGroup>,
+    pub(super) held: Option<Hold>,
 }
 
 impl NodeFacts {
@@ -59,19 +62,21 @@ impl NodeFacts {
         self.state.read()?.as_ref()
     }
 
-    /// Passes the view of the node to `read`. Returns `None` without a node state.
-    pub(super) fn view<T>(&self, read: impl FnOnce(&ObservedNode<'_>) -> T) -> Option<T> {
+    /// Returns the verdict about the node, or `None` without a node state.
+    pub(super) fn judged(&self) -> Option<ReadNode> {
         let node = self
             .node()
             .and_then(|node| serde_json::from_value(json!(node)).ok());
-        let mut node = ReadNode::new(node, self.state()?)?;
-        node.add_events(self.events.read().map(Vec::as_slice).unwrap_or_default());
-        Some(read(&node.view(self.now)))
+        let context = NodeContext {
+            prefix: self.prefix(),
+            events: self.events.read().map(Vec::as_slice).unwrap_or_default(),
+        };
+        ReadNode::new(node, self.state()?, context, self.now)
     }
 
-    /// Returns the node state if its config daemon has finished, and if nothing has changed for a while.
-    pub(super) fn settled_state(&self) -> Option<&SriovNetworkNodeState> {
-        self.view(|view| self.state().filter(|_| view.is_settled()))?
+    /// Returns the prefix of the resources.
+    pub(super) fn prefix(&self) -> Option<&str> {
+        resource_prefix(self.pod(DEVICE_PLUGIN)?.spec.as_ref())
     }
 
     /// Returns when a user has changed a policy last.
@@ -89,7 +94,7 @@ impl NodeFacts {
 
     /// Returns the settings of the node that differ from the spec of its node state.
     pub(super) fn difference(&self) -> Option<Evidence> {
-        let difference = self.view(|view| view.state.details.differences.clone())??;
+        let difference = self.judged()?.state.details.differences?;
         Some(Evidence::new(
             &self.state_name(),
             "status -> spec",

@@ -6,7 +6,11 @@ use crate::cli::commands::explain::explanation::{Evidence, Explanation};
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let explanation = facts.held.as_ref().map(|held| {
         let text = format!("The node keeps its settings: {}", held.text);
-        let evidence = vec![Evidence::new(&facts.state_name(), "spec", held.reason)];
+        let evidence = vec![Evidence::new(
+            &facts.state_name(),
+            "spec",
+            held.reason.as_str(),
+        )];
         Explanation::information(&text, evidence, "sriov-operator plan".to_owned())
     });
     explanation.into_iter().collect()
@@ -15,16 +19,18 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{commands::explain::node::tests::facts, snapshot::held_nodes::HeldGroup};
+    use crate::{
+        cli::commands::explain::node::tests::facts,
+        rules::rollout::hold::{Hold, HoldReason},
+    };
 
     #[test]
     fn a_held_node_has_the_reason() {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
-        facts.held = Some(HeldGroup {
-            reason: "Paused",
-            text: "an annotation pauses the rollout".to_owned(),
-            nodes: vec!["worker-1".to_owned()],
+        facts.held = Some(Hold {
+            reason: HoldReason::Paused,
+            text: "an annotation pauses the rollout".into(),
         });
         let answers = explain(&facts);
         assert!(

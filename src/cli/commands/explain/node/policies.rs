@@ -52,7 +52,9 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             facts.kubectl("get sriovnetworknodepolicies -o yaml"),
         ));
     }
-    let reported = facts.view(|view| (view.nics.to_vec(), view.state.ignored_nics));
+    let reported = facts
+        .judged()
+        .map(|node| (node.state.nics.to_vec(), node.state.ignored_nics));
     let (nics, ignored) = reported.unwrap_or_default();
     if ignored > 0 {
         explanations.push(explain_ignored(facts, ignored));
@@ -67,7 +69,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         }
     }
     // A config daemon that starts reports no NICs.
-    if !nics.is_empty() || facts.settled_state().is_some() {
+    if !nics.is_empty() || facts.judged().is_some_and(|node| node.is_settled()) {
         let unmatched = selecting
             .iter()
             .filter(|policy| !nics.iter().any(|nic| policy.nics().is_match(nic)));
@@ -210,8 +212,8 @@ fn explain_nic(
 /// Returns true if the node is held, or if the operator has had no time for the last change.
 fn is_change_pending(facts: &NodeFacts) -> bool {
     let changed = facts
-        .view(|view| view.state.changed_at)
-        .flatten()
+        .judged()
+        .and_then(|node| node.state.changed_at)
         .max(facts.policies_changed_at());
     facts.held.is_some() || changed.is_some_and(|changed| span(changed, facts.now) < SETTLING)
 }

@@ -1,27 +1,29 @@
-//! Explains why the config daemon does not finish.
+//! Names the phase of a node that has not finished, and explains why its config daemon fails.
+
+use std::time::Duration;
 
 use super::facts::NodeFacts;
 use crate::{
     api::SriovNetworkNodeState,
+    base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::{daemon_log::DaemonLog, node::whole_error},
+        snapshot::{daemon_log::DaemonLog, judged_node::ReadNode},
     },
-    rules::{
-        node::config_daemon::known_errors,
-        render::CONFIG_DAEMON,
-        rollout::{
-            status::NodePower,
-            view::{DaemonProgress, ObservedNode},
-        },
-    },
+    rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::status::NodePhase},
+    settings::format_duration,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     match (facts.state.read(), facts.pod(CONFIG_DAEMON)) {
         (Some(Some(state)), _) => {
-            let answer = facts.view(|view| answer(facts, state, view));
-            answer.flatten().into_iter().collect()
+            let judged = facts
+                .judged()
+                .filter(|node| node.verdict.phase != NodePhase::Ready);
+            judged
+                .iter()
+                .map(|node| answer(facts, state, node))
+                .collect()
         }
         (Some(None), Some(_)) => vec![Explanation::problem(
             "The config daemon runs, but the operator has not created the node state.",
@@ -36,53 +38,33 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     }
 }
 
-fn answer(
-    facts: &NodeFacts,
-    state: &SriovNetworkNodeState,
-    view: &ObservedNode<'_>,
-) -> Option<Explanation> {
+fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> Explanation {
     let status = state.status.as_ref();
     let sync_status = status.and_then(|status| status.sync_status.as_deref());
     let object = facts.state_name();
     let sync_status = sync_status.unwrap_or("missing");
     let mut evidence = vec![Evidence::new(&object, "status.syncStatus", sync_status)];
-    let failure = view
-        .trouble
-        .failure
-        .as_ref()
-        .map(|failure| format!("The node is not configured: {}.", failure.text));
-    let log = facts.log.as_ref();
+    evidence.push(Evidence::new(
+        &object,
+        "status.conditions[Phase]",
+        describe_phase(facts, node),
+    ));
+    let (verdict, log) = (&node.verdict, facts.log.as_ref());
     let has_failed = log.is_some_and(|log| log.has_failed);
-    let is_unread = view.trouble.is_spec_unread && view.trouble.power == NodePower::Up;
-    let (mut text, mut known) = match (&view.progress, failure) {
-        (DaemonProgress::Failed(_), failure) => {
-            let error = whole_error(state, view);
-            let error = error
-                .as_deref()
-                .unwrap_or("the config daemon reports no reason");
-            evidence.push(Evidence::new(&object, "status.lastSyncError", error));
-            let text = failure.filter(|_| is_reboot_loop(view));
-            let text = text
-                .unwrap_or_else(|| "The config daemon failed to configure the node.".to_owned());
-            (text, known_errors::find(error))
-        }
-        // Another question explains success with other settings.
-        (DaemonProgress::Finished, _) | (DaemonProgress::Waiting, None) => return None,
-        (_, Some(failure)) => (failure, None),
-        (DaemonProgress::Working(since), None) => {
-            evidence.extend(since.map(|since| Evidence::new(&object, "the last change", since)));
-            let text = if has_failed {
-                "The config daemon failed to configure the node, and tries again."
-            } else if is_unread {
-                "The config daemon has not read the new settings. If this lasts, delete its pod."
-            } else {
-                "The config daemon has not finished."
-            };
-            (text.to_owned(), None)
-        }
+    let mut text = if verdict.phase.is_failure() {
+        format!("The node is not configured: {}.", verdict.text)
+    } else if has_failed {
+        "The config daemon failed to configure the node, and tries again.".to_owned()
+    } else if verdict.phase == NodePhase::Reading && verdict.is_spec_unread {
+        "The config daemon has not read the new settings. If this lasts, delete its pod.".to_owned()
+    } else {
+        format!("The node is not ready: {}.", verdict.text)
     };
+    let error = node.whole_error(state);
+    let mut known = error.as_deref().and_then(known_errors::find);
+    evidence.extend(error.map(|error| Evidence::new(&object, "status.lastSyncError", error)));
     evidence.extend(facts.difference());
-    let is_problem = view.is_stuck() || has_failed || is_unread;
+    let is_problem = verdict.phase.is_failure() || has_failed;
     // A config daemon can log errors from which it recovers.
     let errors = log.and_then(|log| log.errors.read()).filter(|_| is_problem);
     for error in errors.into_iter().flatten() {
@@ -93,17 +75,29 @@ fn answer(
     if let Some(known) = known {
         text = format!("{text} {}.", known.advice());
     }
-    let next = facts.show_daemon_log();
-    Some(if is_problem {
+    let next = if node.has_daemon_work() {
+        facts.show_daemon_log()
+    } else {
+        "sriov-operator rollout status".to_owned()
+    };
+    if is_problem {
         Explanation::problem(&text, evidence, next)
     } else {
         Explanation::information(&text, evidence, next)
-    })
+    }
 }
 
-fn is_reboot_loop(view: &ObservedNode<'_>) -> bool {
-    let failure = view.trouble.failure.as_ref();
-    failure.is_some_and(|failure| failure.is_reboot_loop)
+/// Returns the phase with its duration, such as `Configuring for 3m`.
+fn describe_phase(facts: &NodeFacts, node: &ReadNode) -> String {
+    let mut text = node.verdict.phase.name().to_owned();
+    if let Some(since) = node.verdict.since {
+        let lasted = Duration::from_secs(span(since, facts.now).as_secs());
+        text = format!("{text} for {}", format_duration(lasted));
+    }
+    if !node.is_current {
+        text.push_str(", judged by this command, because the conditions of the operator are missing or outdated");
+    }
+    text
 }
 
 #[cfg(test)]

@@ -14,10 +14,7 @@ use crate::{
         },
     },
     k8s::{collection::Collection, pod::find_pod},
-    rules::{
-        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::view::DaemonProgress,
-    },
+    rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN},
 };
 
 impl NodeFacts {
@@ -43,10 +40,6 @@ impl NodeFacts {
         if let Readable::Read(None) = node {
             bail!("there is no node {name}. To see all nodes: kubectl get nodes");
         }
-        let held = held_nodes::read(&snapshot).await.unwrap_or_else(|error| {
-            reader.record(format!("held nodes: {error:#}"));
-            Vec::new()
-        });
         let mut facts = Self {
             now: time::now(),
             name: name.to_owned(),
@@ -64,7 +57,17 @@ impl NodeFacts {
             }),
             events,
             log: None,
-            held: held.into_iter().find(|group| group.has_node(name)),
+            held: None,
+        };
+        facts.held = match facts.judged() {
+            Some(node) if node.shows_hold() => node.hold,
+            _ => match held_nodes::read(&snapshot).await {
+                Ok(mut decided) => decided.remove(name),
+                Err(error) => {
+                    reader.record(format!("held nodes: {error:#}"));
+                    None
+                }
+            },
         };
         facts.log = facts.read_log(reader).await;
         Ok(facts)
@@ -72,13 +75,7 @@ impl NodeFacts {
 
     /// Reads the log of the config daemon, if the config daemon has to do the next step.
     async fn read_log(&self, reader: &FactReader<'_>) -> Option<DaemonLog> {
-        let has_no_work = self.view(|view| {
-            matches!(
-                view.progress,
-                DaemonProgress::Finished | DaemonProgress::Waiting
-            )
-        });
-        if has_no_work? {
+        if !self.judged()?.has_daemon_work() {
             return None;
         }
         let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);

@@ -3,7 +3,7 @@
 use super::facts::NodeFacts;
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::rollout::status::NodePower,
+    rules::rollout::status::NodePhase,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
@@ -27,12 +27,13 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         value.trim_end(),
     )];
     let next = format!("kubectl describe node {}", facts.name);
-    vec![
-        if facts.view(|view| view.trouble.power) == Some(NodePower::Rebooting) {
-            Explanation::information("The config daemon reboots the node.", evidence, next)
-        } else {
-            let text = "The node is NotReady. It gets no change, and its node state shows the last report of its config daemon.";
-            Explanation::problem(text, evidence, next)
-        },
-    ]
+    vec![if facts
+        .judged()
+        .is_some_and(|node| node.verdict.phase == NodePhase::Rebooting)
+    {
+        Explanation::information("The config daemon reboots the node.", evidence, next)
+    } else {
+        let text = "The node is NotReady. It gets no change, and its node state shows the last report of its config daemon.";
+        Explanation::problem(text, evidence, next)
+    }]
 }

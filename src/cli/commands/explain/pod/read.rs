@@ -23,7 +23,8 @@ use crate::{
         inject::Nad,
         model::{
             pod_claims::{ClaimSource, PodClaims},
-            vf_use::{self, DeviceCounts, DevicePod, HOLDING_PODS, requested_devices},
+            pod_fields::PodFields,
+            vf_use::{self, DeviceCounts, HOLDING_PODS, requested_devices},
         },
         node::dra::{ClaimObjects, DeviceClass},
     },
@@ -46,7 +47,7 @@ impl PodFacts {
         };
         let malformed = || format!("failed to decode the pod {namespace}/{name}");
         let pod = Pod::deserialize(&object).with_context(malformed)?;
-        let claims = DevicePod::deserialize(&object)
+        let claims = PodFields::deserialize(&object)
             .with_context(malformed)?
             .claims();
         let claim_objects = read_claim_objects(reader, namespace, &claims).await;
@@ -203,7 +204,7 @@ async fn used_devices(reader: &FactReader<'_>, node: &str) -> Option<DeviceCount
         .with_fields(fields)
         .in_small_pages();
     let mut used = DeviceCounts::new();
-    let add = |pod: DevicePod| {
+    let add = |pod: PodFields| {
         if let Some((_, held)) = pod.held_devices() {
             vf_use::add(&mut used, held);
         }

@@ -168,7 +168,7 @@ fn start(recording: &Value) -> Value {
 #[test]
 fn the_predictions_match_each_recording() {
     let all = recordings();
-    assert_eq!(all.len(), 19);
+    assert_eq!(all.len(), 24);
     for (name, recording) in &all {
         let steps = steps(recording);
         let Prediction { node, warnings } = Prediction::new(&start(recording), &steps);
@@ -181,8 +181,12 @@ fn the_predictions_match_each_recording() {
         let is_rebooted = count(recording, "RebootNode", |_| true) > 0;
         // The drain comes when another tool creates the VFs.
         let is_later = count(recording, "VirtualFunctionsMissing", |_| true) > 0;
+        let is_in_progress =
+            recording["before"]["nodeState"]["status"]["syncStatus"] == "InProgress";
         let (effect, possible) = match (is_drained, is_rebooted) {
             _ if is_later => ("nothing", json!("drain")),
+            // The report does not show the VFs of the attempt that still runs.
+            (true, false) if is_in_progress => ("configure", json!("drain")),
             (false, _) => ("configure", Value::Null),
             (true, false) => ("drain", Value::Null),
             (true, true) => ("drain", json!("restart")),

@@ -176,7 +176,7 @@ fn text_of_the_cluster_is_escaped() {
     assert!(!quiet.contains(|c: char| c.is_control() && c != '\n'));
     assert!(!shown.contains(|c: char| c.is_control() && c != '\n'));
     for line in [
-        "a     ens1\\u001b[2J 4:   ens1\\u001b[2J not listed  Fail\\ned  -",
+        "a     ens1\\u001b[2J 4:   ens1\\u001b[2J not listed  Fail\\ned  Failing (no current conditions)  -",
         "Ready      True since 2027-01-15T07:00:00Z: x\\ny",
     ] {
         assert!(shown.lines().any(|shown| shown == line), "{line}\n{shown}");

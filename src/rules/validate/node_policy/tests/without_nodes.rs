@@ -209,7 +209,8 @@ fn a_node_that_joins_gets_the_policy_only_if_admission_would_allow_it() {
             "{change}"
         );
         let node = cluster.nodes().get("new-0").unwrap();
-        let found = |name| find_fault(cluster.policy(name).unwrap(), &[node], &cluster);
+        let found =
+            |name| find_fault(cluster.policy(name).unwrap(), &[node], &cluster).map(|it| it.text);
         assert_eq!(found("old"), None, "{change}");
         let message = found("new").unwrap_or_default();
         assert!(message.contains(fault.unwrap_or_default()), "{message}");

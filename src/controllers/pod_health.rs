@@ -1,4 +1,4 @@
-//! Decides which pods of the components count as failing. Pure.
+//! The pods of the components, and the decision which of them count as failing.
 
 use std::time::Duration;
 
@@ -10,10 +10,15 @@ use serde::Deserialize;
 use crate::{
     api::WAIT_FOR_CONFIG,
     base::{
+        json_scan::decode_limited,
         text::{one_line, shorten},
         time::after,
     },
-    k8s::pod::waiting_cause,
+    caches::{Cache, Caches},
+    k8s::{
+        collection::Collection,
+        pod::{CREATING, waiting_cause},
+    },
     rules::render::{Component, DEVICE_PLUGIN},
 };
 
@@ -25,6 +30,18 @@ const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// The longest reason and message of a pod, in bytes.
 pub(super) const MAX_CAUSE_BYTES: usize = 300;
 
+/// Returns the shared cache of the pods of all components.
+pub(super) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
+    let apps: Vec<&str> = Component::ALL
+        .into_iter()
+        .filter_map(Component::daemon_set)
+        .collect();
+    // A compromised node can collect many large pods.
+    let pods = Collection::of::<Pod>(Some(caches.namespace())).in_small_pages();
+    let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
+    caches.get_with(pods, decode_limited)
+}
+
 /// A pod of a component.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Pod")]
@@ -34,6 +51,8 @@ pub(super) struct ComponentPod {
     pub(super) node: Option<Box<str>>,
     /// The time of its creation, if it is a pod of the device plugin.
     pub(super) plugin_since: Option<Timestamp>,
+    /// True if it is a pod of the device plugin that waits for the config daemon.
+    pub(super) waits_for_daemon: bool,
 }
 
 impl From<Pod> for ComponentPod {
@@ -44,6 +63,7 @@ impl From<Pod> for ComponentPod {
             .is_some_and(|app| app == DEVICE_PLUGIN);
         Self {
             health: PodHealth::new(&pod),
+            waits_for_daemon: is_plugin && pod.annotations().contains_key(WAIT_FOR_CONFIG),
             node: pod.spec.and_then(|spec| spec.node_name).map(Box::from),
             plugin_since: pod
                 .metadata
@@ -124,6 +144,12 @@ impl PodHealth {
     /// Returns true if a reboot of the node explains why the pod is not ready.
     pub(super) fn is_starting(&self) -> bool {
         !self.is_ready && !self.is_crashing
+    }
+
+    /// Returns true if the pod only needs more time to start, as far as it says.
+    pub(super) fn is_slow(&self) -> bool {
+        let reason = self.cause.reason.as_str();
+        self.is_starting() && (reason.starts_with(CREATING) || reason == "ContainersNotReady")
     }
 
     /// Returns when the pod counts as failing. `None` if it is healthy.

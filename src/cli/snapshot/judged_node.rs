@@ -1,0 +1,267 @@
+//! A node as the commands see it. They continue the history that the operator has stored in the conditions, so they have its verdict.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Event;
+
+use crate::{
+    api::{Condition, SriovNetworkNodeState},
+    base::{
+        text::{non_empty, one_line, shorten},
+        time::span,
+    },
+    k8s::event_time::occurrences,
+    rules::{
+        model::NodeSummary,
+        node::config_daemon::{
+            failures::{REBOOT_EVENT, SETTLING},
+            settle_time,
+        },
+        rollout::{
+            hold::{Hold, HoldReason},
+            judge::{JudgeSettings, NodeHistory, NodeVerdict},
+            status::{ConditionKind, DaemonReport, NodePhase, PHASE},
+            stored::{MAX_ERROR_BYTES, NodeStateSummary},
+        },
+    },
+};
+
+/// The longest text that is shown. A compromised node can write a megabyte.
+const MAX_TEXT: usize = 4096;
+/// The default of `--node-progress-timeout`, for node states on which no operator has written conditions.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1800);
+
+/// A Node with its node state, and the verdict about them.
+#[derive(Clone, Debug)]
+pub(crate) struct ReadNode {
+    pub(crate) node: NodeSummary,
+    pub(crate) state: NodeStateSummary,
+    pub(crate) verdict: NodeVerdict,
+    /// False if the conditions are missing or older than the objects, so that the verdict is not yet that of the operator.
+    pub(crate) is_current: bool,
+    pub(crate) hold: Option<Hold>,
+    /// The reason why the node cannot drain until a user does something.
+    pub(crate) blocked_drain: Option<String>,
+    now: Timestamp,
+}
+
+/// The facts that a command can add to a Node and its node state.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct NodeContext<'a> {
+    /// The prefix of the resources.
+    pub(crate) prefix: Option<&'a str>,
+    /// The Events about the node state, which show the reboots that no operator has seen.
+    pub(crate) events: &'a [Event],
+}
+
+/// Returns the verdict that follows from the conditions and the objects.
+pub(crate) fn stored_verdict(
+    node: &NodeSummary,
+    state: &NodeStateSummary,
+    context: NodeContext<'_>,
+    now: Timestamp,
+) -> NodeVerdict {
+    let stored = &state.conditions;
+    let since = match stored.verdict.since {
+        Some(_) => Some(now),
+        None => state
+            .changed_at
+            .map(|at| node.ready_changed_at.map_or(at, |ready| ready.max(at))),
+    };
+    let mut history = NodeHistory::recover(node, state, since);
+    // An operator that has written conditions since the last boot has counted the reboots itself.
+    if stored.is_empty() || state.times.conditions < node.ready_changed_at {
+        let events = context.events.iter();
+        let reboots = events.filter(|event| event.reason.as_deref() == Some(REBOOT_EVENT));
+        history.record_reboot_events(reboots.map(occurrences), node, state);
+    }
+    let settings = JudgeSettings {
+        timeout: stored.is_empty().then_some(DEFAULT_TIMEOUT),
+        prefix: context.prefix,
+    };
+    history.judge(node, state, settings, now)
+}
+
+/// Returns a condition that describes the current spec.
+fn find<'a>(object: &'a SriovNetworkNodeState, type_: &str) -> Option<&'a Condition> {
+    let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
+    conditions.find(|it| it.type_ == type_ && it.observed_generation == object.metadata.generation)
+}
+
+fn message_of(condition: &Condition) -> String {
+    shorten(&one_line(&condition.message), MAX_TEXT).into_owned()
+}
+
+impl ReadNode {
+    /// Returns `None` if the node state is malformed. Without the Node, which the user may not be allowed to read, the node state
+    /// still shows the progress.
+    pub(crate) fn new(
+        node: Option<NodeSummary>,
+        object: &SriovNetworkNodeState,
+        context: NodeContext<'_>,
+        now: Timestamp,
+    ) -> Option<Self> {
+        let (node, state) = (node.unwrap_or_default(), NodeStateSummary::of(object).ok()?);
+        let mut verdict = stored_verdict(&node, &state, context, now);
+        let stored = &state.conditions.verdict;
+        let has_phase = state.stored_phase().map(|(phase, _)| phase) == Some(verdict.phase);
+        let is_current = !state.conditions.is_empty()
+            && stored.generation == state.generation
+            && (has_phase || stored.since.is_none());
+        if has_phase
+            && verdict.phase.is_failure()
+            && let Some(failure) =
+                find(object, PHASE).or_else(|| find(object, ConditionKind::Degraded.name()))
+        {
+            verdict.text = message_of(failure).into();
+        }
+        let hold = find(object, ConditionKind::Progressing.name()).and_then(|condition| {
+            Some(Hold {
+                reason: HoldReason::parse(&condition.reason)?,
+                text: message_of(condition).into(),
+            })
+        });
+        let blocked = find(object, ConditionKind::DrainDegraded.name());
+        Some(Self {
+            hold: hold.filter(|_| verdict.is_in_rollout()),
+            blocked_drain: blocked.filter(|it| it.status == "True").map(message_of),
+            node,
+            state,
+            verdict,
+            is_current,
+            now,
+        })
+    }
+
+    /// Returns true if the conditions show whether the node is held. Another field manager can own the condition `Progressing`.
+    pub(crate) fn shows_hold(&self) -> bool {
+        let since = |status| {
+            self.state
+                .conditions
+                .since(ConditionKind::Progressing, status)
+        };
+        since(true).or(since(false)).is_some()
+    }
+
+    /// Returns the drain that the config daemon or a move requests.
+    pub(crate) fn request(&self) -> Option<&str> {
+        self.state.drain_request(Some(&self.node))
+    }
+
+    /// Returns true if the config daemon has failed or has to do the next step, so that its log can show a cause.
+    pub(crate) fn has_daemon_work(&self) -> bool {
+        match self.verdict.phase {
+            NodePhase::Starting | NodePhase::Reading | NodePhase::Configuring => true,
+            NodePhase::NotOffered => false,
+            phase => phase.is_failure(),
+        }
+    }
+
+    /// Returns true if the node has had no step for a minute.
+    pub(crate) fn is_quiet(&self) -> bool {
+        self.verdict.has_lasted(SETTLING, self.now)
+    }
+
+    /// Returns true if the config daemon has reported success on a node that is up, and if nothing has changed for a while.
+    pub(crate) fn is_settled(&self) -> bool {
+        matches!(
+            self.verdict.report,
+            DaemonReport::Applied | DaemonReport::Differing(_)
+        ) && !self.node.is_down
+            && self.node.allocation().step.is_none()
+            && self.is_quiet()
+    }
+
+    /// Returns true if a change or a boot explains why a pod of the node still starts. The phase shows if this takes too long.
+    pub(crate) fn is_starting(&self) -> bool {
+        let up_for = self.node.ready_changed_at.map(|at| span(at, self.now));
+        self.node.is_down
+            || self.verdict.phase.is_changing()
+            || up_for.is_some_and(|up_for| up_for < settle_time(DEFAULT_TIMEOUT))
+    }
+
+    /// Returns the error that the config daemon reports. The verdict has only its beginning, and the cause is often at the end.
+    pub(crate) fn whole_error(&self, object: &SriovNetworkNodeState) -> Option<String> {
+        let (beginning, status) = (self.verdict.report.error()?, object.status.as_ref()?);
+        // Newer config daemons report the error in the condition `Degraded`.
+        let mut messages = status.conditions.iter().map(|it| it.message.as_str());
+        let is_cut_from =
+            |message: &&str| shorten(&one_line(message), MAX_ERROR_BYTES) == beginning;
+        let whole =
+            non_empty(status.last_sync_error.as_ref()).or_else(|| messages.find(is_cut_from));
+        let error = shorten(whole.unwrap_or(beginning), MAX_TEXT);
+        (!error.is_empty()).then(|| error.into_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn read(status: &Value) -> (ReadNode, SriovNetworkNodeState) {
+        let metadata =
+            json!({"generation": 2, "managedFields": [{"manager": "sriov-operator-status"}]});
+        let state = json!({"metadata": metadata, "spec": {}, "status": status});
+        let state = serde_json::from_value(state).unwrap();
+        let now = "2026-01-02T00:00:00Z".parse().unwrap();
+        (
+            ReadNode::new(None, &state, NodeContext::default(), now).unwrap(),
+            state,
+        )
+    }
+
+    fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
+        json!({
+            "type": type_, "status": status, "reason": reason, "message": message, "observedGeneration": 2,
+            "lastTransitionTime": "2026-01-01T00:00:00Z",
+        })
+    }
+
+    #[test]
+    fn the_whole_error_is_shown_wherever_the_config_daemon_reports_it() {
+        let error = format!("{}: cannot allocate memory", "x".repeat(400));
+        let degraded = condition("Degraded", "True", "Failed", &error);
+        for status in [
+            json!({"syncStatus": "Failed", "lastSyncError": error}),
+            json!({"syncStatus": "InProgress", "conditions": [degraded]}),
+        ] {
+            let state = json!({"metadata": {}, "spec": {}, "status": status});
+            let state: SriovNetworkNodeState = serde_json::from_value(state).unwrap();
+            let node = ReadNode::new(None, &state, NodeContext::default(), Timestamp::UNIX_EPOCH);
+            assert_eq!(node.unwrap().whole_error(&state).as_ref(), Some(&error));
+        }
+    }
+
+    #[test]
+    fn a_command_has_the_verdict_of_the_operator_and_no_time_limit_of_its_own() {
+        let fine = condition("Degraded", "False", "NotDegraded", "");
+        for (stored, sync_status, phase, is_current) in [
+            ("Configuring", "InProgress", NodePhase::Configuring, true),
+            ("Stalled", "InProgress", NodePhase::Stalled, true),
+            ("Failing", "InProgress", NodePhase::Failing, true),
+            ("Failing", "Succeeded", NodePhase::Ready, false),
+        ] {
+            let conditions = [fine.clone(), condition(PHASE, "True", stored, "the cause")];
+            let (node, _) = read(&json!({"syncStatus": sync_status, "conditions": conditions}));
+            assert_eq!((node.verdict.phase, node.is_current), (phase, is_current));
+            assert_eq!(node.verdict.text == "the cause", phase.is_failure());
+        }
+    }
+
+    #[test]
+    fn the_conditions_of_the_first_release_show_failures_holds_and_blocked_drains() {
+        let conditions = [
+            condition("Degraded", "True", "ConfigurationFailed", "no progress"),
+            condition("Progressing", "False", "CanaryFailed", "node a has failed"),
+            condition("DrainDegraded", "True", "DrainFailed", "a pod stays"),
+        ];
+        let (node, _) = read(&json!({"syncStatus": "InProgress", "conditions": conditions}));
+        assert!(node.is_current && node.verdict.phase.is_failure());
+        assert_eq!(node.verdict.text, "no progress");
+        assert_eq!(node.hold.unwrap().reason, HoldReason::CanaryFailed);
+        assert_eq!(node.blocked_drain.unwrap(), "a pod stays");
+    }
+}

@@ -1,0 +1,279 @@
+//! The history of each node in the leader, and the current verdict of the judge. All controllers read this one table, and each change
+//! wakes them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, OnceLock, Weak},
+    time::Duration,
+};
+
+use jiff::Timestamp;
+use parking_lot::Mutex;
+
+use super::pod_health::component_pods;
+use crate::{
+    base::time,
+    caches::{Cache, CacheChange, Cached, Caches},
+    k8s::cache::Subscription,
+    rules::{
+        model::NodeSummary,
+        rollout::{
+            judge::{JudgeSettings, NodeHistory, NodeVerdict},
+            stored::NodeStateSummary,
+        },
+    },
+    settings::ComponentSettings,
+};
+
+/// A verdict, with the version of the node state that it is about.
+#[derive(Clone)]
+pub(super) struct JudgedNode {
+    pub(super) state: Arc<Cached<NodeStateSummary>>,
+    pub(super) verdict: Arc<NodeVerdict>,
+}
+
+/// A new verdict about a node, or a change of its NICs or its spec. A side is `None` without a Node or a node state.
+pub(super) struct VerdictChange<'a> {
+    pub(super) name: &'a str,
+    pub(super) before: Option<&'a JudgedNode>,
+    pub(super) after: Option<&'a JudgedNode>,
+}
+
+impl VerdictChange<'_> {
+    /// Returns true if the node passes the test before or after the change.
+    pub(super) fn concerns(&self, test: impl Fn(&JudgedNode) -> bool) -> bool {
+        self.before.into_iter().chain(self.after).any(test)
+    }
+
+    pub(super) fn has_changed<P: PartialEq>(&self, part: impl Fn(&NodeVerdict) -> P) -> bool {
+        let of = |node: Option<&JudgedNode>| node.map(|node| part(&node.verdict));
+        of(self.before) != of(self.after)
+    }
+}
+
+/// The delays after which a node needs another look, even if no object changes.
+#[derive(Clone, Copy, Default)]
+pub(super) struct NodeTimes {
+    pub(super) check_in: Option<Duration>,
+    /// The time that the config daemon still has to answer a new spec.
+    pub(super) answer_in: Option<Duration>,
+}
+
+/// A function that the table calls after each change, until it is dropped.
+pub(super) type TableReader = Arc<ReaderFunction>;
+type ReaderFunction = dyn Fn(&VerdictChange<'_>) + Send + Sync;
+
+/// The nodes that have a node state.
+pub(super) struct NodeTable {
+    prefix: String,
+    timeout: Duration,
+    nodes: Cache<NodeSummary>,
+    rows: Mutex<Rows>,
+    readers: Mutex<Vec<Weak<ReaderFunction>>>,
+    subscriptions: OnceLock<[Subscription; 3]>,
+}
+
+#[derive(Default)]
+struct Rows {
+    by_name: BTreeMap<Box<str>, Row>,
+    /// The nodes whose phase is a failure, so that nobody has to search thousands of nodes for them.
+    failed: BTreeSet<Box<str>>,
+}
+
+struct Row {
+    /// The last version that the table has seen. The cache can have a later one, but the history needs all versions in order.
+    state: Arc<Cached<NodeStateSummary>>,
+    /// `None` while there is no Node.
+    judged: Option<(NodeHistory, Arc<NodeVerdict>)>,
+    /// The node may have rebooted before this replica became the leader.
+    needs_events: bool,
+}
+
+impl Rows {
+    fn get(&self, name: &str) -> Option<JudgedNode> {
+        let row = self.by_name.get(name)?;
+        Some(JudgedNode {
+            state: Arc::clone(&row.state),
+            verdict: Arc::clone(&row.judged.as_ref()?.1),
+        })
+    }
+
+    fn history(&mut self, name: &str) -> Option<&mut NodeHistory> {
+        Some(&mut self.by_name.get_mut(name)?.judged.as_mut()?.0)
+    }
+
+    fn set_state(&mut self, change: &CacheChange<'_, NodeStateSummary>) {
+        let name = &change.key.name;
+        match (self.by_name.get_mut(name), change.after) {
+            (Some(row), Some(state)) if row.state.uid == state.uid => row.state = Arc::clone(state),
+            (_, Some(state)) => {
+                let row = Row {
+                    state: Arc::clone(state),
+                    judged: None,
+                    needs_events: state.is_in_progress,
+                };
+                self.by_name.insert(name.clone(), row);
+            }
+            (_, None) => drop(self.by_name.remove(name)),
+        }
+    }
+}
+
+impl NodeTable {
+    /// Creates a table that follows the caches until it is dropped.
+    pub(super) fn start(caches: &Caches, settings: &ComponentSettings) -> Arc<Self> {
+        let table = Arc::new(Self {
+            prefix: settings.resource_prefix.clone(),
+            timeout: settings.node_progress_timeout,
+            nodes: caches.nodes(),
+            rows: Mutex::default(),
+            readers: Mutex::default(),
+            subscriptions: OnceLock::new(),
+        });
+        let subscriptions = [
+            table.follow(&caches.node_states(), |table, change| {
+                table.update(&change.key.name, |rows| rows.set_state(change));
+            }),
+            table.follow(&caches.nodes(), |table, change| {
+                table.update(&change.key.name, |_| ());
+            }),
+            table.follow(&component_pods(caches), |table, change| {
+                let is_new = change.before.is_none_or(|before| before.node.is_none());
+                if let Some(pod) = change.after.filter(|_| is_new)
+                    && let (Some(node), Some(created)) = (&pod.node, pod.plugin_since)
+                {
+                    table.change_history(node, |history| history.record_plugin_pod(created));
+                }
+            }),
+        ];
+        table.subscriptions.get_or_init(|| subscriptions);
+        table
+    }
+
+    fn follow<T: Send + Sync + 'static>(
+        self: &Arc<Self>,
+        cache: &Cache<T>,
+        on_change: impl Fn(&Self, &CacheChange<'_, T>) + Send + Sync + 'static,
+    ) -> Subscription {
+        let table = Arc::downgrade(self);
+        cache.subscribe(move |change| {
+            if let Some(table) = table.upgrade() {
+                on_change(&table, change);
+            }
+        })
+    }
+
+    /// Calls `on_change` after each change, until the result is dropped. `on_change` must not wait.
+    #[must_use]
+    pub(super) fn subscribe(
+        &self,
+        on_change: impl Fn(&VerdictChange<'_>) + Send + Sync + 'static,
+    ) -> TableReader {
+        let reader: TableReader = Arc::new(on_change);
+        self.readers.lock().push(Arc::downgrade(&reader));
+        reader
+    }
+
+    /// Returns the verdict about a node, if it has a Node and a node state.
+    pub(super) fn get(&self, name: &str) -> Option<JudgedNode> {
+        self.rows.lock().get(name)
+    }
+
+    /// Returns the nodes whose phase is a failure, sorted by name.
+    pub(super) fn failed(&self) -> Vec<(Box<str>, JudgedNode)> {
+        let rows = self.rows.lock();
+        let failed = rows.failed.iter();
+        failed
+            .filter_map(|name| Some((name.clone(), rows.get(name)?)))
+            .collect()
+    }
+
+    /// Judges a node again, because time has passed. The caller calls this again after [`NodeTimes::check_in`].
+    pub(super) fn refresh(&self, name: &str) -> NodeTimes {
+        self.update(name, |_| ())
+    }
+
+    /// Returns true once for a node that can have rebooted for its spec before this replica first saw it.
+    pub(super) fn take_needs_events(&self, name: &str) -> bool {
+        let mut rows = self.rows.lock();
+        let row = rows.by_name.get_mut(name);
+        row.is_some_and(|row| std::mem::take(&mut row.needs_events))
+            && rows.history(name).is_some_and(|it| it.may_reboot())
+    }
+
+    /// Records the time and the count of each Event about a reboot.
+    pub(super) fn record_reboot_events(&self, name: &str, events: Vec<(Option<Timestamp>, u32)>) {
+        if let (Some(node), Some(judged)) = (self.nodes.get("", name), self.get(name)) {
+            self.change_history(name, |history| {
+                history.record_reboot_events(events, &node, &judged.state);
+            });
+        }
+    }
+
+    fn change_history(&self, name: &str, change: impl FnOnce(&mut NodeHistory)) {
+        self.update(name, |rows| {
+            if let Some(history) = rows.history(name) {
+                change(history);
+            }
+        });
+    }
+
+    /// Applies a change, judges the node, and tells the readers about the result.
+    fn update(&self, name: &str, change: impl FnOnce(&mut Rows)) -> NodeTimes {
+        let mut rows = self.rows.lock();
+        let before = rows.get(name);
+        change(&mut rows);
+        let times = rows.by_name.get_mut(name).map(|row| self.judge(name, row));
+        let after = rows.get(name);
+        if after
+            .as_ref()
+            .is_some_and(|it| it.verdict.phase.is_failure())
+        {
+            rows.failed.insert(name.into());
+        } else {
+            rows.failed.remove(name);
+        }
+        drop(rows);
+        if before.as_ref().map(parts_for_readers) != after.as_ref().map(parts_for_readers) {
+            self.wake(&VerdictChange {
+                name,
+                before: before.as_ref(),
+                after: after.as_ref(),
+            });
+        }
+        times.unwrap_or_default()
+    }
+
+    fn judge(&self, name: &str, row: &mut Row) -> NodeTimes {
+        let known = row.judged.take();
+        let Some(node) = self.nodes.get("", name) else {
+            return NodeTimes::default();
+        };
+        let (state, now) = (&row.state, time::now());
+        let mut history = match known {
+            Some((history, _)) => history,
+            // Without a stored time, the phase begins now. The times of the objects can be old for many harmless reasons.
+            None => NodeHistory::recover(&node, state, Some(time::whole_second(now))),
+        };
+        let settings = JudgeSettings {
+            timeout: Some(self.timeout),
+            prefix: Some(&self.prefix),
+        };
+        let verdict = history.judge(&node, state, settings, now);
+        let times = NodeTimes {
+            check_in: history.check_in(state, self.timeout, now),
+            answer_in: history.answer_in(state, now),
+        };
+        row.judged = Some((history, Arc::new(verdict)));
+        times
+    }
+
+    fn wake(&self, change: &VerdictChange<'_>) {
+        let mut readers = self.readers.lock();
+        readers.retain(|reader| reader.upgrade().inspect(|read| read(change)).is_some());
+    }
+}
+
+fn parts_for_readers(node: &JudgedNode) -> impl PartialEq + use<'_> {
+    (&node.verdict, &node.state.written, &node.state.nics)
+}

@@ -1,0 +1,71 @@
+//! The fields of a pod that decide about its devices and its eviction. Other fields are skipped, because an error in one of them would
+//! hide the pod.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::{
+    api::core::v1::ResourceRequirements,
+    apimachinery::pkg::{api::resource::Quantity, apis::meta::v1::OwnerReference},
+};
+use serde::{Deserialize, de::IgnoredAny};
+
+use super::pod_claims::PodClaim;
+
+/// A decoded pod.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct PodFields {
+    pub(crate) metadata: PodMetadataFields,
+    pub(crate) spec: PodSpecFields,
+    pub(crate) status: PodStatusFields,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct PodMetadataFields {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    pub(crate) labels: Option<PodLabelFields>,
+    pub(crate) annotations: Option<BTreeMap<String, String>>,
+    pub(crate) owner_references: Option<Vec<OwnerReference>>,
+    pub(crate) finalizers: Option<Vec<IgnoredAny>>,
+    pub(crate) deletion_timestamp: Option<IgnoredAny>,
+    pub(crate) deletion_grace_period_seconds: Option<i64>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct PodLabelFields {
+    pub(crate) app: Option<String>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct PodSpecFields {
+    pub(crate) node_name: Option<String>,
+    pub(crate) containers: Vec<ContainerFields>,
+    pub(crate) init_containers: Option<Vec<ContainerFields>>,
+    pub(crate) overhead: Option<BTreeMap<String, Quantity>>,
+    pub(crate) resource_claims: Option<Vec<PodClaim>>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ContainerFields {
+    pub(crate) resources: Option<ResourceRequirements>,
+    pub(crate) restart_policy: Option<String>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PodStatusFields {
+    pub(crate) phase: Option<String>,
+    pub(crate) resource_claim_statuses: Option<Vec<PodClaim>>,
+    pub(crate) extended_resource_claim_status: Option<PodClaim>,
+}
+
+impl PodFields {
+    /// Returns the node of the pod, if it has one.
+    pub(crate) fn node(&self) -> Option<&str> {
+        self.spec.node_name.as_deref()
+    }
+}

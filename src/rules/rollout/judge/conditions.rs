@@ -1,0 +1,108 @@
+//! Stores a verdict as the conditions of a node state.
+
+use jiff::Timestamp;
+
+use super::verdict::NodeVerdict;
+use crate::{
+    api::{Condition, condition_reason as reason},
+    rules::rollout::{
+        status::{
+            ConditionKind::{
+                Degraded, DrainComplete, DrainDegraded, DrainProgressing, Progressing, Ready,
+            },
+            DrainPhase, NodeHold, PHASE, WantedCondition,
+        },
+        stored::NodeStateSummary,
+    },
+};
+
+impl NodeVerdict {
+    /// Returns all conditions to apply to the node state. `blocked` says why the node cannot drain.
+    pub(crate) fn conditions_of(
+        &self,
+        (name, state): (&str, &NodeStateSummary),
+        hold: Option<NodeHold<'_>>,
+        blocked: Option<&str>,
+        now: Timestamp,
+    ) -> Vec<Condition> {
+        let wanted = self.wanted_conditions(name, hold, blocked);
+        let mut conditions = state.conditions.next(&wanted, state.generation, now);
+        // The text of a failure can have facts that only the leader has seen, so the commands take it from here.
+        let text = if self.phase.is_failure() {
+            &*self.text
+        } else {
+            ""
+        };
+        let (phase, since) = (self.phase.name(), self.since.unwrap_or(now));
+        let generation = state.generation;
+        conditions.push(Condition::new(
+            &[],
+            PHASE,
+            "True",
+            phase,
+            text,
+            generation,
+            since,
+        ));
+        conditions
+    }
+
+    /// Returns the conditions that show the verdict to users and other programs.
+    pub(crate) fn wanted_conditions(
+        &self,
+        name: &str,
+        hold: Option<NodeHold<'_>>,
+        blocked: Option<&str>,
+    ) -> Vec<WantedCondition> {
+        let readiness = self.readiness();
+        let hold = if readiness.is_begun { None } else { hold };
+        let own_text = self.text_with_advice(name);
+        let text = hold.map_or(&*own_text, |hold| hold.text);
+        let ready = if readiness.is_ready() && hold.is_none() {
+            WantedCondition::new(Ready, true, reason::NODE_READY, text)
+        } else if self.is_spec_unread {
+            WantedCondition::new(Ready, false, reason::SPEC_NOT_READ, text)
+        } else {
+            WantedCondition::new(Ready, false, reason::NOT_READY, text)
+        };
+        let is_progressing = |reason| WantedCondition::new(Progressing, true, reason, text);
+        let progressing = match hold {
+            Some(hold) => WantedCondition::new(Progressing, false, hold.reason, text),
+            None if !readiness.is_progressing() => {
+                WantedCondition::new(Progressing, false, reason::NOT_PROGRESSING, "")
+            }
+            None if self.drain != DrainPhase::Idle => is_progressing(reason::DRAINING_NODE),
+            None if readiness.is_begun => is_progressing(reason::CONFIGURING_NODE),
+            None => is_progressing(reason::APPLYING_CONFIGURATION),
+        };
+        let degraded = match self.phase.failure_reason() {
+            Some(reason) => WantedCondition::new(Degraded, true, reason, &*own_text),
+            None => WantedCondition::new(Degraded, false, reason::NOT_DEGRADED, ""),
+        };
+        let mut conditions = vec![ready, progressing, degraded];
+        conditions.extend(drain_conditions(self.drain, blocked));
+        conditions
+    }
+}
+
+fn drain_conditions(drain: DrainPhase, blocked: Option<&str>) -> [WantedCondition; 3] {
+    let (progressing, complete) = match drain {
+        DrainPhase::Idle => (reason::NOT_PROGRESSING, reason::DRAIN_NOT_NEEDED),
+        DrainPhase::Requested => (reason::DRAIN_PENDING, reason::DRAIN_PENDING),
+        DrainPhase::Draining => (reason::DRAINING_NODE, reason::DRAIN_PENDING),
+        DrainPhase::Drained => (reason::NOT_PROGRESSING, reason::DRAIN_COMPLETED),
+    };
+    [
+        WantedCondition::new(
+            DrainProgressing,
+            drain == DrainPhase::Draining,
+            progressing,
+            "",
+        ),
+        match blocked {
+            Some(cause) => WantedCondition::new(DrainDegraded, true, reason::DRAIN_FAILED, cause),
+            None => WantedCondition::new(DrainDegraded, false, reason::NOT_DEGRADED, ""),
+        },
+        WantedCondition::new(DrainComplete, drain == DrainPhase::Drained, complete, ""),
+    ]
+}

@@ -1,0 +1,133 @@
+//! Counts the attempts, reboots and drains for one spec. Their repetition shows a failure that the config daemon does not report.
+
+use super::seen::SeenNode;
+use crate::{
+    base::fingerprint::fingerprint,
+    rules::{
+        node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS, LOOP_REBOOTS},
+        rollout::{
+            status::{DaemonReport, DrainPhase, NodePhase},
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The signs of a failure since the last change of the spec.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Evidence {
+    /// An attempt has failed, and no success has followed.
+    has_failed: bool,
+    /// The number of attempts since the last step.
+    attempts: u32,
+    /// The number of reboots that have changed nothing.
+    reboots: u32,
+    /// The next boot ends a reboot for an earlier spec.
+    skips_boot: bool,
+    /// The number of reported NICs, and the fingerprint of their settings that only a reboot changes.
+    firmware: (usize, u64),
+    /// The config daemon has reported success since the last boot and the last drain.
+    has_succeeded: bool,
+    /// The number of drains that have followed a success.
+    relapses: u32,
+    /// The settings that the NICs lacked at the last of these drains.
+    pub(super) lost_settings: Option<Box<str>>,
+}
+
+fn firmware(state: &NodeStateSummary) -> (usize, u64) {
+    let nics = state.nics.iter();
+    let settings: Vec<_> = nics.map(|nic| (nic.total_vfs, &nic.link_type)).collect();
+    (settings.len(), fingerprint(settings))
+}
+
+impl Evidence {
+    /// Returns the evidence that has led to a stored phase.
+    pub(super) fn recover(phase: Option<NodePhase>, state: &NodeStateSummary) -> Self {
+        let count = |of: NodePhase, count: u32| if phase == Some(of) { count } else { 0 };
+        Self {
+            has_failed: phase == Some(NodePhase::Failing),
+            reboots: count(NodePhase::RebootLoop, LOOP_REBOOTS),
+            relapses: count(NodePhase::DrainLoop, LOOP_DRAINS),
+            firmware: firmware(state),
+            ..Self::default()
+        }
+    }
+
+    /// Records a version of the node. `report` is about the current spec.
+    pub(super) fn record(
+        &mut self,
+        (before, seen): (&SeenNode, &SeenNode),
+        state: &NodeStateSummary,
+        report: &DaemonReport,
+    ) {
+        if seen.has_new_spec(before) {
+            *self = Self::recover(None, state);
+            self.skips_boot = before.is_in_progress && before.is_drained_for_reboot;
+        }
+        self.count_reboots(before, seen, state);
+        if seen.has_booted(before) {
+            // A boot deletes all settings.
+            self.has_succeeded = false;
+        }
+        let begins_drain = seen.has_request && seen.drain.has_begun() && !before.drain.has_begun();
+        if begins_drain && std::mem::take(&mut self.has_succeeded) {
+            self.relapses = self.relapses.saturating_add(1);
+            self.lost_settings.clone_from(&state.details.differences);
+        }
+        if matches!(report, DaemonReport::Applied | DaemonReport::Differing(_)) {
+            self.has_succeeded |= before.is_in_progress || seen.drain == DrainPhase::Idle;
+            (self.has_failed, self.attempts) = (false, 0);
+        }
+        self.has_failed |= report.error().is_some() || self.attempts >= FAILED_ATTEMPTS;
+    }
+
+    fn count_reboots(&mut self, before: &SeenNode, seen: &SeenNode, state: &NodeStateSummary) {
+        let firmware = firmware(state);
+        // After a boot, a report can lack NICs.
+        let has_new_firmware = firmware.0 >= self.firmware.0 && firmware != self.firmware;
+        if has_new_firmware {
+            self.firmware = firmware;
+        }
+        if has_new_firmware || !seen.is_in_progress {
+            self.reboots = 0;
+        }
+        self.skips_boot &= seen.may_reboot();
+        if seen.has_booted(before) && seen.may_reboot() && !std::mem::take(&mut self.skips_boot) {
+            self.reboots = self.reboots.saturating_add(1);
+        }
+    }
+
+    pub(super) fn record_step(&mut self) {
+        self.attempts = 0;
+    }
+
+    pub(super) fn record_attempt(&mut self) {
+        self.attempts = self.attempts.saturating_add(1);
+    }
+
+    /// Records that the node has rebooted at least this often for its spec.
+    pub(super) fn record_reboots(&mut self, reboots: u32) {
+        self.reboots = self.reboots.max(reboots);
+    }
+
+    /// Records that the node has kept its settings for a long time.
+    pub(super) fn record_calm(&mut self) {
+        (self.relapses, self.lost_settings) = (0, None);
+    }
+
+    pub(super) fn has_relapses(&self) -> bool {
+        self.relapses > 0
+    }
+
+    /// Returns the failure that the evidence shows.
+    pub(super) fn failure(&self) -> Option<NodePhase> {
+        if self.reboots >= LOOP_REBOOTS {
+            Some(NodePhase::RebootLoop)
+        } else if self.has_failed {
+            Some(NodePhase::Failing)
+        } else if self.relapses >= LOOP_DRAINS {
+            Some(NodePhase::DrainLoop)
+        } else {
+            None
+        }
+    }
+}

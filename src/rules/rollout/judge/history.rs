@@ -1,0 +1,307 @@
+//! Follows the versions of a node, and decides about its phase.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::{
+    answer::SpecAnswer,
+    evidence::Evidence,
+    seen::SeenNode,
+    verdict::{NodeVerdict, ShortResource, short_resources},
+};
+use crate::{
+    base::time::{span, whole_second},
+    rules::{
+        model::NodeSummary,
+        node::config_daemon::failures::{SETTLING, ended_reboots},
+        rollout::{
+            status::{DaemonReport, DrainPhase, NodePhase},
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The settings of the operator that the judge needs. A command may not know them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct JudgeSettings<'a> {
+    /// The progress timeout. Without it, only a stored phase shows that the time has expired.
+    pub(crate) timeout: Option<Duration>,
+    /// The prefix of the resources. Without it, any prefix matches.
+    pub(crate) prefix: Option<&'a str>,
+}
+
+/// The facts about a node that no single version of its objects shows.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeHistory {
+    /// `None` before the first verdict about a node without a stored phase.
+    phase: Option<NodePhase>,
+    /// The beginning of the phase, or its last step. `None` if a command cannot find out.
+    since: Option<Timestamp>,
+    /// The phase that the node would have without a failure. `None` if it is unknown.
+    activity: Option<NodePhase>,
+    /// The highest number of VFs for this spec. A slow config daemon raises it step by step.
+    most_vfs: i64,
+    answer: SpecAnswer,
+    evidence: Evidence,
+    seen: SeenNode,
+}
+
+/// Returns the phase of a node that is up, as far as its report and its drain show it.
+pub(crate) fn phase_of_report(report: &DaemonReport, drain: DrainPhase) -> NodePhase {
+    match (drain, report) {
+        (DrainPhase::Requested, _) => NodePhase::WaitingForDrain,
+        (DrainPhase::Draining, _) => NodePhase::Draining,
+        (DrainPhase::Drained, _) | (_, DaemonReport::InProgress(_) | DaemonReport::Failed(_)) => {
+            NodePhase::Configuring
+        }
+        (_, DaemonReport::Missing) => NodePhase::Starting,
+        (_, DaemonReport::Outdated) => NodePhase::Reading,
+        (_, DaemonReport::Differing(_)) => NodePhase::Differing,
+        (_, DaemonReport::Applied) => NodePhase::Ready,
+    }
+}
+
+fn count_vfs(state: &NodeStateSummary) -> i64 {
+    let counts = state.nics.iter().map(|nic| nic.num_vfs);
+    counts.fold(0, i64::saturating_add)
+}
+
+impl NodeHistory {
+    /// Continues the history in the conditions. `since` applies if they have no time for the current spec.
+    pub(crate) fn recover(
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        since: Option<Timestamp>,
+    ) -> Self {
+        let (phase, stored_since) = state.stored_phase().unzip();
+        // The node can have booted while no replica was the leader.
+        let has_booted = state.times.conditions.is_some()
+            && node.ready_changed_at > state.times.conditions
+            && phase.is_some_and(NodePhase::is_changing);
+        let since = match stored_since.flatten() {
+            Some(stored) if !has_booted => Some(stored),
+            _ => since,
+        };
+        Self {
+            phase,
+            since,
+            activity: match phase {
+                Some(NodePhase::NotOffered) => Some(NodePhase::Offering),
+                Some(phase) if phase.is_failure() => None,
+                phase => phase,
+            },
+            most_vfs: count_vfs(state),
+            answer: SpecAnswer::recover(state, since),
+            evidence: Evidence::recover(phase, state),
+            seen: SeenNode::new(node, state),
+        }
+    }
+
+    /// Records a new pod of the device plugin. Each attempt of the config daemon replaces this pod.
+    pub(crate) fn record_plugin_pod(&mut self, created: Timestamp) {
+        let is_working = self.seen.is_in_progress && self.activity == Some(NodePhase::Configuring);
+        if is_working && Some(created) >= self.since {
+            self.evidence.record_attempt();
+        }
+    }
+
+    /// Returns true if the node can have rebooted for its spec.
+    pub(crate) fn may_reboot(&self) -> bool {
+        self.seen.may_reboot()
+    }
+
+    /// Records the reboots that nobody has seen, from the time and the count of each Event of the config daemon. An operator on the
+    /// node itself sees none of them.
+    pub(crate) fn record_reboot_events(
+        &mut self,
+        events: impl IntoIterator<Item = (Option<Timestamp>, u32)>,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) {
+        if self.may_reboot() {
+            let up_since = node.ready_changed_at.filter(|_| !node.is_down);
+            let ended = ended_reboots(events, state.times.operator, up_since);
+            self.evidence.record_reboots(ended);
+        }
+    }
+
+    /// Records the current version of the objects, and returns the verdict about the node.
+    pub(crate) fn judge(
+        &mut self,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        settings: JudgeSettings<'_>,
+        now: Timestamp,
+    ) -> NodeVerdict {
+        let seen = SeenNode::new(node, state);
+        let before = std::mem::replace(&mut self.seen, seen);
+        self.answer.record(&before, &seen, now);
+        let report = self.answer.report(state, now);
+        self.evidence.record((&before, &seen), state, &report);
+
+        let short = short_resources(node, state, settings.prefix);
+        let activity = self.find_activity(node, state, &report, &short, now);
+        let (is_new_spec, vfs) = (seen.has_new_spec(&before), count_vfs(state));
+        let has_step = is_new_spec
+            || seen.has_step(&before)
+            || vfs > self.most_vfs
+            || self.activity.is_some_and(|earlier| earlier != activity);
+        self.most_vfs = if is_new_spec {
+            vfs
+        } else {
+            vfs.max(self.most_vfs)
+        };
+        self.activity = Some(activity);
+        let phase = self.advance(activity, has_step, settings.timeout, now);
+
+        let mut verdict = NodeVerdict::of_report(phase, self.since, report, seen.drain);
+        if self.answer.is_missing(state) {
+            verdict.is_spec_unread = self.answer.left(now).is_none();
+        }
+        if activity == NodePhase::Offering {
+            let missing = short.iter().filter(|it| self.is_missing(it, now));
+            verdict.missing = missing.map(|it| it.resource.clone()).collect();
+        }
+        let is_settled = self.has_lasted(SETTLING, now);
+        verdict.add_findings(node, state, activity, short, is_settled);
+        verdict.add_facts(node, state, self.evidence.lost_settings.as_deref());
+        verdict
+    }
+
+    /// Returns the time that the config daemon still has to answer a new spec.
+    pub(crate) fn answer_in(&self, state: &NodeStateSummary, now: Timestamp) -> Option<Duration> {
+        self.answer
+            .left(now)
+            .filter(|_| self.answer.is_missing(state))
+    }
+
+    /// Returns the delay until the verdict can change, even if no object changes.
+    pub(crate) fn check_in(
+        &self,
+        state: &NodeStateSummary,
+        timeout: Duration,
+        now: Timestamp,
+    ) -> Option<Duration> {
+        let has_limit =
+            self.phase.and_then(NodePhase::at_timeout).is_some() || self.evidence.has_relapses();
+        let settles =
+            self.activity == Some(NodePhase::Offering) || state.details.without_link.is_some();
+        let limits = [has_limit.then_some(timeout), settles.then_some(SETTLING)];
+        let left = limits.into_iter().flatten().filter_map(|limit| {
+            let left = limit.saturating_sub(span(self.since?, now));
+            (!left.is_zero()).then_some(left)
+        });
+        left.chain(self.answer.left(now)).min()
+    }
+
+    /// Returns what the node does, whether or not it has failed.
+    fn find_activity(
+        &self,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        report: &DaemonReport,
+        short: &[ShortResource],
+        now: Timestamp,
+    ) -> NodePhase {
+        let is_away = state.written.keep_until.is_some();
+        if is_away && !self.is_awaited(state) {
+            return NodePhase::Unselected;
+        }
+        match phase_of_report(report, self.seen.drain) {
+            phase if node.is_down => self.find_outage(phase),
+            phase @ (NodePhase::WaitingForDrain | NodePhase::Draining) if !is_away => phase,
+            _ if is_away => NodePhase::Away,
+            NodePhase::Configuring
+                if self.seen.allocation.step.is_some() && *report == DaemonReport::Applied =>
+            {
+                NodePhase::Moving
+            }
+            NodePhase::Ready if short.iter().any(|it| self.is_missing(it, now)) => {
+                NodePhase::Offering
+            }
+            phase => phase,
+        }
+    }
+
+    /// Returns true if a rollout waits for a config daemon that has left its node. The label of a driver container is missing for
+    /// minutes after each boot. But a node that was ready when it left is retired.
+    fn is_awaited(&self, state: &NodeStateSummary) -> bool {
+        let was_busy = match self.activity {
+            Some(activity) => !matches!(activity, NodePhase::Ready | NodePhase::Unselected),
+            None => self.phase.is_some(),
+        };
+        state.is_daemon_away() && (state.is_awaited() || was_busy && state.written.configures)
+    }
+
+    /// Returns the phase of a node that is down. `reported` is the phase by its last report.
+    fn find_outage(&self, reported: NodePhase) -> NodePhase {
+        // Without a drain, only the order shows if the config daemon has caused the outage.
+        let is_own = matches!(
+            self.activity,
+            Some(NodePhase::Configuring | NodePhase::Rebooting)
+        );
+        if self.seen.is_drained_for_reboot || is_own && self.seen.may_reboot() {
+            NodePhase::Rebooting
+        } else if reported.at_timeout().is_some() {
+            NodePhase::Interrupted
+        } else {
+            NodePhase::Down
+        }
+    }
+
+    /// Returns true if the node has to offer more of a resource. Soon after a change, a smaller number can be that of the earlier
+    /// spec. Later, it means that the device plugin leaves out some VFs, and pods can use the others.
+    fn is_missing(&self, short: &ShortResource, now: Timestamp) -> bool {
+        let accepts_fewer = match self.activity {
+            Some(NodePhase::Ready) => true,
+            None if self.phase == Some(NodePhase::DrainLoop) => true,
+            Some(NodePhase::Offering) | None => self.has_lasted(SETTLING, now),
+            Some(_) => false,
+        };
+        short.offered == 0 || !accepts_fewer
+    }
+
+    /// Applies the evidence and the time limit to an activity, and returns the phase.
+    fn advance(
+        &mut self,
+        activity: NodePhase,
+        has_step: bool,
+        timeout: Option<Duration>,
+        now: Timestamp,
+    ) -> NodePhase {
+        let is_late = |history: &Self| {
+            let lasted = history.since.map(|since| span(since, now));
+            timeout.map(|timeout| lasted >= Some(timeout))
+        };
+        if has_step {
+            self.evidence.record_step();
+        } else if activity == NodePhase::Ready && is_late(self) == Some(true) {
+            self.evidence.record_calm();
+        }
+        let failure = match activity {
+            NodePhase::Unselected => None,
+            _ => self.evidence.failure(),
+        };
+        let wanted = failure.unwrap_or(activity);
+        let was_late = self.phase.is_some() && self.phase == wanted.at_timeout();
+        let is_same = was_late || self.phase.is_none_or(|phase| phase == wanted);
+        // The steps of these failures are only their next attempts.
+        let has_progress =
+            has_step && !matches!(wanted, NodePhase::Failing | NodePhase::RebootLoop);
+        let continues = is_same && !has_progress;
+        if !continues {
+            self.since = Some(whole_second(now));
+        }
+        let phase = match wanted.at_timeout() {
+            Some(next) if is_late(self).unwrap_or(continues && was_late) => next,
+            _ => wanted,
+        };
+        self.phase = Some(phase);
+        phase
+    }
+
+    fn has_lasted(&self, time: Duration, now: Timestamp) -> bool {
+        self.since.is_none_or(|since| span(since, now) >= time)
+    }
+}

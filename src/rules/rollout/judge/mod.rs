@@ -1,0 +1,32 @@
+//! The one judge of a node.
+//!
+//! ```text
+//! Node, node state, pods of the device plugin, the time -> NodeHistory -> NodeVerdict -+-> holds, canaries, drains
+//!                                                               ^                      '-> conditions -> commands
+//!                                                               '---- a new leader or a command recovers it ---'
+//! ```
+//!
+//! The config daemon reports neither the generation that it has read nor its failed attempts. So the leader passes each version of the
+//! objects to [`NodeHistory::judge`]. The conditions store the phase and its beginning, and [`NodeHistory::recover`] continues from there.
+//!
+//! # The rules
+//!
+//! - Evidence makes a failure: an error, or repeated attempts, reboots or drains for one spec.
+//! - Time alone makes a failure only after the progress timeout, because real servers are slow. The time begins again with each step.
+//! - Only the node makes steps. A condition or a mark that the operator writes is none.
+//! - A failure lasts until a success or a new spec, so that the next attempt does not hide it.
+
+mod answer;
+mod canary;
+mod conditions;
+mod evidence;
+mod history;
+mod seen;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+pub(crate) use self::{
+    history::{JudgeSettings, NodeHistory, phase_of_report},
+    verdict::{NodeFinding, NodeVerdict, short_resources},
+};

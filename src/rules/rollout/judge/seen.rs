@@ -1,0 +1,67 @@
+//! The parts of a Node and its node state whose changes matter to the judge.
+
+use jiff::Timestamp;
+
+use crate::{
+    base::fingerprint::fingerprint,
+    rules::{
+        drain::{REBOOT_REQUIRED, protocol::has_drain_request},
+        model::{NodeSummary, allocation::NodeAllocation},
+        rollout::{status::DrainPhase, stored::NodeStateSummary},
+    },
+};
+
+/// One version of a node.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SeenNode {
+    pub(super) generation: Option<i64>,
+    pub(super) is_in_progress: bool,
+    pub(super) drain: DrainPhase,
+    /// The config daemon requests a drain. A move needs none of its requests.
+    pub(super) has_request: bool,
+    pub(super) is_drained_for_reboot: bool,
+    pub(super) allocation: NodeAllocation,
+    pub(super) boot: Option<u64>,
+    /// The fingerprint and the time of the report.
+    pub(super) report: (u64, Option<Timestamp>),
+    pub(super) error: u64,
+}
+
+impl SeenNode {
+    pub(super) fn new(node: &NodeSummary, state: &NodeStateSummary) -> Self {
+        let request = state.drain_request(Some(node));
+        let drain = DrainPhase::new(request, state.drain_progress());
+        Self {
+            generation: state.generation,
+            is_in_progress: state.is_in_progress,
+            drain,
+            has_request: has_drain_request(node.daemon_request().or(request)),
+            is_drained_for_reboot: drain == DrainPhase::Drained && request == Some(REBOOT_REQUIRED),
+            allocation: node.allocation(),
+            boot: node.boot,
+            report: (state.details.report_id, state.times.report),
+            error: fingerprint(&state.error),
+        }
+    }
+
+    /// Returns true if the config daemon needs nobody's permission for a reboot.
+    pub(super) fn may_reboot(&self) -> bool {
+        self.is_in_progress && (self.drain == DrainPhase::Idle || self.is_drained_for_reboot)
+    }
+
+    pub(super) fn has_new_spec(&self, before: &Self) -> bool {
+        let generations = before.generation.zip(self.generation);
+        generations.is_some_and(|(before, after)| before != after)
+    }
+
+    pub(super) fn has_booted(&self, before: &Self) -> bool {
+        let boots = before.boot.zip(self.boot);
+        boots.is_some_and(|(before, after)| before != after)
+    }
+
+    /// Returns true if the node has advanced. A report with other details, such as the names of VFs, is no step.
+    pub(super) fn has_step(&self, before: &Self) -> bool {
+        (self.drain, self.allocation) != (before.drain, before.allocation)
+            || self.has_booted(before)
+    }
+}

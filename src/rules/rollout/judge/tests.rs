@@ -1,0 +1,403 @@
+//! Tests the judge with the versions of one node, at exact times.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::rules::{
+    drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED},
+    model::NodeSummary,
+    node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
+    rollout::{
+        hold::CanaryProgress,
+        status::{DaemonReport, NodePhase},
+        stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
+    },
+};
+
+const SETTINGS: JudgeSettings<'_> = JudgeSettings {
+    timeout: Some(Duration::from_secs(1800)),
+    prefix: Some("example.com"),
+};
+
+/// A node whose history the leader follows. It has finished its first spec an hour before the time 0.
+struct Followed {
+    node: Value,
+    state: Value,
+    history: NodeHistory,
+}
+
+fn at(seconds: i64) -> Timestamp {
+    Timestamp::from_second(3600 + seconds).unwrap()
+}
+
+fn summaries(node: &Value, state: &Value) -> (NodeSummary, NodeStateSummary) {
+    (
+        serde_json::from_value(node.clone()).unwrap(),
+        NodeStateSummary::of(state).unwrap(),
+    )
+}
+
+impl Followed {
+    fn new() -> Self {
+        let group = json!({"resourceName": "fast", "vfRange": "0-3", "policyName": "p", "deviceType": "netdevice"});
+        let wanted = json!({"name": "ens1", "pciAddress": "a", "numVfs": 4, "vfGroups": [group]});
+        let vfs: Vec<_> = (0..4)
+            .map(|id| json!({"vfID": id, "pciAddress": format!("a.{id}"), "driver": "iavf"}))
+            .collect();
+        let nic =
+            json!({"name": "ens1", "pciAddress": "a", "numVfs": 4, "totalvfs": 8, "Vfs": vfs});
+        let node = json!({
+            "metadata": {},
+            "status": {"nodeInfo": {"bootID": "0"}, "allocatable": {"cpu": "2", "example.com/fast": "4"}},
+        });
+        let state = json!({
+            "metadata": {"generation": 1, "creationTimestamp": at(-3600)},
+            "spec": {"interfaces": [wanted]}, "status": {"syncStatus": "Succeeded", "interfaces": [nic]},
+        });
+        Self::of(node, state, -3600)
+    }
+
+    fn of(node: Value, state: Value, seconds: i64) -> Self {
+        let first = summaries(&node, &state);
+        let history = NodeHistory::recover(&first.0, &first.1, Some(at(seconds)));
+        let mut followed = Self {
+            node,
+            state,
+            history,
+        };
+        followed.verdict(seconds);
+        followed
+    }
+
+    /// Returns a node whose config daemon has begun with a new spec at the time 0.
+    fn working() -> Self {
+        let mut followed = Self::new();
+        followed.change(0, &json!({"metadata": {"generation": 2}}));
+        followed.report(0, "InProgress");
+        followed
+    }
+
+    fn verdict(&mut self, seconds: i64) -> NodeVerdict {
+        let (node, state) = summaries(&self.node, &self.state);
+        self.history.judge(&node, &state, SETTINGS, at(seconds))
+    }
+
+    fn phase(&mut self, seconds: i64) -> NodePhase {
+        self.verdict(seconds).phase
+    }
+
+    fn change(&mut self, seconds: i64, patch: &Value) {
+        json_patch::merge(&mut self.state, patch);
+        self.verdict(seconds);
+    }
+
+    fn report(&mut self, seconds: i64, status: &str) {
+        self.change(seconds, &json!({"status": {"syncStatus": status}}));
+    }
+
+    fn report_nic(&mut self, seconds: i64, field: &str, value: Value) {
+        self.state["status"]["interfaces"][0][field] = value;
+        self.verdict(seconds);
+    }
+
+    fn drain(&mut self, seconds: i64, request: &str, progress: &str) {
+        let annotations = json!({DESIRED_STATE: request, CURRENT_STATE: progress});
+        self.change(seconds, &json!({"metadata": {"annotations": annotations}}));
+    }
+
+    fn offer(&mut self, seconds: i64, count: u32) {
+        self.node["status"]["allocatable"]["example.com/fast"] = count.to_string().into();
+        self.verdict(seconds);
+    }
+
+    fn set_ready(&mut self, seconds: i64, status: &str) {
+        let ready = json!({"type": "Ready", "status": status, "lastTransitionTime": at(seconds)});
+        self.node["status"]["conditions"] = json!([ready]);
+        self.verdict(seconds);
+    }
+
+    fn boot(&mut self, seconds: i64) {
+        self.node["status"]["nodeInfo"]["bootID"] = seconds.to_string().into();
+        self.verdict(seconds);
+    }
+
+    /// The config daemon loses or regains its label.
+    fn set_away(&mut self, seconds: i64, is_away: bool) {
+        let until = is_away.then_some(at(7200));
+        let annotations = json!({KEEP_UNTIL: until, AWAY_UNTIL: until});
+        self.change(seconds, &json!({"metadata": {"annotations": annotations}}));
+    }
+
+    /// Returns the message of `Degraded`, if it is True. A canary must fail at the same time.
+    fn degraded(&mut self, seconds: i64) -> Option<String> {
+        let verdict = self.verdict(seconds);
+        let degraded = verdict.wanted_conditions("a", None, None).remove(2);
+        let has_failed = matches!(verdict.canary_progress(), CanaryProgress::Failed { .. });
+        assert_eq!(has_failed, degraded.status, "{verdict:?}");
+        degraded.status.then_some(degraded.message)
+    }
+
+    /// Writes the conditions, and replaces the leader. The config daemon has written last at `reported`.
+    fn change_leader(&mut self, seconds: i64, reported: i64) {
+        let (verdict, (_, state)) = (self.verdict(seconds), summaries(&self.node, &self.state));
+        let conditions = verdict.conditions_of(("a", &state), None, None, at(seconds));
+        self.state["status"]["conditions"] = json!(conditions);
+        self.state["metadata"]["managedFields"] = json!([
+            {"manager": "sriov-operator", "time": at(0)},
+            {"manager": "daemon", "subresource": "status", "time": at(reported)},
+            {"manager": "sriov-operator-status", "subresource": "status", "time": at(seconds)},
+        ]);
+        *self = Self::of(self.node.clone(), self.state.clone(), seconds);
+    }
+}
+
+#[test]
+fn each_phase_has_its_own_name_and_ends_in_a_failure_if_it_has_a_limit() {
+    for phase in NodePhase::ALL {
+        assert_eq!(NodePhase::parse(phase.name()), Some(phase));
+        assert!(phase.at_timeout().is_none_or(NodePhase::is_failure));
+    }
+}
+
+#[test]
+fn only_a_config_daemon_that_has_to_work_can_stall() {
+    use NodePhase::{Configuring, Draining, Failing, Ready, Stalled};
+    let (idle, required) = ("Idle", "Drain_Required");
+    for (request, progress, status, before, after) in [
+        (idle, idle, "Succeeded", Ready, Ready),
+        (idle, idle, "InProgress", Configuring, Stalled),
+        (required, "Draining", "InProgress", Draining, Draining),
+        (
+            required,
+            "DrainComplete",
+            "InProgress",
+            Configuring,
+            Stalled,
+        ),
+        (idle, idle, "Failed", Failing, Failing),
+    ] {
+        let mut node = Followed::working();
+        node.drain(0, request, progress);
+        node.report(0, status);
+        assert_eq!(node.phase(1799), before, "{progress} {status}");
+        assert_eq!(node.phase(1800), after, "{progress} {status}");
+    }
+}
+
+#[test]
+fn a_node_without_its_config_daemon_is_in_a_rollout_only_while_others_wait_for_it() {
+    let mut retired = Followed::new();
+    retired.set_away(0, true);
+    assert!(!retired.verdict(1).is_in_rollout());
+
+    let mut busy = Followed::working();
+    busy.set_away(1, true);
+    assert_eq!(busy.phase(3000), NodePhase::Away);
+    busy.change(
+        7200,
+        &json!({"metadata": {"annotations": {AWAY_UNTIL: null}}}),
+    );
+    assert!(!busy.verdict(7200).is_in_rollout());
+}
+
+/// The label of a driver container is missing for minutes after each boot.
+#[test]
+fn the_return_of_the_config_daemon_is_a_step() {
+    let mut node = Followed::working();
+    node.set_away(100, true);
+    node.set_away(1700, false);
+    assert_eq!(node.degraded(3499), None);
+    assert!(node.degraded(3500).is_some());
+}
+
+#[test]
+fn a_link_may_be_missing_for_a_minute_after_a_change() {
+    let mut node = Followed::working();
+    node.report_nic(0, "linkAdminState", json!("up"));
+    node.report_nic(0, "linkSpeed", json!("-1 Mb/s"));
+    node.report(0, "Succeeded");
+    assert_eq!(node.verdict(59).findings, []);
+    let findings = node.verdict(60).findings;
+    assert_eq!(findings, [NodeFinding::NoLink("ens1".into())]);
+}
+
+#[test]
+fn a_spec_counts_as_applied_only_after_an_answer_of_the_config_daemon() {
+    for leader_changes_at in [1, 20] {
+        let mut node = Followed::new();
+        node.change(0, &json!({"metadata": {"generation": 2}}));
+        node.change_leader(leader_changes_at, -100);
+        assert_eq!(node.verdict(100).report, DaemonReport::Outdated);
+        assert_eq!(node.degraded(1799), None);
+        assert!(node.degraded(1800).unwrap().contains("has not read"));
+
+        // The config daemon answers while no replica leads.
+        node.change_leader(1900, 1901);
+        assert_eq!(node.verdict(1902).report, DaemonReport::Applied);
+        assert_eq!(node.degraded(1902), None);
+    }
+}
+
+#[test]
+fn a_new_installation_gives_the_nodes_of_the_earlier_one_the_whole_timeout() {
+    let earlier = Followed::working();
+    let mut state = earlier.state;
+    state["metadata"]["managedFields"] = json!([{"manager": "daemon", "time": at(-3000)}]);
+    let mut node = Followed::of(earlier.node, state, 0);
+    assert_eq!(node.degraded(1799), None);
+    assert!(node.degraded(1800).is_some());
+}
+
+#[test]
+fn neither_a_new_leader_nor_new_names_of_vfs_are_progress() {
+    let mut node = Followed::working();
+    // Pods that start and stop change the names of VFs.
+    node.state["status"]["interfaces"][0]["Vfs"][0]["name"] = "eth0".into();
+    node.change_leader(200, 200);
+    node.change_leader(1000, 200);
+    assert_eq!(node.degraded(1799), None);
+    assert!(node.degraded(1800).unwrap().contains("no progress"));
+}
+
+#[test]
+fn slow_hardware_is_no_failure() {
+    let mut one_attempt = Followed::working();
+    one_attempt.history.record_plugin_pod(at(5));
+    assert_eq!(one_attempt.degraded(1799), None);
+    assert!(one_attempt.degraded(1800).is_some());
+
+    let mut more_vfs = Followed::working();
+    for step in 1..10 {
+        more_vfs.report_nic(step * 1700, "numVfs", json!(4 + step));
+        assert_eq!(more_vfs.degraded(step * 1700 + 1699), None);
+    }
+}
+
+#[test]
+fn repeated_attempts_are_a_failure_until_the_spec_changes() {
+    let mut node = Followed::working();
+    for attempt in 0..FAILED_ATTEMPTS {
+        assert_eq!(node.degraded(30), None, "{attempt}");
+        node.history.record_plugin_pod(at(30));
+    }
+    let failure = node.degraded(30).unwrap();
+    assert!(failure.contains("keeps failing"), "{failure}");
+    node.change_leader(31, 0);
+    assert_eq!(node.degraded(32), Some(failure));
+    node.change(40, &json!({"metadata": {"generation": 3}}));
+    assert_eq!(node.degraded(41), None);
+}
+
+#[test]
+fn a_failure_outlasts_each_disturbance_but_ends_with_a_success() {
+    let mut node = Followed::working();
+    node.report(10, "Failed");
+    node.report(11, "InProgress");
+    node.set_ready(20, "Unknown");
+    node.change_leader(21, 11);
+    node.boot(30);
+    node.set_ready(30, "True");
+    node.set_away(31, true);
+    node.set_away(40, false);
+    assert_eq!(node.phase(41), NodePhase::Failing);
+    node.report(50, "Succeeded");
+    assert_eq!(node.phase(50), NodePhase::Ready);
+}
+
+#[test]
+fn only_reboots_that_change_nothing_are_a_loop() {
+    let rebooted = || {
+        let mut node = Followed::working();
+        node.drain(1, REBOOT_REQUIRED, "DrainComplete");
+        node.boot(100);
+        assert_eq!(node.degraded(101), None);
+        node
+    };
+    let mut looping = rebooted();
+    looping.boot(200);
+    assert!(looping.degraded(201).unwrap().contains("reboots in a loop"));
+    looping.change_leader(201, 0);
+    looping.boot(300);
+    assert!(looping.degraded(301).unwrap().contains("reboots in a loop"));
+
+    let mut new_firmware = rebooted();
+    new_firmware.report_nic(120, "totalvfs", json!(16));
+    new_firmware.boot(200);
+    assert_eq!(new_firmware.degraded(201), None);
+
+    let mut corrected = rebooted();
+    corrected.change(150, &json!({"metadata": {"generation": 3}}));
+    corrected.boot(200);
+    corrected.boot(300);
+    assert_eq!(corrected.degraded(301), None);
+}
+
+#[test]
+fn drains_after_each_success_are_a_loop_until_the_settings_last() {
+    let mut node = Followed::new();
+    let mut seconds = 0;
+    for _ in 0..LOOP_DRAINS {
+        assert_eq!(node.degraded(seconds), None);
+        node.report_nic(seconds, "numVfs", json!(0));
+        node.report(seconds + 1, "InProgress");
+        node.drain(seconds + 2, "Drain_Required", "Draining");
+        node.drain(seconds + 3, "Drain_Required", "DrainComplete");
+        node.report_nic(seconds + 4, "numVfs", json!(4));
+        node.drain(seconds + 5, "Idle", "DrainComplete");
+        node.report(seconds + 5, "Succeeded");
+        node.drain(seconds + 6, "Idle", "Idle");
+        seconds += 100;
+    }
+    let failure = node.degraded(seconds).unwrap();
+    assert!(failure.contains("numVfs: 0 -> 4"), "{failure}");
+    node.change_leader(seconds, seconds - 95);
+    let last_step = seconds - 94;
+    assert_eq!(node.phase(last_step + 1799), NodePhase::DrainLoop);
+    assert_eq!(node.phase(last_step + 1800), NodePhase::Ready);
+}
+
+#[test]
+fn a_node_with_fewer_devices_than_vfs_is_ready_but_one_without_any_fails() {
+    let configured = |offered| {
+        let mut node = Followed::working();
+        node.offer(1, offered);
+        node.report(10, "Succeeded");
+        node
+    };
+    let mut fewer = configured(3);
+    assert_eq!(fewer.phase(69), NodePhase::Offering);
+    let verdict = fewer.verdict(70);
+    assert_eq!(verdict.canary_progress(), CanaryProgress::Ready);
+    assert!(matches!(
+        verdict.findings[..],
+        [NodeFinding::ShortResource(_)]
+    ));
+
+    let mut none = configured(0);
+    assert_eq!(none.phase(1809), NodePhase::Offering);
+    assert!(none.degraded(1810).unwrap().contains("does not offer"));
+    none.offer(1900, 4);
+    assert_eq!(none.phase(1900), NodePhase::Ready);
+}
+
+/// In systemd mode, the config daemon keeps the text of an error until the next result.
+#[test]
+fn an_error_that_is_older_than_the_spec_is_no_failure() {
+    let mut node = Followed::working();
+    let failed = json!({"status": {"syncStatus": "Failed", "lastSyncError": "no"}});
+    node.change(10, &failed);
+    node.report(11, "InProgress");
+    assert!(node.degraded(12).is_some(), "it tries the same spec again");
+    node.change(13, &failed);
+    node.change(20, &json!({"metadata": {"generation": 3}}));
+    assert_eq!(node.degraded(21), None);
+    node.report(22, "InProgress");
+    assert_eq!(node.degraded(23), None);
+    node.change_leader(23, 22);
+    assert_eq!(node.degraded(24), None);
+    node.change(100, &failed);
+    assert!(node.degraded(101).is_some());
+}

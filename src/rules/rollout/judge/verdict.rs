@@ -1,0 +1,233 @@
+//! The verdict about a node: its phase, its findings and their text.
+
+use std::{borrow::Cow, time::Duration};
+
+use jiff::Timestamp;
+
+use crate::{
+    base::time::span,
+    rules::{
+        model::{NodeSummary, allocation::AllocationMode},
+        rollout::{
+            status::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness},
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The result of the judge. It changes only if something about the node has changed, so that readers can compare it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NodeVerdict {
+    pub(crate) phase: NodePhase,
+    /// The beginning of the phase, or its last step.
+    pub(crate) since: Option<Timestamp>,
+    /// The report of the config daemon, without the parts that are about an earlier spec.
+    pub(crate) report: DaemonReport,
+    pub(crate) drain: DrainPhase,
+    /// The config daemon should have read the spec by now, but has not.
+    pub(crate) is_spec_unread: bool,
+    /// The resources that the node has yet to offer.
+    pub(crate) missing: Box<[Box<str>]>,
+    pub(crate) findings: Vec<NodeFinding>,
+    /// The phase with its facts, for users.
+    pub(crate) text: Cow<'static, str>,
+}
+
+/// A problem that needs a person, but does not make the node `Degraded`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum NodeFinding {
+    /// A node with VFs or with work is NotReady, and no reboot explains this.
+    Down,
+    /// The names of the NICs that have no link.
+    NoLink(Box<str>),
+    ShortResource(ShortResource),
+    /// The reason why the node does not get the device allocation of its pool.
+    NotMoved(Box<str>),
+}
+
+/// A resource of which a node offers fewer devices than it has VFs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ShortResource {
+    pub(crate) resource: Box<str>,
+    pub(crate) offered: u32,
+    pub(crate) existing: u32,
+}
+
+/// Returns the resources that the node does not offer completely. Without `prefix`, any prefix matches.
+pub(crate) fn short_resources(
+    node: &NodeSummary,
+    state: &NodeStateSummary,
+    prefix: Option<&str>,
+) -> Vec<ShortResource> {
+    let short = state.vfs.iter().filter_map(|(resource, existing)| {
+        let offered = node.offered(prefix, resource)?;
+        (offered < *existing).then(|| ShortResource {
+            resource: resource.clone(),
+            offered,
+            existing: *existing,
+        })
+    });
+    short.collect()
+}
+
+impl NodeVerdict {
+    /// Returns a verdict without findings.
+    pub(crate) fn of_report(
+        phase: NodePhase,
+        since: Option<Timestamp>,
+        report: DaemonReport,
+        drain: DrainPhase,
+    ) -> Self {
+        let text = match (phase, &report, since) {
+            (NodePhase::Failing, report, _) => match report.error() {
+                Some("") => "the config daemon has failed".into(),
+                Some(error) => format!("the config daemon has failed: {error}").into(),
+                None => phase.text().into(),
+            },
+            (NodePhase::Stalled, report, Some(since)) => report.stalled_text(since).into(),
+            (NodePhase::Differing, DaemonReport::Differing(difference), _) => {
+                format!("{}: {difference}", phase.text()).into()
+            }
+            _ => phase.text().into(),
+        };
+        Self {
+            phase,
+            since,
+            report,
+            drain,
+            is_spec_unread: false,
+            missing: Box::default(),
+            findings: Vec::new(),
+            text,
+        }
+    }
+
+    /// `activity` is the phase without a failure. `is_settled` is true if the node has had some time since its last step.
+    pub(super) fn add_findings(
+        &mut self,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        activity: NodePhase,
+        short: Vec<ShortResource>,
+        is_settled: bool,
+    ) {
+        let findings = &mut self.findings;
+        match activity {
+            NodePhase::Unselected => return,
+            NodePhase::Down if !state.written.configures && self.drain == DrainPhase::Idle => {}
+            NodePhase::Down | NodePhase::Interrupted => findings.push(NodeFinding::Down),
+            NodePhase::Offering | NodePhase::Ready => {
+                // The config daemon reports a NIC before its link is negotiated, and reports again only after 30 seconds.
+                if is_settled {
+                    findings.extend(state.details.without_link.clone().map(NodeFinding::NoLink));
+                }
+                if activity == NodePhase::Ready || self.phase == NodePhase::NotOffered {
+                    findings.extend(short.into_iter().map(NodeFinding::ShortResource));
+                }
+            }
+            _ => {}
+        }
+        let problem = node.allocation_problem();
+        findings.extend(problem.map(|problem| NodeFinding::NotMoved(problem.into())));
+    }
+
+    /// Adds the facts about the node to the text. `lost_settings` are those for which the node has drained again.
+    pub(super) fn add_facts(
+        &mut self,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        lost_settings: Option<&str>,
+    ) {
+        let (text, details) = (&self.text, &state.details);
+        let differences = details.differences.as_deref();
+        let with = |separator: &str, fact: Option<&str>| match fact {
+            Some(fact) => Cow::from(format!("{text}{separator}{fact}")),
+            None => text.clone(),
+        };
+        self.text = match self.phase {
+            NodePhase::Reading => with(": ", differences),
+            NodePhase::Failing if self.report.error().is_none() => with(": ", differences),
+            NodePhase::RebootLoop => with(": ", Some(&details.reboot_causes.remedy())),
+            NodePhase::DrainLoop => {
+                let text = with(": ", lost_settings.or(differences));
+                format!("{text}; stop the program that changes them, such as a network manager")
+                    .into()
+            }
+            NodePhase::NotOffered => with(" ", Some(&self.missing.join(", "))),
+            NodePhase::Stalled if self.is_spec_unread => {
+                with(", and ", Some("has not read the new settings"))
+            }
+            NodePhase::WaitingForDrain | NodePhase::Draining | NodePhase::Moving => {
+                match node.allocation().move_text() {
+                    Some(moving) if self.report == DaemonReport::Applied => moving.into(),
+                    _ => return,
+                }
+            }
+            NodePhase::Offering | NodePhase::Ready => self.finished_text(node, state),
+            _ => text.clone(),
+        };
+        if node.is_down && matches!(self.phase, NodePhase::Stalled | NodePhase::Failing) {
+            self.text = format!("the node is NotReady, and {}", self.text).into();
+        }
+    }
+
+    fn finished_text(&self, node: &NodeSummary, state: &NodeStateSummary) -> Cow<'static, str> {
+        let (mut text, mode) = (self.text.clone(), node.allocation().mode);
+        if let Some(problem) = node.allocation_problem() {
+            text = format!("{text}, and the node keeps {mode}: {problem}").into();
+        } else if mode == AllocationMode::Dra {
+            text = format!("{text}, and the node uses {mode}").into();
+        }
+        if !self.missing.is_empty() {
+            text = format!(
+                "{text}, but the node does not offer {} yet",
+                self.missing.join(", ")
+            )
+            .into();
+        } else if let Some(nics) = &state.details.without_link {
+            text = format!("{text}, but {nics} has no link").into();
+        }
+        text
+    }
+
+    /// Returns the text with the command that explains a failure.
+    pub(crate) fn text_with_advice(&self, node: &str) -> Cow<'_, str> {
+        if self.phase.is_failure() {
+            format!("{}; see: sriov-operator explain node/{node}", self.text).into()
+        } else {
+            Cow::from(&*self.text)
+        }
+    }
+
+    /// Returns true if the holds and the conditions count the node: it runs the config daemon, or a rollout waits for its return.
+    pub(crate) fn is_in_rollout(&self) -> bool {
+        self.phase != NodePhase::Unselected
+    }
+
+    /// Returns true if the phase has had no step for this time.
+    pub(crate) fn has_lasted(&self, time: Duration, now: Timestamp) -> bool {
+        self.since.is_none_or(|since| span(since, now) >= time)
+    }
+
+    /// Returns the readiness of the NICs. Only a policy needs its resource too.
+    pub(crate) fn readiness(&self) -> NodeReadiness {
+        let motion = match self.phase {
+            NodePhase::Offering | NodePhase::Ready => NodeMotion::Ready,
+            NodePhase::Failing if matches!(self.report, DaemonReport::InProgress(Some(_))) => {
+                NodeMotion::Progressing
+            }
+            NodePhase::Down | NodePhase::Interrupted => NodeMotion::Stopped,
+            phase if phase.is_changing() => NodeMotion::Progressing,
+            _ => NodeMotion::Stopped,
+        };
+        NodeReadiness {
+            motion,
+            is_degraded: self.phase.is_failure(),
+            is_begun: match self.drain {
+                DrainPhase::Idle => matches!(self.report, DaemonReport::InProgress(_)),
+                // An administrator can also hold a drain that has not begun.
+                drain => drain.has_begun(),
+            },
+        }
+    }
+}
