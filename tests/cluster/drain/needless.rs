@@ -75,6 +75,16 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     drains().await?;
 
     change_policy(admin, &json!({ "numVfs": 4 })).await?;
+    has_event(
+        admin,
+        "one",
+        "Normal",
+        "ConfigDaemonRestarted",
+        "its pod old",
+    )
+    .await?;
+    // The DaemonSet replaces the pod. If the cancellation has met another write, its retry needs a config daemon.
+    admin.create(&component_pod("new", "one", DAEMON)).await?;
     becomes(admin, "one", IDLE, false).await?;
     has_event(
         admin,
@@ -87,7 +97,6 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     ensure!(annotation(&admin.must_get(NODE_STATE, "one").await?, DESIRED) == IDLE);
 
     // The config daemon knows another cause.
-    admin.create(&component_pod("new", "one", DAEMON)).await?;
     drains().await?;
     scene.was_allowed_everything()
 }
