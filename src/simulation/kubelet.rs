@@ -45,10 +45,9 @@ pub(super) struct Kubelet {
 
 impl Kubelet {
     pub(super) async fn run(world: Rc<World>, server: Rc<Server>) {
-        let mut changes = server.changes();
         let mut kubelet = Self {
             world,
-            server,
+            server: Rc::clone(&server),
             booted_at: None,
             daemon: None,
             plugin: None,
@@ -58,10 +57,11 @@ impl Kubelet {
         };
         loop {
             kubelet.earlier_timers = std::mem::take(&mut kubelet.timers);
+            let changed = server.next_change();
             kubelet.sync();
             match kubelet.timers.values().min() {
-                Some(next) => drop(timeout_at(*next, changes.changed()).await),
-                None => changes.changed().await.unwrap(),
+                Some(next) => drop(timeout_at(*next, changed).await),
+                None => changed.await,
             }
         }
     }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Parser as _;
-use futures::{FutureExt as _, StreamExt as _};
+use futures::{FutureExt as _, StreamExt as _, future::select_all};
 use http::{Method, Request};
 use http_body_util::{BodyExt as _, BodyStream, StreamBody};
 use kube::{Client, client::Body};
@@ -161,16 +161,12 @@ impl Operator {
         let mut tasks = JoinSet::new();
         tasks.spawn(watches);
         tasks.spawn(publish);
-        let (shutdown, period) = (
-            CancellationToken::new(),
-            platform.has_period.then_some(controllers::PERIOD),
-        );
-        for (name, task) in controllers::tasks_with_period(&context, leadership, &shutdown, period)
-        {
-            if !OTHER_CONTROLLERS.contains(&name) {
-                tasks.spawn(task);
-            }
-        }
+        let period = platform.has_period.then_some(controllers::PERIOD);
+        let mut controllers =
+            controllers::tasks_with_period(&context, leadership, &CancellationToken::new(), period);
+        controllers.retain(|(name, _)| !OTHER_CONTROLLERS.contains(name));
+        // A watch channel wakes its receivers in a random order. One task polls the controllers in a fixed order.
+        tasks.spawn(select_all(controllers.into_iter().map(|(_, task)| task)).map(drop));
         tasks
     }
 

@@ -6,7 +6,10 @@ use std::{
     time::Duration,
 };
 
-use tokio::{sync::watch, time::Instant};
+use tokio::{
+    sync::{Notify, futures::Notified},
+    time::Instant,
+};
 
 use super::{
     nic::{Nic, NicGlitch},
@@ -21,7 +24,8 @@ pub(super) struct Server {
     pub(super) pace: ServerPace,
     pub(super) random: Random,
     truth: RefCell<ServerTruth>,
-    changed: watch::Sender<()>,
+    /// A watch channel would wake its receivers in a random order.
+    changed: Notify,
 }
 
 /// The times that a server needs. A slow server is healthy.
@@ -107,7 +111,7 @@ impl Server {
             pace,
             random,
             truth: RefCell::new(truth),
-            changed: watch::Sender::new(()),
+            changed: Notify::new(),
         }
     }
 
@@ -130,18 +134,17 @@ impl Server {
     }
 
     pub(super) fn wake(&self) {
-        self.changed.send_replace(());
+        self.changed.notify_waiters();
     }
 
-    /// Returns a receiver that wakes when the truth or an object of this server changes.
-    pub(super) fn changes(&self) -> watch::Receiver<()> {
-        self.changed.subscribe()
+    /// Returns a future that ends at the next change of the truth or of an object of this server.
+    pub(super) fn next_change(&self) -> Notified<'_> {
+        self.changed.notified()
     }
 
     pub(super) async fn wait_until(&self, is_done: impl Fn() -> bool) {
-        let mut changes = self.changes();
         while !is_done() {
-            changes.changed().await.unwrap();
+            self.next_change().await;
         }
     }
 
