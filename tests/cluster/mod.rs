@@ -6,6 +6,7 @@ mod commands;
 pub(crate) mod config;
 mod conformance;
 pub(crate) mod drain;
+mod fake_api;
 pub(crate) mod faults;
 pub(crate) mod install;
 pub(crate) mod networks;
