@@ -8,7 +8,7 @@ use super::{
     installation,
     intent::{Holds, Intent, NicSettings, NodeChoice, Policy, Pool, Window},
     machine_pool,
-    nic::MAX_MTU,
+    nic::{MAX_MTU, Nic},
     random::Random,
     world::World,
 };
@@ -32,14 +32,14 @@ pub(super) const ACTIONS: [(&str, u64, AdminAction); 17] = [
     ("move a pool to DRA or back", 4, move_pool),
     ("move a node to another zone", 1, move_node),
     ("toggle disableDrain", 1, |_, intent| {
-        intent.disables_drain ^= true
+        intent.disables_drain ^= true;
     }),
     ("toggle disablePlugins", 4, toggle_firmware_plugin),
     ("pause or resume", 2, |world, intent| {
-        some_holds(world, intent).is_paused ^= true
+        some_holds(world, intent).is_paused ^= true;
     }),
     ("set canaries", 2, |world, intent| {
-        some_holds(world, intent).canaries = canaries(&world.random, 80)
+        some_holds(world, intent).canaries = canaries(&world.random, 80);
     }),
     ("set a window", 2, set_window),
     ("cordon or uncordon a node", 1, toggle_cordon),
@@ -257,7 +257,7 @@ fn toggle_firmware_plugin(world: &World, intent: &mut Intent) {
             .truth()
             .nics
             .iter()
-            .any(|nic| nic.is_mellanox())
+            .any(Nic::is_mellanox)
     };
     intent.disables_firmware_plugin ^= intent.zones.keys().any(has_mellanox);
 }

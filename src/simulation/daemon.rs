@@ -12,7 +12,7 @@ use super::{
         NODE_REQUEST, NODES, ObjectFields, PODS, STATES, WAIT_FOR_CONFIG, annotation_patch,
         interface, now_text,
     },
-    server::{Server, ServerFault, SpecWork},
+    server::{Server, ServerFault, ServerTruth, SpecWork},
     world::World,
 };
 use crate::k8s::fake_api::FakeWriter;
@@ -137,7 +137,7 @@ impl ConfigDaemon {
             self.unblock_plugin();
         }
         if is_first_and_empty || status["syncStatus"] == "Succeeded" {
-            self.server.change(|truth| truth.record_idle());
+            self.server.change(ServerTruth::record_idle);
         } else {
             self.note("abandons its work");
             self.server.change(|truth| truth.is_failing = true);
@@ -197,7 +197,7 @@ impl ConfigDaemon {
         }
         if !self.configure_nics(spec).await {
             self.note("fails to configure a NIC");
-            self.server.change(|truth| truth.record_setback());
+            self.server.change(ServerTruth::record_setback);
             if is_old {
                 self.report("Failed", "cannot configure sriov interfaces".into());
             }
@@ -244,7 +244,7 @@ impl ConfigDaemon {
             let hangs = || server.truth().fault == Some(ServerFault::Hangs);
             if hangs() {
                 self.note("hangs");
-                server.change(|truth| truth.record_setback());
+                server.change(ServerTruth::record_setback);
                 server.wait_until(|| !hangs()).await;
             }
             sleep(server.pace.per_nic).await;

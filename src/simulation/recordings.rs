@@ -92,7 +92,7 @@ async fn replay(recording: &Value, fault: Option<ServerFault>) -> (Vec<String>, 
     let (world, steps) = (recorded_node(), Rc::new(RefCell::new(Vec::new())));
     let seen = Rc::clone(&steps);
     cluster::start(&world, move |_, _, change| {
-        seen.borrow_mut().extend(own_step(change))
+        seen.borrow_mut().extend(own_step(change));
     });
     let apply = |name: &str, spec: &Value| {
         let mut with_defaults = json!({ "priority": 99, "deviceType": "netdevice" });

@@ -58,7 +58,7 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
         describe_cluster(&world);
         let mut checks = WriteChecks::default();
         let activity = cluster::start(&world, move |world, activity, change| {
-            checks.check(world, activity, change)
+            checks.check(world, activity, change);
         });
         spawn_local(check_while_calm(Rc::clone(&world), Rc::clone(&activity)));
         disturb(&world, &activity).await;
@@ -133,7 +133,7 @@ async fn disturb(world: &Rc<World>, activity: &RefCell<Activity>) {
         let server = world.some_server();
         match random.weighted(&weights) {
             (name, Disturbance::Action(action)) if administrator::act(world, name, action) => {
-                world.journal.count(format!("action: {name}"))
+                world.journal.count(format!("action: {name}"));
             }
             (name, Disturbance::Fault(fault)) if fault(world, &server) => {
                 world

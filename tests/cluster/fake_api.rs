@@ -19,11 +19,17 @@ mod time {
 use anyhow::{Context, Result, ensure};
 use futures::{AsyncBufReadExt as _, StreamExt as _, TryStreamExt as _};
 use http::{Method, Request};
+use kube::{
+    Client, Config,
+    config::{KubeConfigOptions, Kubeconfig},
+};
 use serde_json::{Value, json};
 
-use crate::support::kinds::text;
-use crate::support::scene::{PATIENCE, Scene};
-use crate::support::user::User;
+use crate::support::{
+    kinds::text,
+    scene::{PATIENCE, Scene},
+    user::User,
+};
 
 const POOLS: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/default/sriovnetworkpoolconfigs";
 const PODS: &str = "/api/v1/namespaces/default/pods";
@@ -268,13 +274,17 @@ async fn compare_writes(both: &mut BothServers) -> Result<()> {
     for (code, verb, path, body) in steps {
         both.compare(code, verb, &path, body).await?;
     }
+    compare_end_of_deletion(both).await
+}
+
+async fn compare_end_of_deletion(both: &mut BothServers) -> Result<()> {
     for server in &both.0 {
-        let patch = metadata(json!({ "finalizers": null }));
+        let patch = json!({ "metadata": { "finalizers": null } });
         server
             .user
             .call(
                 Method::PATCH,
-                &as_("three"),
+                &format!("{POOLS}/a?fieldManager=three"),
                 "application/merge-patch+json",
                 Some(&patch),
             )
@@ -356,8 +366,13 @@ async fn compare_pods(both: &mut BothServers) -> Result<()> {
 #[tokio::test]
 async fn both_servers_give_the_same_answers() -> Result<()> {
     let scene = Scene::empty().await?;
+    let kubeconfig = Kubeconfig::read_from(scene.cluster.admin_kubeconfig())?;
+    let mut config =
+        Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+    // The client would repeat an eviction that a budget denies.
+    config.default_retry = false;
     let users = [
-        scene.admin().clone(),
+        User::new(Client::try_from(config)?),
         User::new(server::FakeApi::default().client()),
     ];
     let mut both = BothServers(users.map(|user| ComparedServer {

@@ -20,7 +20,7 @@ use crate::{
         },
         rollout::{
             hold::{Hold, HoldReason},
-            judge::{JudgeSettings, NodeHistory, NodeVerdict},
+            judge::{JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources},
             status::{ConditionKind, DaemonReport, NodePhase, PHASE},
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
         },
@@ -76,11 +76,22 @@ pub(crate) fn stored_verdict(
         let reboots = events.filter(|event| event.reason.as_deref() == Some(REBOOT_EVENT));
         history.record_reboot_events(reboots.map(occurrences), node, state);
     }
+    // No object shows since when a resource is missing.
+    let has_limit = stored.is_empty() && state.report != DaemonReport::Applied;
     let settings = JudgeSettings {
-        timeout: stored.is_empty().then_some(DEFAULT_TIMEOUT),
+        timeout: has_limit.then_some(DEFAULT_TIMEOUT),
         prefix: context.prefix,
     };
-    history.judge(node, state, settings, now)
+    let mut verdict = history.judge(node, state, settings, now);
+    // Without a stored phase, no operator ends this wait.
+    let is_unwatched = stored.verdict.since.is_none() && verdict.phase == NodePhase::Offering;
+    if is_unwatched && verdict.has_lasted(SETTLING, now) {
+        let short = short_resources(node, state, context.prefix).into_iter();
+        verdict
+            .findings
+            .extend(short.map(NodeFinding::ShortResource));
+    }
+    verdict
 }
 
 /// Returns a condition that describes the current spec.
@@ -248,6 +259,31 @@ mod tests {
             let (node, _) = read(&json!({"syncStatus": sync_status, "conditions": conditions}));
             assert_eq!((node.verdict.phase, node.is_current), (phase, is_current));
             assert_eq!(node.verdict.text == "the cause", phase.is_failure());
+        }
+    }
+
+    #[test]
+    fn a_missing_resource_is_a_finding_if_no_operator_stores_the_phase() {
+        let group = json!({"resourceName": "fast", "vfRange": "0-3"});
+        let nic = json!({"pciAddress": "a", "numVfs": 4, "vfGroups": [group]});
+        let ready = condition("Ready", "True", "NodeConfigurationReady", "");
+        for conditions in [vec![], vec![ready]] {
+            let state = json!({
+                "metadata": {"generation": 2, "creationTimestamp": "2026-01-01T00:00:00Z"}, "spec": {"interfaces": [nic]},
+                "status": {"syncStatus": "Succeeded", "interfaces": [nic], "conditions": conditions},
+            });
+            let node = json!({"metadata": {}, "status": {"allocatable": {"cpu": "2"}}});
+            let verdict = stored_verdict(
+                &serde_json::from_value(node).unwrap(),
+                &NodeStateSummary::of(&state).unwrap(),
+                NodeContext::default(),
+                "2026-01-02T00:00:00Z".parse().unwrap(),
+            );
+            assert_eq!(verdict.phase, NodePhase::Offering);
+            assert!(matches!(
+                verdict.findings[..],
+                [NodeFinding::ShortResource(_)]
+            ));
         }
     }
 

@@ -75,6 +75,7 @@ impl DrainCaches {
         });
         let config = inputs.watch(caches.config(), |change, queue| {
             queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+            queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
             if change.has_changed(|config| rollout_settings(Some(config))) {
                 queue.add(DrainKey::Held);
             }

@@ -55,12 +55,14 @@ impl DrainController {
                 desired,
             } => {
                 self.stop(name);
-                if wanted {
-                    self.writer.initialize_node(name, &node).await?;
-                }
+                // A new Node has no request. Its config daemon would wait without end for the one in the node state of the old Node.
+                let desired = desired || wanted && state.drain_request(None).is_some();
                 if current || desired {
                     let written = self.writer.initialize_state(name, state, current, desired);
                     written.await?;
+                }
+                if wanted {
+                    self.writer.initialize_node(name, &node).await?;
                 }
             }
             DrainStep::End { cordon, report } => {

@@ -69,12 +69,16 @@ impl DrainController {
             return false;
         };
         let label = node.labels.get(DEVICE_PLUGIN_LABEL);
+        // With `disableDrain`, a config daemon ignores its own earlier request.
+        let config = self.caches.config.current();
+        let skips_drains = config.is_some_and(|config| config.spec.disable_drain == Some(true));
         let waits = self
             .caches
             .states
             .get(&self.namespace, name)
             .is_none_or(|state| {
-                has_drain_request(node.daemon_request())
+                !skips_drains
+                    && has_drain_request(node.daemon_request())
                     && !is_draining_or_drained(state.drain_progress())
             });
         matches!(label, Some(PLUGIN_ENABLED | PLUGIN_DRA)) && (waits || self.needs_driver(name))

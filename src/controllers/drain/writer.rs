@@ -76,7 +76,7 @@ impl DrainWriter {
         self.annotate_node(name, node, json!({ STATE: IDLE })).await
     }
 
-    /// Sets the missing annotations of the node state to Idle.
+    /// Sets annotations of the node state to Idle.
     pub(crate) async fn initialize_state(
         &self,
         name: &str,

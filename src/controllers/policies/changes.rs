@@ -1,11 +1,15 @@
-//! The keys that a change of a Node, a node state or a verdict affects. `has_dra_image` is false if no node can move to the DRA driver.
+//! The keys that a change of a Node, a node state, a DaemonSet or a verdict affects.
+//! `has_dra_image` is false if no node can move to the DRA driver.
 
 use super::key::{PolicyKey, PolicyQueue};
 use crate::{
-    caches::{Cache, CacheChange},
+    caches::{Cache, CacheChange, node_selector},
     controllers::node_table::VerdictChange,
+    k8s::apply::LiveObject,
     rules::{
         model::{NodeSummary, allocation::AllocationMode},
+        node::dra::DRIVER_DAEMON_SET,
+        render::CONFIG_DAEMON,
         rollout::stored::NodeStateSummary,
     },
 };
@@ -47,14 +51,23 @@ pub(super) fn on_state(
     }
 }
 
+pub(super) fn on_daemon_set(change: &CacheChange<'_, LiveObject>, queue: &PolicyQueue) {
+    if *change.key.name == *DRIVER_DAEMON_SET && change.has_changed(|_| ())
+        || *change.key.name == *CONFIG_DAEMON
+            && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
+    {
+        queue.add(PolicyKey::All);
+    }
+}
+
 pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
     let is_canary = change.concerns(|node| node.state.written.canary.is_some());
     if is_canary || change.has_changed(|verdict| verdict.drain) {
         queue.decide_soon();
     }
-    // The phase decides if the time of an incomplete report counts.
+    // The verdict decides if the time of an incomplete report counts.
     let has_gaps = change.concerns(|node| node.state.written.nics.has_gaps(&node.state.nics));
-    if has_gaps && change.has_changed(|verdict| verdict.phase) {
+    if has_gaps && change.has_changed(|verdict| (verdict.phase, verdict.report.clone())) {
         queue.add(PolicyKey::Node(change.name.into()));
     }
 }

@@ -41,7 +41,7 @@ use tracing::warn;
 
 pub use self::key::PolicyKey;
 use self::{
-    changes::{on_node, on_state, on_verdict},
+    changes::{on_daemon_set, on_node, on_state, on_verdict},
     deleted_states::DeletedStates,
     key::PolicyQueue,
     plugin_config::{PluginConfig, plugin_map_of},
@@ -68,14 +68,13 @@ use crate::{
     },
     rules::{
         model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
-        node::dra::DRIVER_DAEMON_SET,
         node_state::{
             self, NicReports,
             placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
         },
         render::CONFIG_DAEMON,
         rollout::{
-            hold::{HoldReason, rollout_settings},
+            hold::{HoldReason, LoneCanaries, rollout_settings},
             plugin_map,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
@@ -106,6 +105,7 @@ pub struct PolicyController {
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
     holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
+    lone_canaries: Mutex<LoneCanaries>,
     events: Events,
     /// The hash of the spec of each node state, by node.
     drift: Drift<Box<str>, u64>,
@@ -195,14 +195,7 @@ impl Controller for PolicyController {
                 queue.add(PolicyKey::All);
             }
         });
-        let daemon_sets = queue.watch(inputs, caches.daemon_sets(), |change, queue| {
-            if *change.key.name == *DRIVER_DAEMON_SET && change.has_changed(|_| ())
-                || *change.key.name == *CONFIG_DAEMON
-                    && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
-            {
-                queue.add(PolicyKey::All);
-            }
-        });
+        let daemon_sets = queue.watch(inputs, caches.daemon_sets(), on_daemon_set);
         queue.add(PolicyKey::All);
         let slots = CallSlots::default();
         Self {
@@ -223,6 +216,7 @@ impl Controller for PolicyController {
             writer: NodeWriter::new(client, &slots, namespace),
             delays: context.delays.clone(),
             holders: Mutex::default(),
+            lone_canaries: Mutex::default(),
             events: context.events.clone(),
             drift: Drift::new("node-states", &context.metrics),
             queue,

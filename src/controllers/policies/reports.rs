@@ -4,9 +4,7 @@ use tokio::time::Instant;
 
 use super::PolicyController;
 use crate::rules::{
-    node::config_daemon::settle_time,
-    node_state::DoubtedReport,
-    rollout::{status::NodePhase, stored::NodeStateSummary},
+    node::config_daemon::settle_time, node_state::DoubtedReport, rollout::stored::NodeStateSummary,
 };
 
 impl PolicyController {
@@ -17,22 +15,21 @@ impl PolicyController {
             return None;
         }
         let is_down = self.nodes.get("", name).is_some_and(|node| node.is_down);
-        // A config daemon does not look at the NICs again during an attempt.
-        let judged = self.table.get(name);
-        let is_busy = judged.is_some_and(|node| node.verdict.phase == NodePhase::Configuring);
+        // A config daemon does not look at the NICs again before its work ends. A failure can be the effect of the kept settings.
+        let has_failed = self
+            .table
+            .get(name)
+            .is_some_and(|node| node.verdict.phase.is_failure());
+        let is_busy = state.is_in_progress && !has_failed;
+        // A canary that has lost a NIC must not pass with a spec that lacks it.
+        let must_wait = is_down || is_busy || state.written.canary.is_some();
         let (time, now) = (
             settle_time(self.progress_timeout),
             Instant::now().into_std(),
         );
         let mut reports = self.reports.lock();
         let reports = reports.entry(name.into()).or_default();
-        reports.record(
-            &state.nics,
-            &state.written.nics,
-            is_down || is_busy,
-            time,
-            now,
-        )
+        reports.record(&state.nics, &state.written.nics, must_wait, time, now)
     }
 
     /// Returns true if the report of a node lacks nothing, so that the policies and the report alone decide about its spec.

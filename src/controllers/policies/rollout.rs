@@ -26,7 +26,7 @@ use crate::{
         rollout::{
             hold::{
                 CanaryMark, CurrentHolds, Hold, HoldDecision, HoldReason, MarkChange,
-                PendingChange, RolloutDecisions, RolloutNode, RolloutState, decide,
+                PendingChange, RolloutDecisions, RolloutNode, RolloutState, decide_again,
                 is_drain_needed, rollout_settings,
             },
             judge::{JudgeSettings, NodeHistory},
@@ -103,13 +103,14 @@ impl PolicyController {
             return Ok(requeue);
         }
         let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
-        let decisions = decide(&RolloutState {
+        let state = RolloutState {
             pools: &pools,
             config: &config,
             nodes: &nodes,
             is_complete,
             now,
-        });
+        };
+        let decisions = decide_again(&state, &mut self.lone_canaries.lock());
         if !decisions.unclear.is_empty() {
             let unclear = decisions.unclear.iter();
             let unclear: Vec<Box<str>> = unclear.map(|node| Box::from(*node)).collect();

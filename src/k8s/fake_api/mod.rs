@@ -82,7 +82,7 @@ impl FakeApi {
         request.path = request.path.of_member(&object);
         let mut state = self.0.lock();
         let live = state.get(&request.path).unwrap_or_default();
-        state.update(&request, &live, object, None).unwrap();
+        state.update(&request, &live, object, None);
     }
 
     /// Removes an object at once, also if it has a finalizer.
@@ -228,7 +228,7 @@ impl FakeWriter<'_> {
 
     pub(crate) fn merge_status(&self, collection: &str, name: &str, status: Value) {
         let mut request = self.request(collection, name);
-        request.subresource = "status".to_owned();
+        request.subresource = "status".into();
         let patch = Value::from_iter([("status", status)]);
         self.api.0.lock().patch(&request, &patch).ok();
     }

@@ -48,9 +48,9 @@ impl ObjectPath {
     /// Returns the place of an object in this collection.
     pub(super) fn of_member(mut self, object: &Value) -> Self {
         let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
-        self.name = text("name").to_owned();
+        self.name = text("name").into();
         if self.namespace.is_empty() {
-            self.namespace = text("namespace").to_owned();
+            self.namespace = text("namespace").into();
         }
         self
     }

@@ -20,7 +20,7 @@ impl ServerState {
     pub(super) fn create(&mut self, request: &mut ApiRequest, mut object: Value) -> Written {
         if request.path.resource == "/apis/events.k8s.io/v1/events" {
             // Both groups show the same Events, and the operator reads only those of the core group.
-            request.path.resource = "/api/v1/events".to_owned();
+            request.path.resource = "/api/v1/events".into();
             object["involvedObject"] = object["regarding"].clone();
             object["message"] = object["note"].clone();
             object["apiVersion"] = "v1".into();
@@ -32,7 +32,7 @@ impl ServerState {
         if self.get(&request.path).is_some() {
             return Err(Failure(StatusCode::CONFLICT, "AlreadyExists"));
         }
-        self.update(request, &Value::Null, object, None)
+        Ok(self.update(request, &Value::Null, object, None))
     }
 
     pub(super) fn replace(&mut self, request: &ApiRequest, object: Value) -> Written {
@@ -40,7 +40,7 @@ impl ServerState {
         if live["metadata"]["resourceVersion"] != object["metadata"]["resourceVersion"] {
             return Err(Failure::CONFLICT);
         }
-        self.update(request, &live, object, None)
+        Ok(self.update(request, &live, object, None))
     }
 
     /// Performs a merge patch or a JSON patch.
@@ -48,14 +48,15 @@ impl ServerState {
         let live = self.get(&request.path).ok_or(Failure::NOT_FOUND)?;
         let mut object = Value::clone(&live);
         if patch.is_array() {
-            let patch: json_patch::Patch = serde_json::from_value(patch.clone()).unwrap();
+            let patch: json_patch::Patch =
+                serde_json::from_value(patch.clone()).map_err(|_| Failure::INVALID)?;
             json_patch::patch(&mut object, &patch).map_err(|_| Failure::INVALID)?;
         } else {
             json_patch::merge(&mut object, patch);
         }
         check_preconditions(&live, &object["metadata"])?;
         check_secret(&live, &object)?;
-        self.update(request, &live, object, None)
+        Ok(self.update(request, &live, object, None))
     }
 
     pub(super) fn apply(&mut self, request: &ApiRequest, config: &Value) -> Written {
@@ -72,7 +73,7 @@ impl ServerState {
             object[field] = config[field].clone();
         }
         check_secret(&live, &object)?;
-        self.update(request, &live, object, Some(&applied))
+        Ok(self.update(request, &live, object, Some(&applied)))
     }
 
     /// Deletes an object. A finalizer or the grace period of a pod keeps the object, with a `deletionTimestamp`.
@@ -130,7 +131,7 @@ impl ServerState {
         live: &Value,
         object: Value,
         applied: Option<&Fields<'_>>,
-    ) -> Written {
+    ) -> Arc<Value> {
         let mut object = keep_other_part(request, live, object);
         let now = time_in(Duration::ZERO);
         let operation = if applied.is_some() { "Apply" } else { "Update" };
@@ -152,13 +153,13 @@ impl ServerState {
         let members = metadata.as_object_mut().unwrap();
         members.retain(|_, value| !is_empty(value));
         if object == *live || request.option("dryRun") == "All" {
-            return Ok(Arc::new(object));
+            return Arc::new(object);
         }
         if object["metadata"]["deletionGracePeriodSeconds"] == 0 && !has_finalizer(&object) {
             self.commit(&request.path, Value::Null, &request.manager);
-            return Ok(Arc::new(object));
+            return Arc::new(object);
         }
-        Ok(self.commit(&request.path, object, &request.manager))
+        self.commit(&request.path, object, &request.manager)
     }
 }
 

@@ -100,7 +100,8 @@ impl WriteChecks {
             let is_present = node.label(DAEMON_LABEL) == "true"
                 && !state.is_null()
                 && !state.has_annotation(KEEP_UNTIL);
-            state.has_annotation(CANARY_SINCE)
+            // The deletion of a Node is the way to give up a canary.
+            state.has_annotation(CANARY_SINCE) && !node.is_null()
                 || is_present
                     && !has_applied(server, &state)
                     && write.intents.iter().all(has_same_pool)

@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 use super::time_limits::{annotations, guarded_pod};
 use super::*;
 use crate::support::chart::grant_for;
-use crate::support::kinds::{INFRASTRUCTURE, MACHINE_CONFIG, MACHINE_CONFIG_POOL, POOL};
+use crate::support::kinds::{
+    DISRUPTION_BUDGET, INFRASTRUCTURE, MACHINE_CONFIG, MACHINE_CONFIG_POOL, POOL,
+};
 use crate::support::rights::has_right;
 use crate::support::{SERVICE_ACCOUNT, cli, manifests, world};
 
@@ -261,6 +263,25 @@ async fn the_time_limit_of_a_cordoned_node_begins_after_the_update_of_its_pool()
     has_event(admin, "one", "Warning", "DrainBlocked", denied).await?;
     ensure!(!is_deleted(admin, "guarded").await?, "the pod was deleted");
     Ok(())
+}
+
+/// OpenShift ends no update of a pool while one of its nodes is cordoned.
+#[tokio::test]
+async fn a_node_with_our_cordon_does_not_wait_for_an_update_of_its_pool() -> Result<()> {
+    let mut scene = installed().await?;
+    let admin = &scene.admin().clone();
+    workers(admin).await?;
+    guarded_pod(admin, "one").await?;
+    let pause = json!({ "spec": { "paused": true } });
+    admin.merge(MACHINE_CONFIG_POOL, "workers", &pause).await?;
+    scene.operator.start()?;
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", DRAINING, true).await?;
+
+    let update = json!({ "spec": { "paused": false, "configuration": { "name": "rendered-2" } } });
+    admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
+    admin.delete(DISRUPTION_BUDGET, "default/guard").await?;
+    becomes(admin, "one", COMPLETE, true).await
 }
 
 #[tokio::test]

@@ -126,7 +126,7 @@ pub(crate) async fn node_report(
     name: &str,
 ) -> Result<ExplainReport> {
     let reader = FactReader::new(cluster);
-    let explanations = node::explain(&NodeFacts::read(&reader, name).await?);
+    let explanations = node::explain(&Box::pin(NodeFacts::read(&reader, name)).await?);
     let subject = ExplainTarget::Node(name.to_owned()).to_string();
     Ok(ExplainReport::new(
         subject,

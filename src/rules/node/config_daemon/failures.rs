@@ -13,7 +13,7 @@ use crate::api::SriovNetworkNodeStateSpec;
 pub(crate) const FAILED_ATTEMPTS: u32 = 4;
 /// The number of reboots for one spec that shows a loop. The config daemon prepares all settings before its first reboot.
 pub(crate) const LOOP_REBOOTS: u32 = 2;
-/// The number of drains after a success for the same spec that shows a loop. Two can have different causes.
+/// The number of drains or repairs after a success for the same spec that shows a loop. Two can have different causes.
 pub(crate) const LOOP_DRAINS: u32 = 3;
 /// The config daemon and the kubelet usually show a change within this time.
 pub(crate) const SETTLING: Duration = Duration::from_secs(60);

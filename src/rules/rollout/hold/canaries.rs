@@ -1,5 +1,7 @@
 //! The canaries of a pool: the nodes that change first.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 
 use super::{
@@ -15,6 +17,18 @@ use crate::{
     },
     settings::format_duration,
 };
+
+/// The canaries for which no node has waited at some time, each with the time of its mark. A node that waits later can have another
+/// change. So such a canary holds the node until it has passed, and then makes room for a new canary.
+#[derive(Debug, Default)]
+pub(crate) struct LoneCanaries(BTreeMap<Box<str>, Timestamp>);
+
+impl LoneCanaries {
+    fn has(&self, node: &RolloutNode<'_>) -> bool {
+        node.canary
+            .is_some_and(|mark| self.0.get(node.name) == Some(&mark.since))
+    }
+}
 
 /// The nodes of one pool, or those without a pool.
 #[derive(Default)]
@@ -33,25 +47,43 @@ impl<'a> CanaryGroup<'a> {
         mut self,
         settings: &RolloutSettings,
         state: &RolloutState<'_>,
+        lone: &mut LoneCanaries,
         decisions: &mut RolloutDecisions<'a>,
     ) {
-        for node in &self.canaries {
-            let passes_at = settings.canary.map(|canary| passes_at(node, canary));
-            let has_passed = passes_at.is_none_or(|at| at.is_some_and(|at| at <= state.now));
+        let passes_at =
+            |node: &RolloutNode<'_>| settings.canary.map(|canary| passes_at(node, canary));
+        let has_passed = |node: &RolloutNode<'_>| {
+            passes_at(node).is_none_or(|at| at.is_some_and(|at| at <= state.now))
+        };
+        let have_all_passed = self.canaries.iter().all(|node| has_passed(node));
+        self.canaries.retain(|node| {
             // A node that waits can lose its pending change for a moment, for example with an incomplete report. So the lack of such
             // nodes alone does not end the rollout.
-            if has_passed && !self.is_pending {
+            let has_ended = if self.is_pending {
+                have_all_passed && lone.has(node)
+            } else {
+                has_passed(node)
+            };
+            if has_ended {
                 let removal = (node.name, MarkChange::Remove);
                 decisions.marks.extend(state.is_complete.then_some(removal));
-                continue;
+                return false;
             }
             decisions
                 .marks
                 .extend(readiness_change(node).map(|change| (node.name, change)));
             if !self.is_pending {
-                decisions.next = decisions.next.into_iter().chain(passes_at.flatten()).min();
+                decisions.next = decisions
+                    .next
+                    .into_iter()
+                    .chain(passes_at(node).flatten())
+                    .min();
+                let mark = node.canary.filter(|_| state.is_complete);
+                lone.0
+                    .extend(mark.map(|mark| (node.name.into(), mark.since)));
             }
-        }
+            true
+        });
         if self.free.is_empty() {
             return;
         }

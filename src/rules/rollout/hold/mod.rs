@@ -33,11 +33,8 @@ mod used_policies;
 
 use std::collections::BTreeMap;
 
-use crate::{
-    api::SriovOperatorConfig,
-    rules::model::{pool::Pool, rollout_settings::RolloutSettings},
-};
 use canaries::CanaryGroup;
+pub(crate) use canaries::LoneCanaries;
 pub use canary_mark::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark, MarkChange};
 pub use current::CurrentHolds;
 pub use decision::{
@@ -46,6 +43,11 @@ pub use decision::{
 pub use effect::is_drain_needed;
 pub use reason::{Hold, HoldReason};
 pub use used_policies::UsedPolicies;
+
+use crate::{
+    api::SriovOperatorConfig,
+    rules::model::{pool::Pool, rollout_settings::RolloutSettings},
+};
 
 /// Returns the annotations of the config that hold all nodes.
 pub fn rollout_settings(config: Option<&SriovOperatorConfig>) -> RolloutSettings {
@@ -63,8 +65,16 @@ fn canary_pool(node: &RolloutNode<'_>, pools: &[Pool]) -> Option<usize> {
     with_canaries.or(node.pools.first()).copied()
 }
 
-/// Decides which nodes may change now.
+/// Decides which nodes may change now, without a memory of earlier decisions.
 pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
+    decide_again(state, &mut LoneCanaries::default())
+}
+
+/// Decides which nodes may change now. The caller passes the same `lone` to each call.
+pub(crate) fn decide_again<'a>(
+    state: &RolloutState<'a>,
+    lone: &mut LoneCanaries,
+) -> RolloutDecisions<'a> {
     let current = CurrentHolds::new(state.pools, state.config, state.now);
     let mut decisions = RolloutDecisions::default();
     let mut groups: BTreeMap<Option<usize>, CanaryGroup<'a>> = BTreeMap::new();
@@ -114,7 +124,7 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
     for (pool, group) in groups {
         let pool = pool.and_then(|index| state.pools.get(index));
         let settings = pool.map_or(state.config, |pool| &**pool.rollout());
-        group.decide(settings, state, &mut decisions);
+        group.decide(settings, state, lone, &mut decisions);
     }
     if !decisions.nodes.is_empty() {
         decisions.next = decisions.next.into_iter().chain(current.changes_at()).min();

@@ -6,7 +6,7 @@ use crate::{
     rules::{
         node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS, LOOP_REBOOTS},
         rollout::{
-            status::{DaemonReport, DrainPhase, NodePhase},
+            status::{DaemonReport, NodePhase},
             stored::NodeStateSummary,
         },
     },
@@ -25,11 +25,11 @@ pub(super) struct Evidence {
     skips_boot: bool,
     /// The number of reported NICs, and the fingerprint of their settings that only a reboot changes.
     firmware: (usize, u64),
-    /// The config daemon has reported success since the last boot and the last drain.
+    /// The config daemon has reported success since the last boot and the last relapse.
     has_succeeded: bool,
-    /// The number of drains that have followed a success.
+    /// The number of times that the node has lost its settings after a success.
     relapses: u32,
-    /// The settings that the NICs lacked at the last of these drains.
+    /// The settings that the NICs lacked at the last relapse.
     pub(super) lost_settings: Option<Box<str>>,
 }
 
@@ -47,6 +47,7 @@ impl Evidence {
             has_failed: phase == Some(NodePhase::Failing),
             reboots: count(NodePhase::RebootLoop, LOOP_REBOOTS),
             relapses: count(NodePhase::DrainLoop, LOOP_DRAINS),
+            has_succeeded: state.report == DaemonReport::Applied,
             firmware: firmware(state),
             ..Self::default()
         }
@@ -61,6 +62,7 @@ impl Evidence {
     ) {
         if seen.has_new_spec(before) {
             *self = Self::recover(None, state);
+            self.has_succeeded = false;
             self.skips_boot = before.is_in_progress && before.is_drained_for_reboot;
         }
         self.count_reboots(before, seen, state);
@@ -69,12 +71,13 @@ impl Evidence {
             self.has_succeeded = false;
         }
         let begins_drain = seen.has_request && seen.drain.has_begun() && !before.drain.has_begun();
-        if begins_drain && std::mem::take(&mut self.has_succeeded) {
+        let begins_repair = seen.is_in_progress && state.details.differences.is_some();
+        if (begins_drain || begins_repair) && std::mem::take(&mut self.has_succeeded) {
             self.relapses = self.relapses.saturating_add(1);
             self.lost_settings.clone_from(&state.details.differences);
         }
         if matches!(report, DaemonReport::Applied | DaemonReport::Differing(_)) {
-            self.has_succeeded |= before.is_in_progress || seen.drain == DrainPhase::Idle;
+            self.has_succeeded |= before.is_in_progress;
             (self.has_failed, self.attempts) = (false, 0);
         }
         self.has_failed |= report.error().is_some() || self.attempts >= FAILED_ATTEMPTS;

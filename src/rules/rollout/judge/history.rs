@@ -67,6 +67,12 @@ fn count_vfs(state: &NodeStateSummary) -> i64 {
     counts.fold(0, i64::saturating_add)
 }
 
+/// Returns true if the report lacks a NIC, and the spec will follow it. It follows neither an empty report nor that of a canary.
+fn needs_other_spec(state: &NodeStateSummary) -> bool {
+    let written = &state.written;
+    !state.nics.is_empty() && written.canary.is_none() && written.nics.has_gaps(&state.nics)
+}
+
 impl NodeHistory {
     /// Continues the history in the conditions. `since` applies if they have no time for the current spec.
     pub(crate) fn recover(
@@ -84,7 +90,9 @@ impl NodeHistory {
             _ => since,
         };
         Self {
-            phase,
+            // Release 0.1.0 calls a node ready that does not offer its resources. So another first phase is no step.
+            phase: phase
+                .filter(|phase| *phase != NodePhase::Ready || stored_since.flatten().is_some()),
             since,
             activity: match phase {
                 Some(NodePhase::NotOffered) => Some(NodePhase::Offering),
@@ -146,7 +154,7 @@ impl NodeHistory {
         let has_step = is_new_spec
             || seen.has_step(&before)
             || vfs > self.most_vfs
-            || self.activity.is_some_and(|earlier| earlier != activity);
+            || self.phase.is_some() && self.activity.is_some_and(|earlier| earlier != activity);
         self.most_vfs = if is_new_spec {
             vfs
         } else {
@@ -217,6 +225,7 @@ impl NodeHistory {
             {
                 NodePhase::Moving
             }
+            NodePhase::Differing if needs_other_spec(state) => NodePhase::Incomplete,
             NodePhase::Ready if short.iter().any(|it| self.is_missing(it, now)) => {
                 NodePhase::Offering
             }
@@ -270,6 +279,10 @@ impl NodeHistory {
         timeout: Option<Duration>,
         now: Timestamp,
     ) -> NodePhase {
+        let timeout = match activity {
+            NodePhase::Offering => timeout.map(|timeout| timeout.max(SETTLING)),
+            _ => timeout,
+        };
         let is_late = |history: &Self| {
             let lasted = history.since.map(|since| span(since, now));
             timeout.map(|timeout| lasted >= Some(timeout))

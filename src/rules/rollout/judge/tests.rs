@@ -11,7 +11,7 @@ use crate::rules::{
     model::NodeSummary,
     node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
     rollout::{
-        hold::CanaryProgress,
+        hold::{CANARY_SINCE, CanaryProgress},
         status::{DaemonReport, NodePhase},
         stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
     },
@@ -357,6 +357,36 @@ fn drains_after_each_success_are_a_loop_until_the_settings_last() {
     let last_step = seconds - 94;
     assert_eq!(node.phase(last_step + 1799), NodePhase::DrainLoop);
     assert_eq!(node.phase(last_step + 1800), NodePhase::Ready);
+}
+
+#[test]
+fn repairs_without_a_drain_are_a_loop_unless_a_boot_explains_them() {
+    for (boots, expected) in [(false, NodePhase::DrainLoop), (true, NodePhase::Ready)] {
+        let mut node = Followed::new();
+        for seconds in (0..).step_by(100).take(LOOP_DRAINS as usize) {
+            if boots {
+                node.boot(seconds + 1);
+            }
+            node.report_nic(seconds + 2, "numVfs", json!(0));
+            node.report(seconds + 2, "InProgress");
+            node.report_nic(seconds + 3, "numVfs", json!(4));
+            node.report(seconds + 3, "Succeeded");
+        }
+        assert_eq!(node.phase(400), expected);
+    }
+}
+
+#[test]
+fn a_missing_nic_stalls_only_a_canary() {
+    let mut node = Followed::new();
+    node.report_nic(0, "pciAddress", json!("b"));
+    assert_eq!(node.phase(5000), NodePhase::Incomplete);
+    node.change(
+        5000,
+        &json!({"metadata": {"annotations": {CANARY_SINCE: at(0)}}}),
+    );
+    assert_eq!(node.phase(6799), NodePhase::Differing);
+    assert!(node.degraded(6800).is_some());
 }
 
 #[test]

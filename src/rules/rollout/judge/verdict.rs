@@ -85,9 +85,11 @@ impl NodeVerdict {
                 None => phase.text().into(),
             },
             (NodePhase::Stalled, report, Some(since)) => report.stalled_text(since).into(),
-            (NodePhase::Differing, DaemonReport::Differing(difference), _) => {
-                format!("{}: {difference}", phase.text()).into()
-            }
+            (
+                NodePhase::Differing | NodePhase::Incomplete,
+                DaemonReport::Differing(difference),
+                _,
+            ) => format!("{}: {difference}", phase.text()).into(),
             _ => phase.text().into(),
         };
         Self {
@@ -160,6 +162,9 @@ impl NodeVerdict {
             NodePhase::WaitingForDrain | NodePhase::Draining | NodePhase::Moving => {
                 match node.allocation().move_text() {
                     Some(moving) if self.report == DaemonReport::Applied => moving.into(),
+                    _ if state.view().external => {
+                        with(", ", Some("which is the job of the external drainer"))
+                    }
                     _ => return,
                 }
             }

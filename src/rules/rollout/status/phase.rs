@@ -1,4 +1,4 @@
-//! The phases of a node, and the table of their limits. `docs/architecture.md` has a diagram.
+//! The phases of a node, and the table of their limits. `docs/develop/architecture.md` has a diagram.
 
 use crate::api::condition_reason::{
     CONFIGURATION_FAILED, DRAIN_LOOP, REBOOT_LOOP, RESOURCE_NOT_OFFERED,
@@ -18,6 +18,7 @@ pub(crate) enum NodePhase {
     Rebooting,
     Moving,
     Differing,
+    Incomplete,
     Offering,
     Ready,
     Down,
@@ -43,7 +44,7 @@ enum PhaseLimit {
 }
 
 impl NodePhase {
-    pub(crate) const ALL: [Self; 19] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::Starting,
         Self::Reading,
         Self::Configuring,
@@ -52,6 +53,7 @@ impl NodePhase {
         Self::Rebooting,
         Self::Moving,
         Self::Differing,
+        Self::Incomplete,
         Self::Offering,
         Self::Ready,
         Self::Down,
@@ -102,6 +104,12 @@ impl NodePhase {
                 stalls,
                 "the NICs do not have the new settings yet",
             ),
+            // The return of the NIC, or a spec without it after 5 minutes. `Progressing` names a hold of that spec.
+            Self::Incomplete => (
+                "Incomplete",
+                Open,
+                "the NICs do not have the new settings yet",
+            ),
             // The resources in the status of the Node.
             Self::Offering => (
                 "Offering",
@@ -150,7 +158,7 @@ impl NodePhase {
             Self::DrainLoop => (
                 "DrainLoop",
                 Failure(DRAIN_LOOP),
-                "the node drains again and again, because it loses its settings after each success",
+                "the config daemon changes the node again and again, because it loses its settings after each success",
             ),
         }
     }

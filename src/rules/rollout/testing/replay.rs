@@ -195,7 +195,7 @@ impl Moment {
             (_, "event", reason) if value["about"] == "SriovNetworkNodeState" => self.events.push(json!({
                 "metadata": {}, "involvedObject": {}, "reason": reason, "message": value["message"], "lastTimestamp": now,
             })),
-            (_, object, _) if object.starts_with("pod/sriov-") => {
+            (_, object, _) if [CONFIG_DAEMON, DEVICE_PLUGIN].iter().any(|app| object.starts_with(&format!("pod/{app}"))) => {
                 let name = object.trim_start_matches("pod/");
                 if self.set_pod(name, text(&value)) && name.starts_with(DEVICE_PLUGIN) {
                     history.record_plugin_pod(self.now);

@@ -196,7 +196,12 @@ fn the_predictions_match_each_recording() {
             (&json!(effect), &possible),
             "{seen}"
         );
-        assert_eq!(warnings.contains("be drained"), is_drained, "{seen}");
+        // The webhook does not know of a running attempt.
+        assert_eq!(
+            warnings.contains("be drained"),
+            is_drained && !is_in_progress,
+            "{seen}"
+        );
         assert_eq!(warnings.contains("may restart"), is_rebooted, "{seen}");
 
         let pods = |field: &str| recording["summary"][field].as_i64().unwrap();
