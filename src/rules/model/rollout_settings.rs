@@ -16,14 +16,14 @@ use crate::{
 pub const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
 /// Annotation: the number of nodes that change first.
 pub const CANARY_NODES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
-/// Annotation: how long the first nodes must be ready before the others change.
+/// Annotation: how long the canaries must be ready before the others change.
 pub const CANARY_READY_FOR: &str = "sriovnetwork.openshift.io/rollout-canary-ready-for";
 /// Annotation: when nodes may drain.
 pub const WINDOW: &str = "sriovnetwork.openshift.io/rollout-window";
 /// Annotation: which changes wait for the window.
 pub const WINDOW_APPLIES_TO: &str = "sriovnetwork.openshift.io/rollout-window-applies-to";
 
-/// The time for which the first nodes must be ready if no annotation says it.
+/// The time for which the canaries must be ready if no annotation says it.
 const DEFAULT_READY_FOR: Duration = Duration::from_secs(600);
 const LONGEST_READY_FOR: Duration = Duration::from_secs(30 * 86_400);
 
@@ -44,7 +44,7 @@ pub struct RolloutSettings {
 pub struct CanarySettings {
     /// The number of the nodes, at least 1.
     pub nodes: usize,
-    /// The time for which the first nodes must be ready before the others change.
+    /// The time for which the canaries must be ready before the others change.
     pub ready_for: Duration,
 }
 

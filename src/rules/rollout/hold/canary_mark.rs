@@ -2,11 +2,11 @@
 
 use jiff::{Timestamp, Unit};
 
-/// Annotation of a node state: when the node changed as one of the first nodes of its pool.
+/// Annotation of a node state: when the node changed as a canary of its pool.
 pub const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
-/// Annotation of a node state: since when one of the first nodes is ready.
+/// Annotation of a node state: since when a canary is ready.
 pub const CANARY_READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
-/// The marks of a node that changed as one of the first nodes of its pool.
+/// The marks of a node that changed as a canary of its pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CanaryMark {
     /// The time when the node changed.

@@ -97,7 +97,7 @@ pub struct WrittenState {
     pub keep_until: Option<Box<str>>,
     /// The annotation `config-daemon-away-until`.
     pub away_until: Option<Box<str>>,
-    /// The marks of a node that changed as one of the first nodes of its pool.
+    /// The marks of a node that changed as a canary of its pool.
     pub canary: Option<CanaryMark>,
 }
 
