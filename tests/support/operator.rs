@@ -211,7 +211,7 @@ impl Operator {
         }
     }
 
-    /// Starts the process.
+    /// Starts the process. `PREVIOUS_OPERATOR` can name the program of a release for the first start, so that a restart is an upgrade.
     pub(crate) fn start(&mut self) -> Result<()> {
         let mut arguments = vec![
             "run".to_owned(),
@@ -240,9 +240,13 @@ impl Operator {
                 arguments.push(wait.to_owned());
             }
         }
+        let program = match std::env::var_os("PREVIOUS_OPERATOR") {
+            Some(previous) if is_first => previous.into(),
+            _ => binary()?,
+        };
         self.process = Some(Process::start(Launch {
             name: &self.name,
-            program: &binary()?,
+            program: &program,
             arguments,
             environment: self.environment.clone(),
             log: self.log.clone(),

@@ -367,6 +367,14 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
         .await?;
     rollout.keeps(&[64, 64, 4, 4, 4]).await?;
 
+    rollout.scene.operator.kill();
+    rollout.scene.operator.start()?;
+    rollout.scene.operator.ready().await?;
+    rollout
+        .is_shown(&NODES[2..], "CanaryFailed", "has failed")
+        .await?;
+    rollout.keeps(&[64, 64, 4, 4, 4]).await?;
+
     // The same nodes change first again.
     rollout.change(8).await?;
     let mut first = Vec::new();
