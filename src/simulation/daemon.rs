@@ -238,7 +238,12 @@ impl ConfigDaemon {
             } else {
                 nic.differs(entry)
             };
-            if !has_work || nic.glitch == Some(NicGlitch::Missing) {
+            let is_missing = nic.glitch == Some(NicGlitch::Missing);
+            // The operator cannot know the VFs of a NIC that neither the spec nor the report has, so the checks must not see them.
+            if is_missing && entry.is_null() {
+                server.change(|truth| truth.nics[index].reset());
+            }
+            if !has_work || is_missing {
                 continue;
             }
             let hangs = || server.truth().fault == Some(ServerFault::Hangs);
