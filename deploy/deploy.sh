@@ -71,13 +71,15 @@ build_and_push() {
 }
 
 wait_until_ready() {
-  local help="Look at the pods: kubectl -n $namespace describe pods" deployment config
+  local help="Look at the pods: kubectl -n $namespace describe pods" deployment config reason
   deployment=$(kubectl -n "$namespace" get deployments --selector app.kubernetes.io/name=sriov-operator --output name)
   kubectl -n "$namespace" rollout status "$deployment" --timeout=5m || fail "failed to start the replicas. $help"
   config=$(kubectl -n "$namespace" get sriovoperatorconfig default --ignore-not-found --output name)
   [[ -n $config ]] || fail "the operator runs, but has no SriovOperatorConfig. Create one, or upgrade the release with -f $recommended"
-  kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=5m ||
-    fail "failed to wait for the condition Ready. To see the reason, run: kubectl sriov status"
+  say "waiting up to 5 minutes for the condition Ready, which needs the pods of the config daemon"
+  kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=5m && return
+  reason=$(kubectl -n "$namespace" get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}')
+  fail "the operator is not ready: ${reason:-it has reported nothing}. $help"
 }
 
 install() {

@@ -17,6 +17,7 @@ fn tools() -> Result<StandIns> {
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
         *api-versions) echo "v1 $API" ;;
+        *.message*) echo "2 pods fail" ;;
         *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
     esac"#;
     let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n' "$CHART""#;
@@ -165,7 +166,7 @@ fn a_failed_step_ends_the_installation_with_advice() -> Result<()> {
         (("NO_CONFIG", "1"), "no SriovOperatorConfig", false),
         (
             ("FAILS", "--for=condition=Ready"),
-            "kubectl sriov status",
+            "not ready: 2 pods fail",
             false,
         ),
     ] {
