@@ -35,14 +35,15 @@ impl DrainController {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         let now = time::now();
-        if let Some((hold, until)) = self.caches.hold(name, now) {
+        let (hold, changes_at) = self.caches.hold(name, now);
+        // A window that opens or closes changes the reason of each wait.
+        let waits = ReconcileOutcome::Done
+            .requeue_within(changes_at.map(|at| span(now, at).max(BATCH_DELAY)));
+        if let Some(hold) = hold {
             self.caches.record_held(name);
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, &hold.text);
-            return Ok(until.map_or(ReconcileOutcome::Done, |until| {
-                let pause = span(now, until);
-                ReconcileOutcome::RequeueAfter(pause.max(BATCH_DELAY))
-            }));
+            return Ok(waits);
         }
         if self.delays.has_outdated_request(name) {
             self.caches.record_held(name);
@@ -57,7 +58,7 @@ impl DrainController {
             self.caches.record_held(name);
             self.events
                 .record_cause(name, state, Reason::DrainBlocked, &note);
-            return Ok(ReconcileOutcome::Done);
+            return Ok(waits);
         }
         self.caches.held.lock().remove(name);
         let given_up = state.drain_given_up();
@@ -72,7 +73,7 @@ impl DrainController {
                 .record_cause(name, state, reason, &denial.to_string());
             // The conditions say how many nodes wait for a stalled node.
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
-            return Ok(ReconcileOutcome::Done);
+            return Ok(waits);
         }
         match self.writer.start_drain(name, state).await {
             Ok(()) => {

@@ -99,13 +99,15 @@ impl DrainCaches {
     }
 
     /// Returns the hold that delays the drain of a node, and the next time at which a hold can change by itself.
-    pub(crate) fn hold(&self, node: &str, now: Timestamp) -> Option<(Hold, Option<Timestamp>)> {
+    pub(crate) fn hold(&self, node: &str, now: Timestamp) -> (Option<Hold>, Option<Timestamp>) {
         let (pools, config) = (self.pools.node_pools(), self.config.current());
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let holds = CurrentHolds::new(&pools, &config, now);
-        let labels = self.nodes.get("", node).map(|node| node.labels.clone())?;
-        let (hold, _) = holds.hold(&holds.pools_of(|key| labels.get(key)), true)?;
-        Some((hold.clone(), holds.changes_at()))
+        let hold = self.nodes.get("", node).and_then(|node| {
+            let (hold, _) = holds.hold(&holds.pools_of(|key| node.labels.get(key)), true)?;
+            Some(hold.clone())
+        });
+        (hold, holds.changes_at())
     }
 
     /// Records that the drain of a node cannot begin. The node needs neither a share of the drain budget nor a paused MachineConfigPool.

@@ -245,12 +245,15 @@ impl NodeHistory {
 
     /// Returns the phase of a node that is down. `reported` is the phase by its last report.
     fn find_outage(&self, reported: NodePhase) -> NodePhase {
-        // Without a drain, only the order shows if the config daemon has caused the outage.
-        let is_own = matches!(
-            self.activity,
-            Some(NodePhase::Configuring | NodePhase::Rebooting)
-        );
-        if self.seen.is_drained_for_reboot || is_own && self.seen.may_reboot() {
+        let is_own = match self.activity {
+            // The config daemon can finish before the network of the node has started.
+            Some(NodePhase::Rebooting) => true,
+            // Without a drain, only the order shows if the config daemon has caused the outage.
+            Some(NodePhase::Configuring) => self.seen.may_reboot(),
+            None => self.phase == Some(NodePhase::Stalled),
+            Some(_) => false,
+        };
+        if self.seen.is_drained_for_reboot || is_own {
             NodePhase::Rebooting
         } else if reported.at_timeout().is_some() {
             NodePhase::Interrupted

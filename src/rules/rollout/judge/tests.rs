@@ -308,6 +308,19 @@ fn a_failure_outlasts_each_disturbance_but_ends_with_a_success() {
 }
 
 #[test]
+fn a_reboot_lasts_until_the_node_is_ready() {
+    let mut node = Followed::working();
+    node.drain(1, REBOOT_REQUIRED, "DrainComplete");
+    node.set_ready(50, "False");
+    node.boot(100);
+    node.drain(110, "Idle", "Idle");
+    node.report(111, "Succeeded");
+    assert_eq!(node.phase(200), NodePhase::Rebooting);
+    node.set_ready(201, "True");
+    assert_eq!(node.phase(201), NodePhase::Ready);
+}
+
+#[test]
 fn only_reboots_that_change_nothing_are_a_loop() {
     let rebooted = || {
         let mut node = Followed::working();
