@@ -111,6 +111,9 @@ uninstall() {
     say "the operator is not installed"
     return
   fi
+  local driver
+  driver=$(kubectl -n "$namespace" get daemonset sriov-dra-driver --ignore-not-found --output name)
+  [[ -z $driver ]] || fail "the DRA driver still runs. Move the pools back first: docs/networks/dra.md"
   helm uninstall "$release" || fail "failed to uninstall the release. docs/install/uninstall.md shows how to do it without the Job"
   say "the operator is uninstalled. docs/install/uninstall.md lists the objects that stay"
 }

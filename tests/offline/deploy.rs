@@ -9,7 +9,7 @@ const TAGGED: &str = "registry.example.com:5000/sriov-operator:7";
 const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
-/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG` and `FAILS` describe.
+/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA` and `FAILS` describe.
 fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
@@ -17,6 +17,7 @@ fn tools() -> Result<StandIns> {
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
         *api-versions) echo "v1 $API" ;;
+        *"daemonset sriov-dra-driver"*) echo "$DRA" ;;
         *.message*) echo "2 pods fail" ;;
         *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
     esac"#;
@@ -190,4 +191,17 @@ fn undeploy_uninstalls_the_release_if_it_exists() -> Result<()> {
         .run("make undeploy", &[OWN_CHART, OWN_OPERATOR])?
         .succeeded()?;
     call(&tools.take_calls()?, " uninstall sriov-network-operator").map(drop)
+}
+
+#[test]
+fn undeploy_stops_while_the_dra_driver_runs() -> Result<()> {
+    let tools = tools()?;
+    let variables = [
+        OWN_CHART,
+        OWN_OPERATOR,
+        ("DRA", "daemonset.apps/sriov-dra-driver"),
+    ];
+    ensure!(tools.run("make undeploy", &variables)?.succeeded().is_err());
+    ensure!(changes_nothing(&tools.take_calls()?));
+    Ok(())
 }
