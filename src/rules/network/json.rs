@@ -1,6 +1,8 @@
 //! The JSON that users write into text fields of a network: checks it, and formats the whole configuration.
 
-use serde::Deserialize;
+use std::borrow::Cow;
+
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use crate::base::{
@@ -77,9 +79,6 @@ pub(crate) fn plugins<'a>(field: &str, text: &'a str) -> Result<&'a str, FieldEr
 /// Returns the first key or text in JSON values that begins or ends with white space or an invisible character, as pasted texts do.
 /// With `anywhere`, such a character also counts in the middle.
 pub(super) fn find_blank(json: &str, anywhere: bool) -> Option<String> {
-    let is_blank = |c: char| {
-        c.is_whitespace() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
-    };
     let mut left: Vec<Value> = parse(&format!("[{json}]"), 1).ok()?;
     left.reverse();
     while let Some(value) = left.pop() {
@@ -102,8 +101,28 @@ pub(super) fn find_blank(json: &str, anywhere: bool) -> Option<String> {
     None
 }
 
+/// Returns true for white space and invisible characters. A copy from a web page has no-break spaces.
+pub(super) fn is_blank(c: char) -> bool {
+    c.is_whitespace() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
+}
+
+/// Replaces each blank between the tokens that JSON does not allow by a space.
+fn with_plain_blanks(json: &str) -> Cow<'_, str> {
+    let is_unusual = |c: char| is_blank(c) && !matches!(c, ' ' | '\t' | '\n' | '\r');
+    if !json.contains(is_unusual) {
+        return json.into();
+    }
+    let (mut in_string, mut escaped) = (false, false);
+    let plain = json.chars().map(|c| {
+        in_string ^= c == '"' && !escaped;
+        escaped = in_string && !escaped && c == '\\';
+        if is_unusual(c) && !in_string { ' ' } else { c }
+    });
+    plain.collect::<String>().into()
+}
+
 /// Parses a text that begins with `added` characters that the user did not write. An error says where the mistake is.
-fn parse<'a, T: Deserialize<'a>>(text: &'a str, added: usize) -> Result<T, String> {
+fn parse<T: DeserializeOwned>(text: &str, added: usize) -> Result<T, String> {
     // The parsed values take much more memory than the text.
     if text.len() > MAX_CONFIG_BYTES {
         return Err(format!("longer than {} KiB", MAX_CONFIG_BYTES / 1024));
@@ -114,7 +133,7 @@ fn parse<'a, T: Deserialize<'a>>(text: &'a str, added: usize) -> Result<T, Strin
     if has_more_levels(text, MAX_LEVELS) {
         return Err(format!("more than {} levels", MAX_LEVELS - added));
     }
-    serde_json::from_str(text).map_err(|error| {
+    serde_json::from_str(&with_plain_blanks(text)).map_err(|error| {
         let added = if error.line() == 1 { added } else { 0 };
         let column = error.column().saturating_sub(added).max(1);
         let reason = error.to_string();
@@ -146,7 +165,7 @@ pub(crate) fn indented(json: &str) -> Option<String> {
             continue;
         }
         match c {
-            ' ' | '\t' | '\n' | '\r' => {}
+            c if is_blank(c) => {}
             '}' | ']' => {
                 depth = depth.saturating_sub(1);
                 if !std::mem::take(&mut opened) {

@@ -224,7 +224,7 @@ impl<'a> JsonFields<'a> {
 
 /// Returns the text of a field, unless it is blank.
 fn non_blank(text: Option<&str>) -> Option<&str> {
-    text.filter(|text| !text.trim_ascii().is_empty())
+    text.filter(|text| !text.chars().all(json::is_blank))
 }
 
 #[cfg(test)]

@@ -270,3 +270,27 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn unicode_blanks_between_the_tokens_become_plain_ones() {
+    let config = |blank: &str| {
+        let spec = json!({
+            "resourceName": "fast",
+            "ipam": "_{\n__\"type\":_\"dhcp\"_}_".replace('_', blank),
+            "capabilities": "{_\"ips\"_:_true}".replace('_', blank),
+            "metaPlugins": "_{\"type\":_\"a\\\"\u{a0}b\\\\\"_},_{\"type\":_\"c\"}".replace('_', blank),
+        });
+        let spec: crate::api::SriovNetworkSpec = serde_json::from_value(spec).unwrap();
+        super::NetworkSpec::config(&spec, "fast").unwrap()
+    };
+    let plain = config(" ");
+    assert_eq!(
+        plain.matches('\u{a0}').count(),
+        1,
+        "a text keeps its blanks"
+    );
+    for blank in ["\u{a0}", "\u{2003}", "\u{3000}", "\u{feff}", "\u{c}"] {
+        assert_eq!(config(blank), plain, "{blank:?}");
+    }
+    assert!(super::json::object("spec.ipam", "{\"a\": 1\u{a0}2}").is_err());
+}

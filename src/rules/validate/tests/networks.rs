@@ -210,7 +210,6 @@ fn pasted_json_works_or_the_user_is_told() {
     }
     for (field, text) in [
         ("ipam", "{\u{201c}type\u{201d}: \u{201c}dhcp\u{201d}}"),
-        ("ipam", "{\u{a0}\"type\": \"dhcp\"}"),
         ("ipam", r#""ipam": {"type": "dhcp"}"#),
         ("ipam", "{'type': 'dhcp'}"),
         ("metaPlugins", r#"{"type": "sbr"},"#),
@@ -223,4 +222,8 @@ fn pasted_json_works_or_the_user_is_told() {
     let plugin = r#"{"type": "tuning", "sysctl": {"net.ipv4.ip_local_port_range": "1024 65000"}}"#;
     let working = json!({"ipam": "\r\n{\r\n\t\"type\": \"dhcp\"\r\n}\r\n", "metaPlugins": plugin});
     assert_no_warnings(&network(Network, working));
+    assert_no_warnings(&network(
+        Network,
+        json!({"ipam": "{\u{a0}\"type\": \"dhcp\"}"}),
+    ));
 }
