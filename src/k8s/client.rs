@@ -3,18 +3,33 @@
 use std::sync::Arc;
 
 use anyhow::Result;
-use http::{Request, header::AUTHORIZATION};
+use http::{HeaderValue, Request, header::AUTHORIZATION};
 use kube::{
     Client, Config,
-    client::{Body, ConfigExt, retry::RetryPolicy},
+    client::{AuthError, Body, ConfigExt, retry::RetryPolicy},
 };
 use tower::{BoxError, ServiceBuilder, filter::AsyncFilterLayer, retry::RetryLayer};
 
 use super::{
     requests::escape_apply,
     responses::clean_response,
-    transport::{connector::http_client, oidc::OidcLogin},
+    transport::{connector::http_client, exec::ExecLogin, oidc::OidcLogin},
 };
+
+/// A source of tokens that expire.
+pub(super) enum Login {
+    Oidc(OidcLogin),
+    Exec(Box<ExecLogin>),
+}
+
+impl Login {
+    async fn authorization(&self) -> Result<HeaderValue> {
+        match self {
+            Self::Oidc(login) => login.authorization().await,
+            Self::Exec(login) => login.authorization().await,
+        }
+    }
+}
 
 /// Creates a client whose requests and responses are decodable, whatever text a user has put into an object.
 #[allow(clippy::needless_pass_by_value, reason = "the signature is released")]
@@ -22,11 +37,8 @@ pub fn create_client(config: Config) -> Result<Client, kube::Error> {
     create_client_with_login(&config, None).map_err(|error| kube::Error::Service(error.into()))
 }
 
-/// Creates a client like [`create_client`] that can send the token of an OIDC login.
-pub(super) fn create_client_with_login(
-    config: &Config,
-    login: Option<OidcLogin>,
-) -> Result<Client> {
+/// Creates a client like [`create_client`] that can send the token of a login.
+pub(super) fn create_client_with_login(config: &Config, login: Option<Login>) -> Result<Client> {
     let retry = RetryLayer::new(RetryPolicy::server_retry());
     let login = login.map(Arc::new).map(|login| {
         AsyncFilterLayer::new(move |mut request: Request<Body>| {
@@ -38,15 +50,30 @@ pub(super) fn create_client_with_login(
             }
         })
     });
+    let credentials = config.auth_layer().map_err(|error| match error {
+        kube::Error::Auth(error) => anyhow::Error::from_boxed(without_command(error.into())),
+        other => other.into(),
+    });
     let service = ServiceBuilder::new()
+        .map_err(without_command)
         .map_response(clean_response)
         .map_request(escape_apply)
         .layer(config.base_uri_layer())
         .option_layer(config.default_retry.then_some(retry))
         .option_layer(login)
-        .option_layer(config.auth_layer()?)
+        .option_layer(credentials?)
         .layer(config.extra_headers_layer()?)
         .map_err(BoxError::from)
         .service(http_client(config)?);
     Ok(Client::new(service, &config.default_namespace))
+}
+
+/// Replaces the error about the command of an `auth-provider`, which quotes the arguments and the output.
+fn without_command(error: BoxError) -> BoxError {
+    match error.downcast_ref() {
+        Some(AuthError::AuthExecRun { .. }) => {
+            "the login command of the kubeconfig has failed".into()
+        }
+        _ => error,
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::{env, path::PathBuf, time::Duration};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use kube::{
     Client, Config,
     config::{KubeConfigOptions, Kubeconfig},
@@ -11,9 +11,9 @@ use tracing::warn;
 
 use super::{
     call::call_within,
-    client::create_client_with_login,
+    client::{Login, create_client_with_login},
     overrides::Overrides,
-    transport::{oidc::OidcLogin, proxy::find_proxy},
+    transport::{exec::ExecLogin, kubeconfig, oidc::OidcLogin, proxy::find_proxy},
 };
 use crate::base::text::quote;
 
@@ -48,12 +48,23 @@ impl Clients {
 
 /// Returns a client for these kubeconfig files, merged as kubectl does. Without files, the client uses the ServiceAccount of the pod.
 pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Client> {
-    connect_with(kubeconfig, &Overrides::default()).await
+    Ok(connect_with(kubeconfig, &Overrides::default()).await?.0)
 }
 
-/// Returns a client like [`connect`], with the flags of kubectl.
-pub(crate) async fn connect_with(kubeconfig: &[PathBuf], flags: &Overrides) -> Result<Client> {
-    Target::find(kubeconfig, flags).await?.into_client()
+/// Returns a client like [`connect`], with the flags of kubectl. Also returns the server and the context, for messages.
+pub(crate) async fn connect_with(
+    kubeconfig: &[PathBuf],
+    flags: &Overrides,
+) -> Result<(Client, String)> {
+    let target = Target::find(kubeconfig, flags).await?;
+    // The URL can begin with a password.
+    let server = target.config.cluster_url.authority();
+    let server = server.and_then(|it| it.as_str().rsplit('@').next());
+    let mut name = format!("the API server {}", server.unwrap_or_default());
+    if let Some(context) = &target.context {
+        name = format!("{name} of the context {context}");
+    }
+    Ok((target.into_client()?, name))
 }
 
 /// Returns a client that does not retry requests. The API server denies an eviction with 429, as it does under overload, and the other
@@ -67,7 +78,8 @@ pub(crate) async fn connect_without_retry(kubeconfig: &[PathBuf]) -> Result<Clie
 /// An API server, and the credentials for it.
 struct Target {
     config: Config,
-    login: Option<OidcLogin>,
+    login: Option<Login>,
+    context: Option<String>,
 }
 
 impl Target {
@@ -88,6 +100,7 @@ impl Target {
                 return Ok(Self {
                     config,
                     login: None,
+                    context: None,
                 });
             }
             _ if paths.is_empty() => {
@@ -97,7 +110,11 @@ impl Target {
         };
         let mut config = limit_silence(config);
         flags.apply(&mut config)?;
-
+        ensure!(
+            matches!(config.cluster_url.scheme_str(), Some("http" | "https")),
+            "server in the kubeconfig must begin with https:// or http://"
+        );
+        kubeconfig::trim_token(&mut config.auth_info);
         let context = merged.contexts.iter().find(|it| Some(&it.name) == name);
         let context = context.and_then(|it| it.context.as_ref());
         let cluster = flags.cluster.as_ref().or(context.map(|it| &it.cluster));
@@ -113,9 +130,18 @@ impl Target {
             .user
             .as_ref()
             .or(context.and_then(|it| it.user.as_ref()));
-        let login = oidc.and(user).map(|user| OidcLogin::find(paths, user));
-        let login = login.transpose()?;
-        Ok(Self { config, login })
+        let login = match oidc.and(user) {
+            Some(user) => {
+                config.auth_info.exec = None;
+                Some(Login::Oidc(OidcLogin::find(paths, user)?))
+            }
+            None => ExecLogin::start(&mut config.auth_info)?.map(|it| Login::Exec(it.into())),
+        };
+        Ok(Self {
+            config,
+            login,
+            context: name.cloned(),
+        })
     }
 
     fn into_client(self) -> Result<Client> {
@@ -129,9 +155,8 @@ fn merge(paths: &[PathBuf]) -> Result<Kubeconfig> {
     // Like kubectl, skips the missing files of a list.
     let has_file = paths.iter().any(|path| path.exists());
     for path in paths.iter().filter(|path| path.exists() || !has_file) {
-        let next = Kubeconfig::read_from(path);
-        merged = next
-            .and_then(|next| merged.merge(next))
+        merged = kubeconfig::read(path)
+            .and_then(|next| Ok(merged.merge(next)?))
             .with_context(|| format!("failed to read --kubeconfig {}", path.display()))?;
     }
     Ok(merged)
@@ -222,6 +247,106 @@ mod tests {
         Target::find(&paths, &none).await.unwrap();
         let error = Target::find(&paths[..1], &none).await.err().unwrap();
         assert_eq!(error.to_string(), "failed to read --kubeconfig /missing");
+    }
+
+    /// Connects with kubeconfig files. The last one has this cluster and this user.
+    async fn find(first: &str, cluster: &str, user: &str) -> Result<Target> {
+        let directory = tempfile::tempdir()?;
+        let paths = ["a", "b"].map(|name| directory.path().join(name));
+        let text = format!(
+            "current-context: a\ncontexts: [{{name: a, context: {{cluster: a, user: a}}}}]\n\
+             clusters: [{{name: a, cluster: {{{cluster}}}}}]\nusers: [{{name: a, user: {{{user}}}}}]\n"
+        );
+        std::fs::write(&paths[0], first)?;
+        std::fs::write(&paths[1], text)?;
+        Target::find(&paths, &Overrides::default()).await
+    }
+
+    const SERVER: &str = "server: 'https://127.0.0.1:1'";
+
+    fn plugin(script: &str) -> String {
+        format!(
+            "exec: {{command: sh, args: [-c, '{script}'], env: [{{name: SECRET, value: planted}}], interactiveMode: Never}}"
+        )
+    }
+
+    #[tokio::test]
+    async fn no_error_contains_a_credential() {
+        let missing = "exec: {command: /missing, args: [planted], installHint: Install it}";
+        let provider = "auth-provider: {name: gcp, config: {cmd-path: 'false', cmd-args: planted}}";
+        for (cluster, user, said) in [
+            (
+                SERVER,
+                &*plugin("echo planted; exit 3"),
+                "the login plugin sh has failed",
+            ),
+            (
+                SERVER,
+                &plugin("echo status: planted"),
+                "sh has printed no ExecCredential",
+            ),
+            (
+                SERVER,
+                missing,
+                "plugin /missing: No such file or directory (os error 2). Install it",
+            ),
+            (
+                SERVER,
+                provider,
+                "the login command of the kubeconfig has failed",
+            ),
+            (
+                SERVER,
+                "token: planted, exec: planted",
+                "line 4 is not valid",
+            ),
+            (SERVER, "token: 'planted", "is not valid in a kubeconfig"),
+            (
+                "server: 'localhost:6443'",
+                "token: planted",
+                "must begin with https://",
+            ),
+        ] {
+            let client = find("", cluster, user).await.and_then(Target::into_client);
+            let error = format!("{:#}", client.err().unwrap());
+            assert!(
+                error.contains(said) && !error.contains("planted"),
+                "{error}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn a_login_plugin_runs_once_until_its_token_expires() {
+        for (end, runs) in [("2999-01-01T00:00:00Z", 1), ("2000-01-01T00:00:00Z", 2)] {
+            let log = tempfile::NamedTempFile::new().unwrap();
+            let answer = format!("status: {{token: $SECRET, expirationTimestamp: \\\"{end}\\\"}}");
+            let script = format!("echo >> {}; echo \"{answer}\"", log.path().display());
+            let user = format!("token: '', {}", plugin(&script));
+            let cluster = format!("{SERVER}, tls-server-name: '', certificate-authority: ''");
+            let target = find("current-context: ''", &cluster, &user).await.unwrap();
+            let Some(Login::Exec(login)) = &target.login else {
+                panic!("the plugin has not run");
+            };
+            assert_eq!(login.authorization().await.unwrap(), "Bearer planted");
+            target.into_client().unwrap();
+            assert_eq!(std::fs::read(&log).unwrap().len(), runs);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_token_file_can_end_with_a_line_break() {
+        use secrecy::ExposeSecret;
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "abc\n").unwrap();
+        let user = format!("tokenFile: {}", file.path().display());
+        let token = find("", SERVER, &user)
+            .await
+            .unwrap()
+            .config
+            .auth_info
+            .token;
+        assert_eq!(token.unwrap().expose_secret(), "abc");
     }
 
     #[tokio::test(start_paused = true)]

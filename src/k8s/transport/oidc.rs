@@ -24,6 +24,7 @@ use tokio::sync::Mutex;
 use super::{
     connector::{basic_authorization, http_client},
     identity::read_authorities,
+    kubeconfig::{self, without_content},
     proxy::find_proxy,
 };
 use crate::base::{text::one_line, time};
@@ -106,12 +107,12 @@ fn provider_of<'a>(kubeconfig: &'a mut Kubeconfig, user: &str) -> Result<&'a mut
 }
 
 fn read_provider(file: &Path, user: &str) -> Result<Provider> {
-    provider_of(&mut Kubeconfig::read_from(file)?, user).cloned()
+    provider_of(&mut kubeconfig::read(file)?, user).cloned()
 }
 
 /// Returns the text of a kubeconfig with new tokens. If the old ones can be replaced in place, comments and formatting stay.
 fn with_tokens(text: &str, user: &str, tokens: &[(&str, &str)]) -> Result<String> {
-    let mut wanted = Kubeconfig::from_yaml(text)?;
+    let mut wanted = Kubeconfig::from_yaml(text).map_err(without_content)?;
     let provider = provider_of(&mut wanted, user)?;
     let mut edited = text.to_owned();
     for (key, token) in tokens.iter().filter(|(_, token)| !token.is_empty()) {
