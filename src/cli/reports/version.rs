@@ -42,8 +42,10 @@ impl ClusterVersions {
         Self {
             namespace: Some(cluster.namespace.clone()),
             operator: image.map(|image| image.map(version)),
-            kubernetes: Readable::from(server).map(|server| KubernetesVersion {
-                version: server.git_version,
+            kubernetes: Readable::with_permission("get the version", server).map(|server| {
+                KubernetesVersion {
+                    version: server.git_version,
+                }
             }),
         }
     }

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use kube::Client;
 use serde::Deserialize;
 
-use super::{
-    input::Document,
-    lists::{self, allow_unknown_kind},
-};
+use super::{input::Document, readable::Readable, reader::FactReader};
 use crate::{
     caches::read_claims,
     cli::output::print_to_stderr,
-    k8s::{call::CallError, claims, object::ObjectKey},
+    k8s::{
+        claims,
+        object::{ObjectKey, RawObject},
+    },
     rules::{
         drain::drained_pod::DrainedPod,
         model::pod_fields::PodFields,
@@ -28,44 +28,43 @@ pub(crate) type ClaimedVfs = BTreeMap<ObjectKey, Vec<ClaimedVf>>;
 
 /// Returns the VFs of these claims. Sends no request if there are no claims.
 pub(crate) async fn read_vfs(
-    client: &Client,
+    reader: &FactReader<'_>,
     wanted: &BTreeSet<ObjectKey>,
-) -> Result<ClaimedVfs, CallError> {
+) -> Readable<ClaimedVfs> {
     let mut vfs = ClaimedVfs::new();
-    let mut add = |key: &ObjectKey, claim: &ResourceClaim| {
+    let mut add = |key: &ObjectKey, claim: ResourceClaim| {
         if !claim.vfs().is_empty() {
             vfs.insert(key.clone(), claim.vfs().to_vec());
         }
     };
     if wanted.len() > MAX_SINGLE_CLAIMS {
-        let all = claims::claims(None);
-        let listed = all.list(client, |page| {
-            for object in page.chunks(1).filter(|one| wanted.contains(&one[0].key)) {
-                lists::decode_each(&all, object, |claim| add(&object[0].key, &claim));
-            }
-        });
-        allow_unknown_kind(listed.await)?;
-    } else {
-        for key in wanted {
-            let all = claims::claims(Some(&key.namespace));
-            if let Some(claim) = allow_unknown_kind(all.get(client, &key.name).await)? {
-                add(key, &claim);
-            }
+        let is_wanted = |object: &RawObject| wanted.contains(&object.key);
+        let add = |object: &RawObject, claim| add(&object.key, claim);
+        let listed = reader.scan(&claims::claims(None), is_wanted, add).await;
+        return listed.or_absent().map(|()| vfs);
+    }
+    for key in wanted {
+        match reader
+            .get(&claims::claims(Some(&key.namespace)), &key.name)
+            .await
+        {
+            Readable::Read(Some(claim)) => add(key, claim),
+            Readable::Read(None) => {}
+            unknown => return unknown.map(|_| vfs),
         }
     }
-    Ok(vfs)
+    Readable::Read(vfs)
 }
 
-/// Keeps the items whose pod has a VF in a claim, or has no claims that matter. After an error, only the latter remain.
+/// Keeps the items whose pod has a VF in a claim, or has no claims that matter. If the claims are unknown, only the latter remain.
 pub(crate) async fn drop_pods_without_vfs<T>(
-    client: &Client,
+    reader: &FactReader<'_>,
     items: &mut Vec<(T, Vec<ObjectKey>)>,
-) -> Result<(), CallError> {
+) {
     let wanted = items.iter().flat_map(|(_, claims)| claims.iter().cloned());
-    let vfs = read_vfs(client, &wanted.collect()).await;
-    let has_vf = |claim: &ObjectKey| vfs.as_ref().is_ok_and(|vfs| vfs.contains_key(claim));
+    let vfs = read_vfs(reader, &wanted.collect()).await;
+    let has_vf = |claim: &ObjectKey| vfs.read().is_some_and(|vfs| vfs.contains_key(claim));
     items.retain(|(_, claims)| claims.is_empty() || claims.iter().any(has_vf));
-    vfs.map(drop)
 }
 
 /// Returns the claims that decide if a pod has VFs.
@@ -97,6 +96,7 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
 mod tests {
     use super::*;
     use crate::{
+        cli::snapshot::reader::ConnectedCluster,
         k8s::fake_api::FakeApi,
         rules::node::dra::{
             DRIVER,
@@ -118,17 +118,17 @@ mod tests {
                 .map(|name| (name.clone(), vec![ObjectKey::new("default", &name)]))
                 .collect();
             pods.push(("plain".to_owned(), Vec::new()));
-            drop_pods_without_vfs(&api.client(), &mut pods)
-                .await
-                .unwrap();
+            let cluster = ConnectedCluster::fake(&api);
+            let reader = FactReader::new(&cluster);
+            drop_pods_without_vfs(&reader, &mut pods).await;
+            assert_eq!(reader.unreadable(), [""; 0]);
             let kept: Vec<&str> = pods.iter().map(|(name, _)| name.as_str()).collect();
             assert_eq!(kept, ["vf", "plain"]);
             assert_eq!(api.requests("GET").len(), requests);
 
             api.fail("resourceclaims", Some(http::StatusCode::FORBIDDEN));
-            drop_pods_without_vfs(&api.client(), &mut pods)
-                .await
-                .unwrap_err();
+            drop_pods_without_vfs(&reader, &mut pods).await;
+            assert!(reader.unreadable()[0].contains("no permission"));
             assert_eq!(pods, [("plain".to_owned(), Vec::new())]);
         }
     }

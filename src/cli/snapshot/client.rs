@@ -1,29 +1,22 @@
-//! The flags of kubectl that choose a cluster, and the search for the operator in it.
+//! The flags of kubectl that choose a cluster, and the connection to the operator in it.
 
-use std::{collections::BTreeSet, env, ffi::OsString, path::PathBuf};
+use std::{env, ffi::OsString, path::PathBuf};
 
-use anyhow::{Result, bail};
-use k8s_openapi::api::apps::v1::Deployment;
-use kube::{
-    Client, Resource,
-    api::{DynamicObject, PartialObjectMeta},
+use anyhow::Result;
+
+pub(crate) use super::reader::ConnectedCluster;
+use super::{
+    installation::{self, STOPPED},
+    reader::FactReader,
 };
-use serde::de::DeserializeOwned;
-
-use super::lists;
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovOperatorConfig},
-    certs::published::WebhookConfiguration,
+    cli::output::print_to_stderr,
     k8s::{
-        call::{CallError, call_within},
-        collection::Collection,
+        call::call_within,
         connect::{CONNECT_TIMEOUT, connect_with, is_pod},
         overrides::Overrides,
     },
 };
-
-/// The namespace of the operator if nothing else is known.
-pub(crate) const DEFAULT_NAMESPACE: &str = "sriov-network-operator";
 
 /// The flags of kubectl that choose the cluster, and the namespace of the operator.
 #[derive(Debug, clap::Args)]
@@ -39,45 +32,6 @@ pub(crate) struct ClusterArgs {
     overrides: Box<Overrides>,
 }
 
-/// A cluster that answers, and the namespace of the operator in it.
-#[derive(Clone)]
-pub(crate) struct ConnectedCluster {
-    pub(crate) client: Client,
-    pub(crate) namespace: String,
-}
-
-impl ConnectedCluster {
-    /// Returns the objects of a kind in the namespace of the operator.
-    pub(crate) fn collection<K: Resource<DynamicType = ()>>(&self) -> Collection {
-        Collection::of::<K>(Some(&self.namespace))
-    }
-
-    /// Reads an object in the namespace of the operator.
-    pub(crate) async fn get<K>(&self, name: &str) -> Result<Option<K>, CallError>
-    where
-        K: Resource<DynamicType = ()> + DeserializeOwned,
-    {
-        self.collection::<K>().get(&self.client, name).await
-    }
-
-    /// Lists the objects of a kind in the namespace of the operator.
-    pub(crate) async fn list<K>(&self) -> Result<Vec<K>, CallError>
-    where
-        K: Resource<DynamicType = ()> + DeserializeOwned,
-    {
-        lists::list(&self.client, &self.collection::<K>()).await
-    }
-
-    /// Reads a webhook configuration of the operator.
-    pub(crate) async fn webhook_configuration(
-        &self,
-        configuration: WebhookConfiguration,
-    ) -> Result<Option<DynamicObject>, CallError> {
-        let all = Collection::new(configuration.kind().path(""));
-        all.get(&self.client, configuration.name()).await
-    }
-}
-
 impl ClusterArgs {
     /// Returns true if there is a kubeconfig, or if the command runs in a pod.
     pub(crate) fn is_configured(&self) -> bool {
@@ -85,25 +39,49 @@ impl ClusterArgs {
         is_named || !self.paths().is_empty() || is_pod()
     }
 
-    /// Connects to the cluster with the rights of the user, and looks for the operator.
+    /// Returns the flag or the variable that names the namespace.
+    pub(crate) fn namespace_source(&self) -> &'static str {
+        if env::var("NAMESPACE").ok() == self.namespace {
+            "the variable NAMESPACE"
+        } else {
+            "--namespace"
+        }
+    }
+
+    /// Connects with the permissions of the user, and looks for the operator. Fails if it is not in the namespace that the user names.
     pub(crate) async fn connect(&self) -> Result<ConnectedCluster> {
-        self.connect_to(self.namespace.as_deref()).await
+        let cluster = self.connect_to(self.namespace.as_deref()).await?;
+        if self.namespace.is_some() {
+            installation::check_namespace(&cluster, self.namespace_source()).await?;
+        }
+        Ok(cluster)
     }
 
-    /// Connects like [`Self::connect`], for a command whose `--namespace` is not the namespace of the operator.
-    pub(crate) async fn connect_ignoring_namespace(&self) -> Result<ConnectedCluster> {
-        self.connect_to(None).await
+    /// Connects like [`Self::connect`], for a command whose result would be wrong without an installation.
+    pub(crate) async fn connect_to_installation(&self) -> Result<ConnectedCluster> {
+        let cluster = self.connect().await?;
+        installation::ensure_installed(&cluster).await?;
+        if installation::is_stopped(&FactReader::new(&cluster)).await {
+            print_to_stderr(format_args!(
+                "warning: {STOPPED}; see: kubectl sriov status"
+            ));
+        }
+        Ok(cluster)
     }
 
-    async fn connect_to(&self, namespace: Option<&str>) -> Result<ConnectedCluster> {
-        let client = connect_with(&self.paths(), &self.overrides).await?;
+    /// Connects for a command whose `--namespace` can have another meaning. Without a namespace, looks for the operator.
+    pub(crate) async fn connect_to(&self, namespace: Option<&str>) -> Result<ConnectedCluster> {
+        let (client, server) = connect_with(&self.paths(), &self.overrides).await?;
         let request = client.apiserver_version();
-        call_within(CONNECT_TIMEOUT, "reach", "the API server", request).await?;
-        let namespace = match namespace {
-            Some(namespace) => namespace.to_owned(),
-            None => find_namespace(&client).await?,
+        call_within(CONNECT_TIMEOUT, "reach", server, request).await?;
+        let mut cluster = ConnectedCluster {
+            client,
+            namespace: namespace.unwrap_or_default().to_owned(),
         };
-        Ok(ConnectedCluster { client, namespace })
+        if namespace.is_none() {
+            cluster.namespace = installation::find_namespace(&cluster).await?;
+        }
+        Ok(cluster)
     }
 
     fn paths(&self) -> Vec<PathBuf> {
@@ -116,34 +94,5 @@ impl ClusterArgs {
             paths.extend(usual.filter(|path| path.is_file()));
         }
         paths
-    }
-}
-
-/// Returns the namespace of the `SriovOperatorConfig`, or of the operator if there is no config.
-async fn find_namespace(client: &Client) -> Result<String> {
-    let configs = Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME);
-    let operators = Collection::of::<Deployment>(None).with_label(OPERATOR_LABEL, OPERATOR_NAME);
-    let mut found = namespaces(client, configs).await;
-    if found.is_empty() {
-        found = namespaces(client, operators).await;
-    }
-    if found.len() > 1 {
-        let found: Vec<String> = found.into_iter().collect();
-        bail!(
-            "the operator can be in the namespaces {}. Choose one with --namespace",
-            found.join(", ")
-        );
-    }
-    Ok(found.pop_first().unwrap_or(DEFAULT_NAMESPACE.to_owned()))
-}
-
-/// Returns the namespaces with such objects. Without the right to list them, the result is empty.
-async fn namespaces(client: &Client, collection: Collection) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
-    let collection = collection.metadata_only().in_small_pages();
-    let add = |object: PartialObjectMeta| found.extend(object.metadata.namespace);
-    match lists::for_each(client, &collection, add).await {
-        Ok(()) => found,
-        Err(_) => BTreeSet::new(),
     }
 }

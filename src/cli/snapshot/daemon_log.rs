@@ -79,7 +79,10 @@ impl DaemonLog {
         Self {
             has_failed,
             pod: pod.to_owned(),
-            errors: Readable::with_right(&format!("get pods/log in namespace {namespace}"), errors),
+            errors: Readable::with_permission(
+                &format!("get pods/log in namespace {namespace}"),
+                errors,
+            ),
         }
     }
 }
@@ -182,7 +185,7 @@ mod tests {
             (StatusCode::FORBIDDEN, status.to_string().into_bytes())
         });
         let log = DaemonLog::read(&denying, "ns", "daemon-x", None).await;
-        let unreadable = "you have no right to get pods/log in namespace ns".to_owned();
+        let unreadable = "you have no permission to get pods/log in namespace ns".to_owned();
         let cause = crate::cli::snapshot::readable::UnreadableCause::Forbidden;
         assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });
     }

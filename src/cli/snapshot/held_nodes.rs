@@ -10,10 +10,10 @@ use serde::Serialize;
 use super::{
     cluster_state::ClusterState,
     judged_node::{NodeContext, stored_verdict},
-    live::Snapshot,
     operator_settings,
     part::Part,
     planner::NodeStatePlanner,
+    reader::FactReader,
 };
 use crate::{
     api::{
@@ -75,7 +75,7 @@ impl HeldGroup {
     }
 }
 
-/// The parts that [`read`] uses twice, so that the snapshot has to keep them.
+/// The parts that [`read`] uses twice, so that the reader has to keep them.
 pub(crate) const PARTS: [Part; 3] = [Part::Config, Part::POOLS, Part::POLICIES];
 /// The parts that [`read`] needs only if a node can be held.
 const NODE_PARTS: [Part; 5] = [
@@ -87,10 +87,10 @@ const NODE_PARTS: [Part; 5] = [
 ];
 
 /// Decides which nodes wait. Reads the nodes only if an annotation or an invalid policy can hold them.
-pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<HoldsByNode> {
-    let config: Option<SriovOperatorConfig> = snapshot.one(Part::Config).await?;
-    let pools: Vec<SriovNetworkPoolConfig> = snapshot.all(Part::POOLS).await?;
-    let policies: Vec<SriovNetworkNodePolicy> = snapshot.all(Part::POLICIES).await?;
+pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
+    let config: Option<SriovOperatorConfig> = reader.one(Part::Config).await.required()?;
+    let pools: Vec<SriovNetworkPoolConfig> = reader.all(Part::POOLS).await.required()?;
+    let policies: Vec<SriovNetworkNodePolicy> = reader.all(Part::POLICIES).await.required()?;
     let mut pools = pools.into_iter().map(StoredPool::from);
     let can_hold = rollout_settings(config.as_ref()).can_hold()
         || policies
@@ -101,13 +101,13 @@ pub(crate) async fn read(snapshot: &Snapshot<'_>) -> Result<HoldsByNode> {
         return Ok(HoldsByNode::new());
     }
     // The default settings are enough, because no setting affects a hold.
-    let settings =
-        operator_settings::assume(&snapshot.cluster.namespace, &GivenSettings::default())?;
+    let settings = operator_settings::assume(&reader.cluster.namespace, &GivenSettings::default())?;
     let mut state = ClusterState::new(settings);
     let parts = [NODE_PARTS.as_slice(), &PARTS].concat();
-    snapshot
-        .for_each(&parts, |object| state.insert(&object))
-        .await?;
+    reader
+        .for_each_of(&parts, |object| state.insert(&object))
+        .await
+        .required()?;
     Ok(decide_holds(&state, time::now()))
 }
 

@@ -1,13 +1,13 @@
 //! The input of the commands: a running cluster, a dump or files.
 //!
 //! ```text
-//! client -> live::Snapshot of the parts that a command names -+-> typed objects, judged_node::ReadNode
-//! input: a dump or files -------------------------------------+-> cluster_state -> checker, planner, held_nodes
+//! client, installation -> reader -+-> typed objects, judged_node::ReadNode
+//! input: a dump or files ---------+-> cluster_state -> checker, planner, held_nodes
 //! ```
 //!
-//! A part that several commands need is a [`part::Part`]. A command reads its other objects with `lists` or `reader`. `readable` turns an
-//! error into a line of a report.
+//! A part that several commands need is a [`part::Part`]. The reader returns each part as a [`readable::Readable`].
 
+mod budget;
 pub(crate) mod bundle;
 pub(crate) mod checker;
 pub(crate) mod claims;
@@ -15,14 +15,15 @@ pub(crate) mod client;
 pub(crate) mod cluster_state;
 pub(crate) mod daemon_log;
 pub(crate) mod deletions;
+pub(crate) mod directory;
 pub(crate) mod file;
 pub(crate) mod held_nodes;
 pub(crate) mod images;
 pub(crate) mod input;
+pub(crate) mod installation;
 pub(crate) mod judged_node;
 pub(crate) mod kubectl_apply;
 mod lines;
-pub(crate) mod lists;
 pub(crate) mod live;
 mod metadata;
 pub(crate) mod node;

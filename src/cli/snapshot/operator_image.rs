@@ -2,7 +2,11 @@
 
 use k8s_openapi::api::{apps::v1::Deployment, core::v1::LocalObjectReference};
 
-use super::{client::ConnectedCluster, operator_settings::is_operator, readable::Readable};
+use super::{
+    operator_settings::is_operator,
+    readable::Readable,
+    reader::{ConnectedCluster, FactReader},
+};
 
 /// The name of the container of the operator. A service mesh can add others.
 const CONTAINER: &str = "operator";
@@ -22,8 +26,7 @@ pub(crate) struct OperatorImage {
 impl OperatorImage {
     /// Returns `None` if the namespace has no Deployment of this operator.
     pub(crate) async fn read(cluster: &ConnectedCluster) -> Readable<Option<Self>> {
-        let right = cluster.collection::<Deployment>().right("list");
-        let deployments = Readable::with_right(&right, cluster.list::<Deployment>().await);
+        let deployments = FactReader::new(cluster).list_own::<Deployment>().await;
         deployments.map(|all| all.into_iter().filter(is_operator).find_map(Self::new))
     }
 

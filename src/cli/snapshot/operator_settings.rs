@@ -9,15 +9,19 @@ use k8s_openapi::api::{
     core::v1::{Container, EnvVar},
 };
 
-use super::{client::ConnectedCluster, images::default_images, input::Document};
+use kube::api::DynamicObject;
+
+use super::{
+    images::default_images,
+    input::Document,
+    readable::{ReadError, UnreadableCause},
+    reader::{ConnectedCluster, FactReader},
+};
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     certs::published::WebhookConfiguration,
     cli::output::print_to_stderr,
-    k8s::{
-        apply::LiveWebhookConfiguration,
-        call::{CallError, call},
-    },
+    k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
         DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
         flags_among, flags_of_variables,
@@ -42,8 +46,9 @@ pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> R
     };
     let defaults = defaults(platform(cluster).await?);
     let settings = complete(defaults, given, &cluster.namespace)?;
-    // Most users have no rights in the namespace of the operator.
-    if !error.downcast_ref().is_some_and(CallError::is_forbidden) {
+    // Most users have no permissions in the namespace of the operator.
+    let cause = error.downcast_ref().map(|error: &ReadError| error.cause);
+    if cause != Some(UnreadableCause::Forbidden) {
         print_to_stderr(format_args!(
             "warning: using the default settings: {error:#}"
         ));
@@ -64,7 +69,7 @@ pub(crate) async fn resolve(
     });
     let mut deployment = find_operator(in_files.collect());
     if deployment.is_none() {
-        deployment = find_operator(cluster.list().await?);
+        deployment = find_operator(FactReader::new(cluster).list_own().await.required()?);
     }
     let mut flags = defaults(platform(cluster).await?);
     if let Some(operator) = deployment.as_ref().and_then(operator_container) {
@@ -113,9 +118,10 @@ fn defaults(platform: &str) -> Vec<OsString> {
 
 /// Returns the value of `--cluster-type` for a cluster.
 async fn platform(cluster: &ConnectedCluster) -> Result<&'static str> {
-    let groups = cluster.client.list_api_groups();
-    let groups = call("list", "the API groups", groups).await?.groups;
-    let is_openshift = groups.iter().any(|group| group.name == OPENSHIFT);
+    let is_openshift = FactReader::new(cluster)
+        .api_groups()
+        .await?
+        .contains(OPENSHIFT);
     Ok(if is_openshift {
         "openshift"
     } else {
@@ -149,15 +155,19 @@ fn operator_container(deployment: &Deployment) -> Option<&Container> {
 }
 
 /// Returns the CA bundle of a variable that comes from a Secret. The live webhook configuration contains the same bundle, so that the
-/// user needs no right to read Secrets.
+/// user needs no permission to read Secrets.
 async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<Option<String>> {
     let configuration = match variable.name.as_str() {
         OPERATOR_CA_CRT => WebhookConfiguration::OperatorValidating,
         INJECTOR_CA_CRT => WebhookConfiguration::Injector,
         _ => return Ok(None),
     };
-    let live = cluster.webhook_configuration(configuration).await;
+    let all = Collection::new(configuration.kind().path(""));
+    let live = FactReader::new(cluster)
+        .get::<DynamicObject>(&all, configuration.name())
+        .await;
     let bundle = live
+        .required()
         .context("failed to read the CA bundle")?
         .and_then(|live| LiveWebhookConfiguration::from(live).ca_bundle);
     Ok(bundle.map(|bundle| STANDARD.encode(bundle)))

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::Value;
+
 use super::schema::plural;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
@@ -65,6 +67,10 @@ impl Part {
         }
         if kinds.contains("Pod") {
             parts.extend([Self::Nads, Self::ControlSwitches]);
+            // The config shows if the injector is on.
+            if !parts.iter().any(|it| it.kind() == Self::Config.kind()) {
+                parts.push(Self::Config);
+            }
         }
         parts.extend([Self::ConfigDaemon, Self::PluginConfig]);
         parts
@@ -103,7 +109,16 @@ impl Part {
         }
     }
 
-    pub(super) fn kind(self) -> &'static str {
+    /// Adds the kind to an object of the part. The items of a list have a kind only if they are custom resources.
+    pub(super) fn with_kind(self, mut object: Value) -> Value {
+        if object["kind"].is_null() {
+            object["kind"] = self.kind().into();
+            object["apiVersion"] = "v1".into();
+        }
+        object
+    }
+
+    fn kind(self) -> &'static str {
         match self {
             Self::Config => ResourceKind::OperatorConfig.as_str(),
             Self::ConfigDaemon => "DaemonSet",
@@ -118,6 +133,6 @@ impl Part {
 
     /// Returns true if the part only makes a report more exact, so that the user needs no permission for it.
     pub(super) fn is_optional(self) -> bool {
-        matches!(self, Self::ConfigDaemon | Self::PluginConfig)
+        matches!(self, Self::Config | Self::ConfigDaemon | Self::PluginConfig)
     }
 }

@@ -1,4 +1,4 @@
-//! Parts of the cluster that the user may have no right to read.
+//! Parts of the cluster that are read, absent or unknown.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::k8s::call::CallError;
 
-/// A part of the cluster, or the reason why it cannot be read.
+/// A part of the cluster, or the reason why it is unknown. An absent part is `None`, or an empty list.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub(crate) enum Readable<T> {
@@ -22,41 +22,90 @@ pub(crate) enum Readable<T> {
 /// The cause that keeps a command from reading a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UnreadableCause {
-    /// The user lacks a right.
+    /// The user lacks a permission.
     Forbidden,
     /// The CRD is not installed.
     UnknownKind,
+    /// The API server has not answered, or is overloaded.
+    Temporary,
     /// The request failed for another reason.
     Failure,
 }
 
-/// The reason does not name the part, because the report of the caller does.
-impl<T> From<Result<T, CallError>> for Readable<T> {
-    fn from(result: Result<T, CallError>) -> Self {
-        Self::with_prefix(result, "read it", "")
+/// The error for an unknown part without which a command cannot work.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(crate) struct ReadError {
+    reason: String,
+    pub(crate) cause: UnreadableCause,
+}
+
+/// A list is unknown if one of its items is.
+impl<T> FromIterator<Readable<T>> for Readable<Vec<T>> {
+    fn from_iter<I: IntoIterator<Item = Readable<T>>>(items: I) -> Self {
+        let mut all = Vec::new();
+        for item in items {
+            match item {
+                Readable::Read(item) => all.push(item),
+                unknown @ Readable::Unreadable { .. } => return unknown.map(|_| Vec::new()),
+            }
+        }
+        Self::Read(all)
     }
 }
 
 impl<T> Readable<T> {
-    /// Creates a part whose reason names the request. `right` is the right that the request needs, such as `list nodes`.
-    pub(crate) fn with_right(right: &str, result: Result<T, CallError>) -> Self {
-        Self::with_prefix(result, right, &format!("failed to {right}: "))
-    }
-
-    fn with_prefix(result: Result<T, CallError>, right: &str, prefix: &str) -> Self {
-        let (unreadable, cause) = match result {
+    /// Creates a part from the answer to a request that needs a permission such as `list nodes`.
+    pub(crate) fn with_permission(permission: &str, result: Result<T, CallError>) -> Self {
+        let error = match result {
             Ok(read) => return Self::Read(read),
-            Err(error) if error.is_forbidden() => (
-                format!("you have no right to {right}"),
-                UnreadableCause::Forbidden,
-            ),
-            Err(error) if error.is_unknown_kind() => (
-                format!("{prefix}the API server does not know the kind"),
-                UnreadableCause::UnknownKind,
-            ),
-            Err(error) => return Self::from_failure(format!("{prefix}{}", error.message())),
+            Err(error) => error,
+        };
+        let failed = |reason: &str| format!("failed to {permission}: {reason}");
+        let is_throttled = error.status().is_some_and(|status| status.code == 429);
+        let (unreadable, cause) = if error.is_forbidden() {
+            let reason = format!("you have no permission to {permission}");
+            (reason, UnreadableCause::Forbidden)
+        } else if error.is_unknown_kind() || error.is_not_found() {
+            let reason = failed("the API server does not know the kind");
+            (reason, UnreadableCause::UnknownKind)
+        } else if error.is_result_unknown() || error.is_expired() || is_throttled {
+            (failed(error.message()), UnreadableCause::Temporary)
+        } else {
+            (failed(error.message()), UnreadableCause::Failure)
         };
         Self::Unreadable { unreadable, cause }
+    }
+
+    /// Returns a part without which a command cannot work.
+    pub(crate) fn required(self) -> Result<T, ReadError> {
+        match self {
+            Self::Read(read) => Ok(read),
+            Self::Unreadable {
+                unreadable: reason,
+                cause,
+            } => Err(ReadError { reason, cause }),
+        }
+    }
+
+    /// Treats a kind that the API server does not know as a kind without objects.
+    pub(crate) fn or_absent(self) -> Self
+    where
+        T: Default,
+    {
+        if self.is_unknown_kind() {
+            Self::Read(T::default())
+        } else {
+            self
+        }
+    }
+
+    /// Returns the reason why the part is unknown.
+    pub(crate) fn reason(&self) -> Option<&str> {
+        match self {
+            Self::Read(_) => None,
+            Self::Unreadable { unreadable, .. } => Some(unreadable),
+        }
     }
 
     pub(crate) fn from_failure(reason: impl Into<String>) -> Self {
@@ -87,12 +136,12 @@ impl<T> Readable<T> {
         }
     }
 
-    /// Returns the reason why the part cannot be read, unless the user lacks a right or the CRD is missing.
+    /// Returns the reason why the part cannot be read, unless the user lacks a permission or the CRD is missing.
     pub(crate) fn failure(&self) -> Option<&str> {
         match self {
             Self::Unreadable {
                 unreadable,
-                cause: UnreadableCause::Failure,
+                cause: UnreadableCause::Failure | UnreadableCause::Temporary,
             } => Some(unreadable),
             _ => None,
         }

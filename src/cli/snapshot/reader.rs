@@ -1,31 +1,51 @@
-//! Reads objects with the rights of the user, and remembers what it could not read.
+//! The reader of a running cluster. It gives each part as read, absent or unknown, and remembers why a part is unknown.
+//!
+//! A malformed object is unknown too. A loop continues with the other objects, and a list as a whole is unknown.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
-use anyhow::{Result, bail};
-use kube::Resource;
+use futures::future::join_all;
+use kube::{Client, Resource};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
-use super::{
-    client::ConnectedCluster,
-    lists,
-    live::Snapshot,
-    part::Part,
-    readable::{Readable, UnreadableCause},
-};
-use crate::k8s::{
-    call::{CallError, limit_time},
-    collection::Collection,
+use super::{part::Part, readable::Readable};
+use crate::{
+    base::text::json_error,
+    k8s::{
+        call::{CallError, call, limit_time},
+        collection::Collection,
+        object::RawObject,
+    },
 };
 
-/// The most objects of a list, and the number in one of its pages.
+/// The time limit for a whole list of a report, because users can create any number of objects.
+const LIST_TIMEOUT: Duration = Duration::from_secs(30);
+/// The most objects of [`FactReader::list_first`], and the number in one of its pages.
 const MAX_OBJECTS: usize = 1000;
 const PAGE_SIZE: u32 = 20;
+/// The most reasons that a report names.
+const MAX_REASONS: usize = 100;
 
-/// Reads the objects that a report needs.
+/// A cluster that answers, and the namespace of the operator in it.
+#[derive(Clone)]
+pub(crate) struct ConnectedCluster {
+    pub(crate) client: Client,
+    pub(crate) namespace: String,
+}
+
+impl ConnectedCluster {
+    /// Returns the objects of a kind in the namespace of the operator.
+    pub(crate) fn collection<K: Resource<DynamicType = ()>>(&self) -> Collection {
+        Collection::of::<K>(Some(&self.namespace))
+    }
+}
+
+/// Reads objects with the permissions of the user.
 pub(crate) struct FactReader<'a> {
     pub(crate) cluster: &'a ConnectedCluster,
+    kept: Vec<(Part, Readable<Vec<RawObject>>)>,
     /// The reason for each part that could not be read.
     unreadable: Mutex<BTreeSet<String>>,
 }
@@ -34,13 +54,39 @@ impl<'a> FactReader<'a> {
     pub(crate) fn new(cluster: &'a ConnectedCluster) -> Self {
         Self {
             cluster,
+            kept: Vec::new(),
             unreadable: Mutex::default(),
         }
+    }
+
+    /// Reads the parts that a command uses several times. All uses then see the same objects, so that a report does not mix moments.
+    pub(crate) async fn keeping(cluster: &'a ConnectedCluster, parts: &[Part]) -> Self {
+        let mut reader = Self::new(cluster);
+        let kept = parts.iter().map(async |it| (*it, reader.fetch(*it).await));
+        reader.kept = join_all(kept).await;
+        reader
     }
 
     /// Returns what could not be read, and why.
     pub(crate) fn unreadable(&self) -> Vec<String> {
         self.unreadable.lock().iter().cloned().collect()
+    }
+
+    /// Remembers why something could not be read.
+    pub(crate) fn record(&self, reason: String) {
+        let mut reasons = self.unreadable.lock();
+        if reasons.len() < MAX_REASONS {
+            reasons.insert(reason);
+        }
+    }
+
+    /// Returns the answer to a request that needs a permission such as `list nodes`. A kind without a CRD is not remembered.
+    pub(crate) fn answer<T>(&self, permission: &str, result: Result<T, CallError>) -> Readable<T> {
+        let part = Readable::with_permission(permission, result);
+        if let Some(reason) = part.reason().filter(|_| !part.is_unknown_kind()) {
+            self.record(reason.to_owned());
+        }
+        part
     }
 
     /// Reads an object. An object of an unknown kind does not exist.
@@ -50,7 +96,7 @@ impl<'a> FactReader<'a> {
         name: &str,
     ) -> Readable<Option<T>> {
         let object = all.get(&self.cluster.client, name).await;
-        self.part(&all.right("get"), lists::allow_unknown_kind(object))
+        self.answer(&all.right("get"), object).or_absent()
     }
 
     /// Reads an object in the namespace of the operator.
@@ -61,96 +107,221 @@ impl<'a> FactReader<'a> {
         self.get(&self.cluster.collection::<K>(), name).await
     }
 
-    /// Returns the objects of a part of a snapshot.
-    pub(crate) async fn all<T: DeserializeOwned>(
+    /// Returns all objects of a collection. If untrusted users can create them, `T` must keep only a small part of each.
+    pub(crate) async fn list<T: DeserializeOwned>(&self, all: &Collection) -> Readable<Vec<T>> {
+        let mut objects = Vec::new();
+        let add = |object: &RawObject| objects.push(self.decode(all, object));
+        let listed = self.pages(all, Some(LIST_TIMEOUT), add).await;
+        listed.and_then(|()| objects.into_iter().collect())
+    }
+
+    /// Lists the objects of a kind in the namespace of the operator.
+    pub(crate) async fn list_own<K>(&self) -> Readable<Vec<K>>
+    where
+        K: Resource<DynamicType = ()> + DeserializeOwned,
+    {
+        self.list(&self.cluster.collection::<K>()).await
+    }
+
+    /// Returns the first objects of a collection.
+    pub(crate) async fn list_first<T: DeserializeOwned>(
         &self,
-        snapshot: &Snapshot<'_>,
-        part: Part,
+        all: Collection,
     ) -> Readable<Vec<T>> {
-        self.part(&snapshot.right(part), snapshot.all(part).await)
+        let first = all.only_first(MAX_OBJECTS, PAGE_SIZE);
+        let listed = self.list(&first).await;
+        if listed.read().is_some_and(|it| it.len() >= MAX_OBJECTS) {
+            let request = first.right("list");
+            self.record(format!(
+                "only the first {MAX_OBJECTS} objects were read: {request}"
+            ));
+        }
+        listed
     }
 
-    /// Returns the object of a part that has at most one.
-    pub(crate) async fn one<T: DeserializeOwned>(
-        &self,
-        snapshot: &Snapshot<'_>,
-        part: Part,
-    ) -> Readable<Option<T>> {
-        let object = lists::allow_unknown_kind(snapshot.one(part).await);
-        self.part(&snapshot.right(part), object)
-    }
-
-    /// Passes each object of a collection to `add`.
+    /// Passes each object of a collection to `add`. Only one page is in memory at a time.
     pub(crate) async fn for_each<T: DeserializeOwned>(
         &self,
         all: &Collection,
         mut add: impl FnMut(T),
     ) -> Readable<()> {
-        self.for_each_named(all, |_, object| add(object)).await
+        let add = |object: &RawObject| drop(self.decode(all, object).map(&mut add));
+        self.pages(all, Some(LIST_TIMEOUT), add).await
     }
 
-    /// Passes the name and the content of each object of a collection to `add`.
-    pub(crate) async fn for_each_named<T: DeserializeOwned>(
+    /// Passes the wanted objects of a collection to `add`, with their names. `is_wanted` is much faster than decoding an object. Only
+    /// each page has a time limit, because the collection can contain all pods of a large cluster.
+    pub(crate) async fn scan<T: DeserializeOwned>(
         &self,
         all: &Collection,
-        add: impl FnMut(&str, T),
+        is_wanted: impl Fn(&RawObject) -> bool,
+        mut add: impl FnMut(&RawObject, T),
     ) -> Readable<()> {
-        let listed = lists::for_each_named(&self.cluster.client, all, add);
-        let listed = limit_time(lists::LIST_TIMEOUT, "list", all.name(), listed).await;
-        self.part(&all.right("list"), listed)
+        let add = |object: &RawObject| {
+            if is_wanted(object) {
+                self.decode(all, object).map(|decoded| add(object, decoded));
+            }
+        };
+        self.pages(all, None, add).await
     }
 
-    /// Passes each object whose JSON contains one of the texts to `add`. Only each page has a time limit, because the collection can contain
-    /// all pods of a large cluster.
-    pub(crate) async fn for_each_containing<T: DeserializeOwned>(
+    /// Returns the objects of a part.
+    pub(crate) async fn all<T: DeserializeOwned>(&self, part: Part) -> Readable<Vec<T>> {
+        let all = part.collection(&self.cluster.namespace);
+        let decode =
+            |objects: &Vec<RawObject>| objects.iter().map(|it| self.decode(&all, it)).collect();
+        match self.kept(part) {
+            Some(kept) => kept.as_ref().and_then(decode),
+            None => self.fetch(part).await.as_ref().and_then(decode),
+        }
+    }
+
+    /// Returns the object of a part that has at most one.
+    pub(crate) async fn one<T: DeserializeOwned>(&self, part: Part) -> Readable<Option<T>> {
+        self.all(part).await.map(|mut objects| objects.pop())
+    }
+
+    /// Passes each object of these parts to `add`, with its kind. Stops at an unknown part, unless that part is optional.
+    pub(crate) async fn for_each_of(
+        &self,
+        parts: &[Part],
+        mut add: impl FnMut(Value),
+    ) -> Readable<()> {
+        for part in parts {
+            let all = part.collection(&self.cluster.namespace);
+            let mut add = |object: &RawObject| {
+                self.decode(&all, object).map(|it| add(part.with_kind(it)));
+            };
+            let listed = match self.kept(*part) {
+                Some(kept) => kept.as_ref().map(|it| it.iter().for_each(&mut add)),
+                None if part.name().is_none() => self.pages(&all, None, add).await,
+                None => self.fetch(*part).await.map(|it| it.iter().for_each(add)),
+            };
+            let listed = listed.or_absent();
+            if listed.read().is_none() && !(part.is_optional() && listed.failure().is_none()) {
+                return listed;
+            }
+        }
+        Readable::Read(())
+    }
+
+    /// Returns the names of the API groups, which show what is installed. Every user may read them.
+    pub(crate) async fn api_groups(&self) -> Result<BTreeSet<String>, CallError> {
+        let groups = self.cluster.client.list_api_groups();
+        let groups = call("list", "the API groups", groups).await?.groups;
+        Ok(groups.into_iter().map(|group| group.name).collect())
+    }
+
+    fn kept(&self, part: Part) -> Option<&Readable<Vec<RawObject>>> {
+        let kept = self.kept.iter().find(|(kept, _)| *kept == part);
+        kept.map(|(_, objects)| objects)
+    }
+
+    async fn fetch(&self, part: Part) -> Readable<Vec<RawObject>> {
+        let all = part.collection(&self.cluster.namespace);
+        let Some(name) = part.name() else {
+            let mut objects = Vec::new();
+            let add = |object: &RawObject| objects.push(shrink(part, object.clone()));
+            let listed = self.pages(&all, Some(LIST_TIMEOUT), add).await;
+            return listed.map(|()| objects);
+        };
+        let object = all.get::<Value>(&self.cluster.client, name).await;
+        let objects = object.and_then(|object| {
+            let objects = object.iter().map(|it| RawObject::parse(&it.to_string()));
+            let objects: Result<Vec<RawObject>, _> = objects.collect();
+            objects.map_err(|error| CallError::new("decode", name, kube::Error::SerdeError(error)))
+        });
+        self.answer(&all.right("get"), objects)
+    }
+
+    async fn pages(
         &self,
         all: &Collection,
-        texts: &[&str],
-        add: impl FnMut(T),
+        limit: Option<Duration>,
+        mut add: impl FnMut(&RawObject),
     ) -> Readable<()> {
-        let listed = lists::for_each_containing(&self.cluster.client, all, texts, add).await;
-        self.part(&all.right("list"), listed)
+        let listed = all.list(&self.cluster.client, |page| page.iter().for_each(&mut add));
+        let listed = match limit {
+            Some(limit) => limit_time(limit, "list", all.name(), listed).await,
+            None => listed.await,
+        };
+        self.answer(&all.right("list"), listed.map(drop))
     }
 
-    /// Returns the first objects of a collection.
-    pub(crate) async fn list<T: DeserializeOwned>(&self, all: Collection) -> Readable<Vec<T>> {
-        let (right, first) = (all.right("list"), all.only_first(MAX_OBJECTS, PAGE_SIZE));
-        let listed = lists::list(&self.cluster.client, &first).await;
-        if listed
-            .as_ref()
-            .is_ok_and(|objects| objects.len() >= MAX_OBJECTS)
-        {
-            self.record(format!(
-                "only the first {MAX_OBJECTS} objects were read: {right}"
-            ));
-        }
-        self.part(&right, listed)
-    }
-
-    fn part<T>(&self, right: &str, result: Result<T, CallError>) -> Readable<T> {
-        let part = Readable::with_right(right, result);
-        if let Readable::Unreadable { unreadable, .. } = &part {
-            self.record(unreadable.clone());
-        }
-        part
-    }
-
-    /// Remembers why something could not be read.
-    pub(crate) fn record(&self, reason: String) {
-        self.unreadable.lock().insert(reason);
+    fn decode<T: DeserializeOwned>(&self, all: &Collection, object: &RawObject) -> Readable<T> {
+        serde_json::from_str(&object.text).map_or_else(
+            |error| {
+                let (request, error) = (all.right("list"), json_error(&error));
+                let reason = format!(
+                    "failed to {request}: malformed object {}: {error}",
+                    object.key
+                );
+                self.record(reason.clone());
+                Readable::from_failure(reason)
+            },
+            Readable::Read,
+        )
     }
 }
 
-/// Returns a part without which a command cannot work. The error names the missing permission.
-pub(crate) fn required<T>(part: Readable<T>) -> Result<T> {
-    match part {
-        Readable::Read(read) => Ok(read),
-        Readable::Unreadable {
-            cause: UnreadableCause::UnknownKind,
-            ..
-        } => bail!(
-            "the CRDs of the operator are missing. Run `kubectl sriov preflight`, and install the operator"
-        ),
-        Readable::Unreadable { unreadable, .. } => bail!(unreadable),
+/// Removes the largest fields of a Node, which no command uses.
+fn shrink(part: Part, mut object: RawObject) -> RawObject {
+    if part == Part::Nodes
+        && let Ok(mut node) = serde_json::from_str::<Value>(&object.text)
+    {
+        let unused = json!({"metadata": {"managedFields": null}, "status": {"images": null}});
+        json_patch::merge(&mut node, &unused);
+        object.text = node.to_string().into();
+    }
+    object
+}
+
+#[cfg(test)]
+impl ConnectedCluster {
+    /// Returns a fake cluster whose operator is in the namespace `sriov`.
+    pub(crate) fn fake(api: &crate::k8s::fake_api::FakeApi) -> Self {
+        Self {
+            client: api.client(),
+            namespace: "sriov".to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::Pod;
+
+    use super::*;
+    use crate::k8s::fake_api::FakeApi;
+
+    const PODS: &str = "/api/v1/pods";
+
+    #[tokio::test]
+    async fn a_malformed_object_is_named_and_hides_no_other_one() {
+        let (api, pods) = (FakeApi::default(), Collection::new(PODS));
+        api.put(PODS, json!({"metadata": {"name": "bad"}, "spec": 1}));
+        api.put(PODS, json!({"metadata": {"name": "good"}}));
+        let cluster = ConnectedCluster::fake(&api);
+        let listed = FactReader::new(&cluster).list::<Pod>(&pods).await;
+        assert!(listed.failure().unwrap().contains("malformed object bad"));
+        let (reader, mut names) = (FactReader::new(&cluster), Vec::new());
+        let add = |pod: Pod| names.extend(pod.metadata.name);
+        reader.for_each(&pods, add).await.required().unwrap();
+        assert_eq!(names, ["good"]);
+        assert_eq!(reader.unreadable(), [listed.failure().unwrap()]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_slow_pages_do_not_delay_a_report() {
+        let api = FakeApi::default();
+        for number in 0..100 {
+            api.put(PODS, json!({"metadata": {"name": format!("pod-{number}")}}));
+        }
+        api.set_delay(LIST_TIMEOUT / 3);
+        let (cluster, pods) = (ConnectedCluster::fake(&api), Collection::new(PODS));
+        let listed = FactReader::new(&cluster)
+            .list::<Pod>(&pods.in_small_pages())
+            .await;
+        assert!(listed.failure().unwrap().contains("no answer within"));
     }
 }

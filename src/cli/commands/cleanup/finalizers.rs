@@ -55,7 +55,7 @@ impl Cleaner {
             Err(error) if error.is_forbidden() => {
                 let namespace = &self.namespace;
                 output::print_progress(format_args!(
-                    "skipped: {kind} objects outside of {namespace}, because you have no right to list them"
+                    "skipped: {kind} objects outside of {namespace}, because you have no permission to list them"
                 ));
                 self.list::<K>(Some(namespace)).await
             }

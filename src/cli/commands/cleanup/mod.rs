@@ -40,7 +40,10 @@ use crate::{
     certs::secrets::removal,
     cli::{
         output,
-        snapshot::client::{ClusterArgs, ConnectedCluster},
+        snapshot::{
+            client::{ClusterArgs, ConnectedCluster},
+            installation,
+        },
     },
     k8s::{
         apply::{Applier, ObjectRef, patch_params, teardown},
@@ -64,7 +67,7 @@ const SILENT_WAIT: Duration = Duration::from_secs(2);
 ///
 /// The command deletes the SriovOperatorConfig named default, the webhook configurations, all components and the certificates. Then it
 /// removes the finalizers, labels and annotations of the operator from other objects. Policies, networks, pools and the CRDs stay. You
-/// can repeat the command. If it fails, it names what is left.
+/// can repeat the command. If it fails, it names what is left. It changes nothing if the operator is in another namespace.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator cleanup --dry-run
@@ -94,15 +97,17 @@ impl CleanupCommand {
     }
 
     async fn clean(&self) -> Result<()> {
-        let ConnectedCluster { client, namespace } = self.cluster.connect().await?;
+        let cluster = self.cluster.connect().await?;
         if !self.cert_manager_secrets.is_empty() {
-            let api = Api::namespaced(client, &namespace);
+            let api = Api::namespaced(cluster.client, &cluster.namespace);
             for secret in removal::delete_of_cert_manager(&api, &self.cert_manager_secrets).await {
                 let name = secret?.name.unwrap_or_default();
                 output::print_progress(format_args!("deleted Secret {name}"));
             }
             return Ok(());
         }
+        installation::ensure_owns_nodes(&cluster).await?;
+        let ConnectedCluster { client, namespace } = cluster;
         if self.cluster.namespace.is_none() {
             output::print_to_stderr(format_args!("the namespace of the operator is {namespace}"));
         }

@@ -4,21 +4,15 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
-use kube::Client;
 use serde_json::Value;
 
 use crate::{
     api::SriovOperatorConfig,
+    cli::output::print_to_stderr,
     cli::snapshot::{
-        checker::Checker,
-        client::ConnectedCluster,
-        cluster_state::ClusterState,
-        deletions::DeletionArgs,
-        input::Document,
-        kubectl_apply::ApplyArgs,
-        lists::{allow_unknown_kind, list},
-        live::Snapshot,
-        part::Part,
+        checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
+        deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, part::Part,
+        reader::FactReader,
     },
     k8s::collection::Collection,
     rules::{
@@ -55,13 +49,13 @@ impl DiffCluster {
         apply: &ApplyArgs,
         documents: &[Document],
     ) -> Result<Self> {
-        let client = &connected.client;
-        let snapshot = Snapshot::read(connected, &[Part::ConfigDaemon, Part::PluginConfig]).await;
+        let reader =
+            FactReader::keeping(connected, &[Part::ConfigDaemon, Part::PluginConfig]).await;
         let mut cluster = Self {
-            daemon: snapshot.one(Part::ConfigDaemon).await?,
-            plugins: snapshot.one(Part::PluginConfig).await?,
+            daemon: reader.one(Part::ConfigDaemon).await.required()?,
+            plugins: reader.one(Part::PluginConfig).await.required()?,
             connected: connected.clone(),
-            state: ClusterState::new(settings.clone()),
+            state: ClusterState::new(settings.clone()).expecting(documents),
             platform: Platform::default(),
             live: BTreeMap::new(),
         };
@@ -69,11 +63,15 @@ impl DiffCluster {
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
         let mut parts = Part::for_kinds(&kinds.into_iter().chain(["Pod"]).collect());
         parts.push(Part::Namespaces);
-        snapshot
-            .for_each(&parts, |object| cluster.insert(object))
-            .await?;
+        reader
+            .for_each_of(&parts, |object| cluster.insert(object))
+            .await
+            .required()?;
+        for reason in reader.unreadable() {
+            print_to_stderr(format_args!("warning: {reason}"));
+        }
         if settings.components.cluster_type == ClusterType::OpenShift {
-            cluster.platform = read_platform(client).await?;
+            cluster.platform = read_platform(&reader).await?;
         }
         deletions.apply(&mut cluster.state)?;
         let mut checker = Checker::new(cluster.state).applying(apply);
@@ -129,11 +127,11 @@ impl DiffCluster {
     }
 }
 
-async fn read_platform(client: &Client) -> Result<Platform> {
+async fn read_platform(reader: &FactReader<'_>) -> Result<Platform> {
     let read = async |plural: &str| -> Result<Option<Value>> {
         let path = format!("/apis/config.openshift.io/v1/{plural}");
         let only = Collection::new(path).named("cluster");
-        Ok(allow_unknown_kind(list(client, &only).await)?.pop())
+        Ok(reader.list(&only).await.or_absent().required()?.pop())
     };
     let infrastructure = read("infrastructures").await?;
     let infrastructure =

@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use futures::{StreamExt, stream};
+use kube::api::DynamicObject;
 use serde_json::Value;
 
 use super::{cluster::DiffCluster, report::DiffReport};
@@ -10,7 +11,11 @@ use crate::{
     base::finalizers::FinalizerChange,
     caches::node_selector,
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    k8s::apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview},
+    cli::snapshot::reader::FactReader,
+    k8s::{
+        apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview},
+        collection::Collection,
+    },
     process::{default_control_switches, load_renderer},
     rules::{
         inject::{self, CONFIG_KEY, LoadedControlSwitches},
@@ -176,14 +181,17 @@ async fn registrations(
     cluster: &DiffCluster,
     settings: &Settings,
 ) -> Result<[WebhookRegistration; 3]> {
-    let mode = settings.certificate_mode();
+    let (mode, reader) = (
+        settings.certificate_mode(),
+        FactReader::new(&cluster.connected),
+    );
     let mut registrations = <[WebhookRegistration; 3]>::default();
     for (registration, configuration) in registrations.iter_mut().zip(WebhookConfiguration::ALL) {
-        let live = cluster
-            .connected
-            .webhook_configuration(configuration)
-            .await?;
-        let live = live.map(LiveWebhookConfiguration::from);
+        let all = Collection::new(configuration.kind().path(""));
+        let live = reader
+            .get::<DynamicObject>(&all, configuration.name())
+            .await;
+        let live = live.required()?.map(LiveWebhookConfiguration::from);
         registration.ca_bundle = match &mode {
             CertificateMode::Provided(bundles) => {
                 let pem = match configuration {

@@ -31,7 +31,8 @@ use crate::{
         snapshot::{
             client::ClusterArgs,
             deletions::DeletionArgs,
-            input::{DirectoryArgs, Document},
+            directory::DirectoryArgs,
+            input::Document,
             kubectl_apply::{ApplyArgs, warn_about_namespace},
             operator_settings,
         },
@@ -104,7 +105,7 @@ impl DiffCommand {
     fn diff(&self) -> Result<bool> {
         let documents = self
             .directories
-            .read(&[&*self.filename, &self.files].concat())?;
+            .read_all(&[&*self.filename, &self.files].concat())?;
         let report = process::runtime()?.block_on(self.report(documents))?;
         for warning in &report.warnings {
             output::print_to_stderr(format_args!("warning: {warning}"));

@@ -10,7 +10,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     base::finalizers::FinalizerChange,
-    cli::snapshot::lists::list,
+    cli::snapshot::reader::FactReader,
     k8s::{
         apply::{AdoptedFields, Kind, Preview, is_managed},
         collection::Collection,
@@ -110,7 +110,11 @@ async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, Dynam
         .into_iter();
     let mut live = BTreeMap::new();
     for name in names.filter(|name| machine_pool_of(name).is_some()) {
-        if let Some(config) = all.get(&cluster.connected.client, &name).await? {
+        if let Some(config) = FactReader::new(&cluster.connected)
+            .get(&all, &name)
+            .await
+            .required()?
+        {
             live.insert(name, config);
         }
     }
@@ -120,7 +124,10 @@ async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, Dynam
 /// Returns the names of all objects of a cluster-scoped kind.
 async fn list_names(cluster: &DiffCluster, kind: &Kind) -> Result<Vec<String>> {
     let all = Collection::new(kind.path("")).metadata_only();
-    let all: Vec<PartialObjectMeta> = list(&cluster.connected.client, &all).await?;
+    let all: Vec<PartialObjectMeta> = FactReader::new(&cluster.connected)
+        .list(&all)
+        .await
+        .required()?;
     Ok(all
         .into_iter()
         .filter_map(|object| object.metadata.name)

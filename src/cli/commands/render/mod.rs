@@ -19,7 +19,7 @@ use crate::{
     certs::bundle::Bundle,
     cli::{
         output::{self, ObjectFormat},
-        snapshot::{client::DEFAULT_NAMESPACE, images::default_images},
+        snapshot::{images::default_images, installation::DEFAULT_NAMESPACE},
     },
     process::{default_control_switches, load_renderer},
     rules::{

@@ -18,7 +18,7 @@ use crate::{
         output::{self, ReportFormat, print_to_stderr},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
-            lists::allow_unknown_kind,
+            reader::FactReader,
         },
     },
     k8s::call::call,
@@ -54,7 +54,7 @@ struct PauseReport {
 
 impl PauseArgs {
     pub(super) async fn set_paused(&self, paused: bool) -> Result<ExitCode> {
-        let cluster = self.cluster.connect().await?;
+        let cluster = self.cluster.connect_to_installation().await?;
         let (object, changed) = if let Some(name) = &self.pool {
             let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;
             if paused && pool.spec.offload_pool().is_some() {
@@ -111,7 +111,7 @@ where
     K: Resource<DynamicType = ()> + DeserializeOwned,
 {
     let (kind, namespace) = (K::kind(&()), &cluster.namespace);
-    let object = allow_unknown_kind(cluster.get(name).await)?;
+    let object = FactReader::new(cluster).get_own(name).await.required()?;
     object.with_context(|| format!("there is no {kind} {name} in namespace {namespace}"))
 }
 
@@ -144,14 +144,20 @@ async fn find_paused(cluster: &ConnectedCluster) -> Vec<String> {
         let value = object.annotations().get(PAUSED)?;
         (value != "false").then(|| format!("{kind}/{}", object.name_any()))
     }
-    let read = tokio::try_join!(
-        cluster.get::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME),
-        cluster.list::<SriovNetworkPoolConfig>(),
+    let reader = FactReader::new(cluster);
+    let (config, pools) = tokio::join!(
+        reader.get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME),
+        reader.list_own::<SriovNetworkPoolConfig>(),
     );
-    let (config, pools) = read.unwrap_or_else(|error| {
-        print_to_stderr(format_args!("warning: other pauses are not shown: {error}"));
-        (None, Vec::new())
-    });
+    for reason in reader.unreadable() {
+        print_to_stderr(format_args!(
+            "warning: other pauses are not shown: {reason}"
+        ));
+    }
+    let (config, pools) = (
+        config.required().unwrap_or_default(),
+        pools.required().unwrap_or_default(),
+    );
     let pools = pools.iter().filter(|it| it.spec.offload_pool().is_none());
     let config = config.and_then(|config| name_if_paused("config", &config));
     let pools = pools.filter_map(|pool| name_if_paused("pool", pool));

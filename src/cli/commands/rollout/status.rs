@@ -1,8 +1,8 @@
 //! `rollout status`: reads the cluster until the rollout has ended or failed.
 
-use std::{io::stdout, process::ExitCode, time::Duration};
+use std::{process::ExitCode, time::Duration};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::ArgAction;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt;
@@ -15,16 +15,18 @@ use crate::{
     },
     base::time,
     cli::{
-        output::{self, ColorArgs, ReportFormat, progress::ProgressLines},
+        output::{ReportArgs, progress::ProgressLines},
         reports::rollout::{ObjectProgress, RolloutPhase, RolloutReport, by_name},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
-            lists,
+            installation,
             node::{NamedNode, NodesByName},
             polling::Polling,
+            readable::{ReadError, UnreadableCause},
+            reader::FactReader,
         },
     },
-    k8s::{call::CallError, collection::Collection},
+    k8s::collection::Collection,
     settings::{dns_subdomain, duration},
 };
 
@@ -49,7 +51,7 @@ const NOT_ENDED: u8 = 3;
   kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
     /// Policies to wait for. By default, the command waits for all policies, pools and nodes.
-    #[arg(value_name = "POLICY", value_parser = dns_subdomain)]
+    #[arg(value_name = "POLICY", value_parser = policy_name)]
     policies: Vec<String>,
     /// Wait for the end of the rollout. With --watch=false, print its current state.
     #[arg(short, long, value_name = "BOOL", action = ArgAction::Set, default_value_t = true)]
@@ -58,11 +60,8 @@ pub(super) struct RolloutStatusCommand {
     /// Time limit. 0s means no limit.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "0s")]
     timeout: Duration,
-    /// Format of the result.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
@@ -75,14 +74,7 @@ impl RolloutStatusCommand {
         if self.watch {
             report = self.wait(&cluster, polling, report).await?;
         }
-        output::report(&mut stdout().lock(), self.output, &report, || {
-            let templates = output::templates(self.color.is_enabled())?;
-            Ok(output::render(
-                &templates,
-                include_str!("status.txt"),
-                &report,
-            )?)
-        })?;
+        self.report.print(&report)?;
         Ok(ExitCode::from(match report.state {
             RolloutPhase::Complete => 0,
             RolloutPhase::Failed => 1,
@@ -105,7 +97,7 @@ impl RolloutStatusCommand {
                 RolloutPhase::Complete if lasted >= COMPLETE_FOR => return Ok(report),
                 RolloutPhase::Failed if lasted >= FAILED_FOR => return Ok(report),
                 RolloutPhase::Complete => Vec::new(),
-                _ => report.deciding().map(waiting_line).collect(),
+                _ => report.without_repeats().map(waiting_line).collect(),
             };
             lines.extend(failure.take());
             progress.show_all(lines);
@@ -129,16 +121,20 @@ impl RolloutStatusCommand {
         }
     }
 
-    /// Reads the nodes only if all other objects have finished, so that a long rollout needs three small requests for each report.
+    /// Reads the nodes only if all other objects have finished, so that a long rollout needs few small requests for each report.
     async fn read(&self, cluster: &ConnectedCluster) -> Result<RolloutReport> {
         let namespace = &cluster.namespace;
-        let config = cluster
-            .get::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
+        let reader = FactReader::new(cluster);
+        let config = reader
+            .get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
             .await;
-        let config = lists::allow_unknown_kind(config)?.with_context(|| {
+        let config = config.required()?.with_context(|| {
             format!("there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME} in namespace {namespace}. Name the namespace of the operator with --namespace")
         })?;
-        let policies = cluster.list::<SriovNetworkNodePolicy>().await?;
+        let policies = reader
+            .list_own::<SriovNetworkNodePolicy>()
+            .await
+            .required()?;
         let (mut report, policies) = (RolloutReport::default(), by_name(&policies));
         for name in &self.policies {
             ensure!(
@@ -153,23 +149,37 @@ impl RolloutStatusCommand {
             }
         }
         if self.policies.is_empty() {
-            for pool in cluster.list::<SriovNetworkPoolConfig>().await? {
+            for pool in reader
+                .list_own::<SriovNetworkPoolConfig>()
+                .await
+                .required()?
+            {
                 report.add_pool(&pool);
             }
         }
         if self.policies.is_empty() && report.state == RolloutPhase::Complete {
-            let (client, mut nodes) = (&cluster.client, NodesByName::new());
-            let add = |NamedNode(name, node)| drop(nodes.insert(name, node));
-            lists::for_each(client, &Collection::of::<Node>(None), add).await?;
-            let add = |state: SriovNetworkNodeState| {
+            let mut nodes = NodesByName::new();
+            let add = |_: &_, NamedNode(name, node)| drop(nodes.insert(name, node));
+            reader
+                .scan(&Collection::of::<Node>(None), |_| true, add)
+                .await
+                .required()?;
+            let add = |_: &_, state: SriovNetworkNodeState| {
                 if let Some(node) = nodes.get(&state.name_any()) {
                     report.add_node(node, &state, &policies, time::now());
                 }
             };
             let states = cluster.collection::<SriovNetworkNodeState>();
-            lists::for_each(client, &states, add).await?;
+            reader.scan(&states, |_| true, add).await.required()?;
+            // A malformed node can be the one that has failed.
+            if let Some(reason) = reader.unreadable().pop() {
+                bail!(reason);
+            }
         }
         report.add_blocked_drains(&config);
+        if report.state == RolloutPhase::Waiting && installation::is_stopped(&reader).await {
+            report.add_stopped_operator();
+        }
         Ok(report)
     }
 }
@@ -181,9 +191,13 @@ fn waiting_line(object: &ObjectProgress) -> String {
     }
 }
 
-fn is_temporary(error: &CallError) -> bool {
-    let is_throttled = error.status().is_some_and(|status| status.code == 429);
-    error.is_result_unknown() || error.is_expired() || is_throttled
+fn is_temporary(error: &ReadError) -> bool {
+    error.cause == UnreadableCause::Temporary
+}
+
+/// Parses `NAME`, or `policy/NAME` as the report prints it.
+fn policy_name(text: &str) -> Result<String> {
+    dns_subdomain(text.strip_prefix("policy/").unwrap_or(text)).map_err(anyhow::Error::msg)
 }
 
 /// Returns the report of `rollout status --watch=false`.

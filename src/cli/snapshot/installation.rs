@@ -1,0 +1,164 @@
+//! Finds the installation of the operator in a cluster.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, bail};
+use k8s_openapi::api::{apps::v1::Deployment, coordination::v1::Lease};
+use kube::api::PartialObjectMeta;
+use serde::de::IgnoredAny;
+
+use super::{
+    part::Part,
+    readable::Readable,
+    reader::{ConnectedCluster, FactReader},
+};
+use crate::{
+    api::{
+        DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodeState,
+        SriovOperatorConfig,
+    },
+    base::{text::ShortList, time},
+    k8s::{
+        collection::Collection,
+        lease::{LEASE_NAME, current_holder},
+    },
+};
+
+/// The namespace of the operator if nothing else is known.
+pub(crate) const DEFAULT_NAMESPACE: &str = "sriov-network-operator";
+/// The finding about an operator that has stopped.
+pub(crate) const STOPPED: &str = "no replica of the operator runs, so no change reaches the nodes";
+
+/// Returns the namespace of the operator, or the default namespace if the search finds none.
+pub(super) async fn find_namespace(cluster: &ConnectedCluster) -> Result<String> {
+    let found = search(&FactReader::new(cluster)).await;
+    let mut found = found.read().cloned().unwrap_or_default();
+    if found.len() > 1 {
+        let found: Vec<String> = found.into_iter().collect();
+        bail!(
+            "the operator can be in the namespaces {}. Choose one with --namespace",
+            found.join(", ")
+        );
+    }
+    Ok(found.pop_first().unwrap_or(DEFAULT_NAMESPACE.to_owned()))
+}
+
+/// Fails if the operator is in another namespace than the one that `source` names.
+pub(super) async fn check_namespace(cluster: &ConnectedCluster, source: &str) -> Result<()> {
+    let reader = FactReader::new(cluster);
+    if has_config(&reader).await == Readable::Read(true) {
+        return Ok(());
+    }
+    match search(&reader).await.read() {
+        Some(found) => check_among(found, &cluster.namespace, source),
+        None => Ok(()),
+    }
+}
+
+/// Fails if the operator was found, but not in the namespace that `source` names.
+pub(super) fn check_among(found: &BTreeSet<String>, given: &str, source: &str) -> Result<()> {
+    if !found.is_empty() && !found.contains(given) {
+        let found = found.iter().collect::<ShortList>().join(" or ");
+        bail!(
+            "the operator is in namespace {found}, but {source} names {given}. Omit {source}, or use --namespace {found}"
+        );
+    }
+    Ok(())
+}
+
+/// Fails if the namespace has no config, no Deployment of the operator and no node state.
+pub(crate) async fn ensure_installed(cluster: &ConnectedCluster) -> Result<()> {
+    let (reader, namespace) = (FactReader::new(cluster), &cluster.namespace);
+    let is_absent = |part: Readable<bool>| part == Readable::Read(false);
+    let config = has_config(&reader).await;
+    if config.is_unknown_kind() {
+        bail!(
+            "the CRDs of the operator are missing. Run `kubectl sriov preflight`, and install the operator"
+        );
+    }
+    if is_absent(config)
+        && is_absent(has_any(&reader, node_states(namespace)).await)
+        && has_any(&reader, operators(Some(namespace))).await != Readable::Read(true)
+    {
+        bail!(
+            "the operator is not installed in namespace {namespace}. Install it, or choose another --namespace or --context"
+        );
+    }
+    Ok(())
+}
+
+/// Fails if the nodes can belong to an installation in another namespace. Their labels and cordons do not show their owner.
+pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> {
+    let (reader, namespace) = (FactReader::new(cluster), &cluster.namespace);
+    let is_true = |part: Readable<bool>| part == Readable::Read(true);
+    match search(&reader).await {
+        // Somebody can have applied a second config to the wrong namespace.
+        Readable::Read(found) if !is_true(has_any(&reader, node_states(namespace)).await) => {
+            for other in found.iter().filter(|other| *other != namespace) {
+                if is_true(has_any(&reader, node_states(other)).await) {
+                    bail!(
+                        "the nodes belong to the operator in namespace {other}, and not to {namespace}. Nothing was changed"
+                    );
+                }
+            }
+        }
+        Readable::Unreadable { unreadable, .. }
+            if !is_true(has_config(&reader).await)
+                && !is_true(has_any(&reader, operators(Some(namespace))).await) =>
+        {
+            bail!(
+                "found no operator in namespace {namespace}, and it can be in another one: {unreadable}. Nothing was changed"
+            );
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Returns true if the last leader has released its Lease, or has not renewed it. With `--leader-elect=false`, there is no Lease.
+pub(crate) async fn is_stopped(reader: &FactReader<'_>) -> bool {
+    let lease = reader.get_own::<Lease>(LEASE_NAME).await;
+    let lease = lease.read().and_then(Option::as_ref);
+    lease.is_some_and(|lease| current_holder(lease, time::now()).is_none())
+}
+
+/// Returns the namespaces with a config, or those with a Deployment of the operator if there is no config.
+async fn search(reader: &FactReader<'_>) -> Readable<BTreeSet<String>> {
+    let configs = Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME);
+    let with_config = namespaces(reader, configs.in_small_pages())
+        .await
+        .or_absent();
+    if with_config.read().is_some_and(|found| !found.is_empty()) {
+        return with_config;
+    }
+    match namespaces(reader, operators(None).in_small_pages()).await {
+        Readable::Read(found) if !found.is_empty() => Readable::Read(found),
+        _ => with_config,
+    }
+}
+
+async fn namespaces(reader: &FactReader<'_>, all: Collection) -> Readable<BTreeSet<String>> {
+    let (mut found, all) = (BTreeSet::new(), all.metadata_only());
+    let add = |object: PartialObjectMeta| found.extend(object.metadata.namespace);
+    let listed = reader.for_each(&all, add).await;
+    listed.map(|()| found)
+}
+
+async fn has_config(reader: &FactReader<'_>) -> Readable<bool> {
+    let config = reader.one::<IgnoredAny>(Part::Config).await;
+    config.map(|config| config.is_some())
+}
+
+async fn has_any(reader: &FactReader<'_>, all: Collection) -> Readable<bool> {
+    let first = all.metadata_only().only_first(1, 1);
+    let found = reader.list::<IgnoredAny>(&first).await;
+    found.map(|found| !found.is_empty())
+}
+
+fn operators(namespace: Option<&str>) -> Collection {
+    Collection::of::<Deployment>(namespace).with_label(OPERATOR_LABEL, OPERATOR_NAME)
+}
+
+fn node_states(namespace: &str) -> Collection {
+    Collection::of::<SriovNetworkNodeState>(Some(namespace))
+}
