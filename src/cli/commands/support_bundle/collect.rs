@@ -13,7 +13,7 @@ use k8s_openapi::api::{
     policy::v1::PodDisruptionBudget,
 };
 use kube::Resource;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{
@@ -24,20 +24,14 @@ use super::{
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{
-        output::{ReportFormat, progress::ProgressLines, to_text},
+        output::{Report, ReportFormat, TextStyle, progress::ProgressLines, to_text},
         reports::{
             status::StatusReport,
             version::{ClusterVersions, PLUGIN_VERSION},
         },
-        snapshot::{
-            client::ConnectedCluster,
-            lists::{self, allow_unknown_kind},
-            live::Snapshot,
-            part::Part,
-            readable::Readable,
-        },
+        snapshot::{client::ConnectedCluster, part::Part, reader::FactReader},
     },
-    k8s::{call::CallError, collection::Collection, lease::LEASE_NAME},
+    k8s::{collection::Collection, lease::LEASE_NAME},
     rules::validate::ResourceKind,
     settings::SecretNames,
 };
@@ -57,7 +51,7 @@ pub(super) struct BundleContents {
 }
 
 pub(super) struct Collector<'a, W: Write> {
-    cluster: &'a ConnectedCluster,
+    reader: FactReader<'a>,
     archive: BundleArchive<W>,
     redactor: Redactor,
     not_read: BTreeSet<String>,
@@ -67,7 +61,7 @@ pub(super) struct Collector<'a, W: Write> {
 impl<'a, W: Write> Collector<'a, W> {
     pub(super) fn new(cluster: &'a ConnectedCluster, out: W, now: Timestamp) -> Self {
         Self {
-            cluster,
+            reader: FactReader::new(cluster),
             archive: BundleArchive::new(out, now),
             redactor: Redactor::new(),
             not_read: BTreeSet::new(),
@@ -92,7 +86,7 @@ impl<'a, W: Write> Collector<'a, W> {
         let (sources, omitted) = logs::choose(&pods, nodes, &troubled);
         self.not_read.extend(omitted);
         let step = format!("reading {} logs", sources.len());
-        let cluster = self.cluster;
+        let cluster = self.reader.cluster;
         let read = sources.iter().map(async |it| (it, it.read(cluster).await));
         let mut read = stream::iter(read).buffered(PARALLEL_LOGS);
         progress.show(&step);
@@ -104,8 +98,8 @@ impl<'a, W: Write> Collector<'a, W> {
                     self.archive.add_text(&source.path(), &log)?;
                 }
                 Err(error) if error.is_forbidden() => {
-                    let right = format!("get pods/log in namespace {}", cluster.namespace);
-                    self.record(&right, Err(error));
+                    let permission = format!("get pods/log in namespace {}", cluster.namespace);
+                    self.reader.answer::<()>(&permission, Err(error));
                 }
                 Err(error) => drop(self.not_read.insert(error.to_string())),
             }
@@ -113,15 +107,9 @@ impl<'a, W: Write> Collector<'a, W> {
         self.finish().await
     }
 
-    fn record(&mut self, right: &str, result: Result<(), CallError>) {
-        if let Readable::Unreadable { unreadable, .. } = Readable::with_right(right, result) {
-            self.not_read.insert(unreadable);
-        }
-    }
-
     /// Adds everything that `--cluster-state` reads.
     async fn add_cluster_state(&mut self) -> Result<()> {
-        let (snapshot, mut list) = (Snapshot::read(self.cluster, &[]).await, ObjectList::new());
+        let mut list = ObjectList::new();
         let mut parts = vec![Part::SupportedNics, Part::Nodes, Part::NodeStates];
         parts.extend(ResourceKind::ALL.map(Part::Everywhere));
         parts.extend([Part::Nads, Part::ControlSwitches]);
@@ -129,24 +117,24 @@ impl<'a, W: Write> Collector<'a, W> {
         parts.reverse();
         while let Some(part) = parts.pop() {
             let add = |object| list.push(&self.redactor.clean_object(object));
-            let result = snapshot.for_each(&[part], add).await;
+            let listed = self.reader.for_each_of(&[part], add).await;
             // A pod of the operator may list most kinds only in its own namespace.
-            if let (Part::Everywhere(kind), Err(error)) = (part, &result)
-                && error.is_forbidden()
-            {
+            if let (Part::Everywhere(kind), None) = (part, listed.read()) {
                 parts.push(Part::Own(kind));
             }
-            self.record(&snapshot.right(part), result);
         }
         Ok(self.archive.add_list("cluster-state.json", list)?)
     }
 
     /// Adds the other objects of the operator. Returns its pods.
     async fn add_workloads(&mut self) -> Result<Vec<LoggingPod>> {
-        let (cluster, mut pods) = (self.cluster, Vec::new());
+        let mut pods = Vec::new();
         let own_pod = |pod: &Value| {
             let is_own = is_of_operator(&pod["metadata"]);
-            pods.extend(is_own.then(|| LoggingPod::new(pod)));
+            // `status` names a malformed pod.
+            if is_own && let Ok(pod) = Pod::deserialize(pod) {
+                pods.push(LoggingPod::new(&pod));
+            }
             is_own
         };
         self.add_kind::<Pod>(own_pod).await?;
@@ -161,13 +149,9 @@ impl<'a, W: Write> Collector<'a, W> {
         let mut list = ObjectList::new();
         for configuration in WebhookConfiguration::ALL {
             let all = Collection::new(configuration.kind().path(""));
-            let read = all.get(&cluster.client, configuration.name()).await;
-            let added = read.map(|object| {
-                if let Some(object) = object {
-                    list.push(&self.redactor.clean_object(object));
-                }
-            });
-            self.record(&all.right("get"), allow_unknown_kind(added));
+            if let Ok(Some(object)) = self.reader.get(&all, configuration.name()).await.required() {
+                list.push(&self.redactor.clean_object(object));
+            }
         }
         self.archive
             .add_list("objects/webhookconfigurations.json", list)?;
@@ -179,14 +163,13 @@ impl<'a, W: Write> Collector<'a, W> {
         &mut self,
         mut is_wanted: impl FnMut(&Value) -> bool,
     ) -> Result<()> {
-        let (all, mut list) = (self.cluster.collection::<K>(), ObjectList::new());
-        let add = |object: Value| {
+        let (all, mut list) = (self.reader.cluster.collection::<K>(), ObjectList::new());
+        let add = |_: &_, object: Value| {
             if is_wanted(&object) {
                 list.push(&self.redactor.clean_object(with_kind::<K>(object)));
             }
         };
-        let result = lists::for_each(&self.cluster.client, &all, add).await;
-        self.record(&all.right("list"), result);
+        self.reader.scan(&all, |_| true, add).await;
         let name = format!("objects/{}.json", all.name());
         Ok(self.archive.add_list(&name, list)?)
     }
@@ -194,19 +177,21 @@ impl<'a, W: Write> Collector<'a, W> {
     async fn add_events(&mut self) -> Result<()> {
         let about_nodes = Collection::of::<Event>(None).with_field("involvedObject.kind", "Node");
         for (name, events) in [
-            ("events/namespace.json", self.cluster.collection::<Event>()),
+            (
+                "events/namespace.json",
+                self.reader.cluster.collection::<Event>(),
+            ),
             ("events/nodes.json", about_nodes),
         ] {
             let events = events.only_first(MAX_EVENTS, EVENT_PAGE);
             let (mut list, mut count) = (ObjectList::new(), 0);
-            let add = |event: Value| {
+            let add = |_: &_, event: Value| {
                 let mut event = self.redactor.clean_object(with_kind::<Event>(event));
                 self.redactor.clean_messages(&mut event["message"]);
                 list.push(&event);
                 count += 1;
             };
-            let result = lists::for_each(&self.cluster.client, &events, add).await;
-            self.record(&events.right("list"), result);
+            self.reader.scan(&events, |_| true, add).await;
             if count >= MAX_EVENTS {
                 let reason = format!("{name} has only the first {MAX_EVENTS} Events");
                 self.not_read.insert(reason);
@@ -218,8 +203,12 @@ impl<'a, W: Write> Collector<'a, W> {
 
     /// Adds the output of `status`. Returns the nodes that have not finished.
     async fn add_status(&mut self, secrets: &SecretNames) -> Result<BTreeSet<String>> {
-        let report = StatusReport::read(self.cluster, secrets).await;
-        let screen = self.redactor.clean_message(&report.wide_screen(false)?);
+        let report = StatusReport::read(self.reader.cluster, secrets).await;
+        let wide = TextStyle {
+            is_wide: true,
+            ..TextStyle::default()
+        };
+        let screen = self.redactor.clean_message(&report.render(wide)?);
         self.archive.add_text("status.txt", &screen)?;
         self.add_json("status.json", json!(report))?;
         Ok(report.unfinished_nodes())
@@ -232,7 +221,8 @@ impl<'a, W: Write> Collector<'a, W> {
     }
 
     async fn finish(mut self) -> Result<BundleContents> {
-        let mut summary = json!(ClusterVersions::read(self.cluster).await);
+        self.not_read.extend(self.reader.unreadable());
+        let mut summary = json!(ClusterVersions::read(self.reader.cluster).await);
         summary["plugin"] = json!({"version": PLUGIN_VERSION});
         summary["createdAt"] = json!(self.now);
         summary["notRead"] = json!(self.not_read);

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::api::core::v1::Pod;
-use kube::{Api, api::LogParams};
-use serde_json::Value;
+use kube::{Api, ResourceExt, api::LogParams};
 
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     base::text::node_count,
     cli::snapshot::{client::ConnectedCluster, daemon_log::read_log},
-    k8s::call::{CallError, call},
+    k8s::{
+        call::{CallError, call},
+        pod::is_ready,
+    },
 };
 
 /// The number of nodes whose logs a bundle gets by default.
@@ -36,25 +38,34 @@ pub(super) struct LogSource {
 }
 
 impl LoggingPod {
-    pub(super) fn new(pod: &Value) -> Self {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let list = |name: &str| pod["status"][name].as_array().into_iter().flatten();
+    pub(super) fn new(pod: &Pod) -> Self {
+        let lists = pod
+            .status
+            .iter()
+            .flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
         let mut logs = Vec::new();
-        for status in list("initContainerStatuses").chain(list("containerStatuses")) {
-            let has_current = status["state"]["waiting"].is_null();
-            let has_previous = status["lastState"]["terminated"].is_object();
+        for status in lists.flatten().flatten() {
+            let has_current = status.state.as_ref().is_none_or(|it| it.waiting.is_none());
+            let has_previous = status
+                .last_state
+                .as_ref()
+                .is_some_and(|it| it.terminated.is_some());
             for (is_previous, exists) in [(false, has_current), (true, has_previous)] {
                 logs.extend(exists.then(|| LogSource {
-                    pod: text(&pod["metadata"]["name"]),
-                    container: text(&status["name"]),
+                    pod: pod.name_any(),
+                    container: status.name.clone(),
                     is_previous,
                 }));
             }
         }
+        let node = pod.spec.as_ref().and_then(|spec| spec.node_name.clone());
         Self {
-            node: text(&pod["spec"]["nodeName"]),
-            is_operator: pod["metadata"]["labels"][OPERATOR_LABEL] == OPERATOR_NAME,
-            is_ready: list("conditions").any(|it| it["type"] == "Ready" && it["status"] == "True"),
+            node: node.unwrap_or_default(),
+            is_operator: pod
+                .labels()
+                .get(OPERATOR_LABEL)
+                .is_some_and(|it| it == OPERATOR_NAME),
+            is_ready: is_ready(pod),
             logs,
         }
     }

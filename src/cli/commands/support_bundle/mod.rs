@@ -39,7 +39,9 @@ const NOT_WRITTEN: u8 = 2;
 
 const TEMPLATE: &str = "\
 Wrote {{ file }} with {{ entries | length }} files.
-It contains no Secret, token or key. It does contain the names and addresses of your nodes and networks, so read it before you publish it.
+It contains no Secret, but the names and addresses of your nodes and networks.
+The fields ipam and metaPlugins of a network, and logs, can contain secrets.
+Read the archive before you publish it.
 {% for reason in notRead %}
 {% if loop.first %}
 
@@ -51,7 +53,8 @@ Not in the archive:
 
 /// Write the objects, Events and logs of the installation and the output of status into one archive.
 ///
-/// The archive contains no Secret, token or key. It lists the parts that the command could not read. A supporter can pass it to
+/// The archive contains no Secret, and no configuration of networks that the operator does not manage. The ipam of its own networks
+/// can contain secrets, so read the archive before you publish it. It lists the parts that the command could not read. A supporter can pass it to
 /// --cluster-state of check and plan. The command changes nothing in the cluster, and never overwrites a file.
 ///
 /// The exit code is 0 if the command has written the archive, even if parts are missing, and 2 otherwise.
@@ -64,7 +67,7 @@ pub(crate) struct SupportBundleCommand {
     #[arg(short, long, value_name = "PATH")]
     file: Option<PathBuf>,
     /// Nodes whose logs the archive gets, separated by commas. By default, it gets those of 10 nodes, first of nodes with problems.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
+    #[arg(long, alias = "node", value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
     nodes: Vec<String>,
     /// Format of the summary.
     #[arg(short, long, value_enum, default_value_t)]

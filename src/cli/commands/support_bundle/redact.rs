@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 use super::secret_text::{self, REDACTED, is_secret_name};
 use crate::{
     api::{API_VERSION, GROUP, MACHINE_CONFIG_GROUP, RESERVED_VARIABLES},
+    rules::network::OWNER_ANNOTATION,
     settings::Settings,
 };
 
@@ -59,6 +60,13 @@ impl Redactor {
             if let Some(annotations) = annotations.and_then(Value::as_object_mut) {
                 annotations.remove(LAST_APPLIED);
             }
+        }
+        // No list of words finds the keys of every CNI plugin.
+        if object["kind"] == "NetworkAttachmentDefinition"
+            && object["metadata"]["annotations"][OWNER_ANNOTATION].is_null()
+            && let Some(fields) = object.as_object_mut()
+        {
+            fields.remove("spec");
         }
         if let Some(status) = object.get_mut("status").and_then(Value::as_object_mut) {
             status.remove("images");

@@ -80,6 +80,21 @@ fn planted_cluster() -> FakeApi {
     let event =
         json!({"metadata": named("e"), "message": "failed with planted-in-env, token=planted"});
     put("/api/v1/namespaces/sriov/events", event);
+    for (name, annotations, key) in [
+        ("vpn", json!({}), "planted-key"),
+        (
+            "own",
+            json!({crate::rules::network::OWNER_ANNOTATION: "SriovNetwork/sriov/own"}),
+            "kept-config",
+        ),
+    ] {
+        let metadata = json!({"name": name, "namespace": "tenant", "annotations": annotations});
+        let spec = json!({"config": json!({"psk2": key}).to_string()});
+        put(
+            "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions",
+            json!({"metadata": metadata, "spec": spec}),
+        );
+    }
     let config = json!({"logLevel": 1, "configDaemonEnvVars": {"ANY": "planted-in-config"}});
     let ipam = r#"{"type": "whereabouts", "etcd_password": "planted-ipam"}"#;
     for (kind, plural, spec) in [
@@ -147,6 +162,8 @@ async fn no_planted_secret_reaches_the_archive() {
         ("objects/pods.json", "kept.example.com"),
         ("objects/deployments.json", "--kept-flag"),
         ("events/namespace.json", "failed with"),
+        ("cluster-state.json", "kept-config"),
+        ("cluster-state.json", "vpn"),
         ("status.txt", "operator-webhook-cert"),
     ] {
         assert!(entries[name].contains(kept), "{name}: {}", entries[name]);
@@ -170,7 +187,7 @@ async fn the_archive_lists_what_it_lacks() {
     let api = planted_cluster();
     api.fail("/v1/nodes", Some(StatusCode::FORBIDDEN));
     let (contents, entries) = bundle(&api).await;
-    let missing = "you have no right to list nodes";
+    let missing = "you have no permission to list nodes";
     assert!(contents.not_read.contains(missing), "{contents:?}");
     assert!(entries["summary.json"].contains(missing));
     assert!(entries["cluster-state.json"].contains("SriovNetwork"));
@@ -178,7 +195,8 @@ async fn the_archive_lists_what_it_lacks() {
 
 #[test]
 fn a_large_cluster_gives_the_logs_of_few_nodes() {
-    let pods = (0..5000).map(|number| LoggingPod::new(&daemon_pod(&format!("n{number}"))));
+    let pods = (0..5000).map(|number| daemon_pod(&format!("n{number}")));
+    let pods = pods.map(|pod| LoggingPod::new(&serde_json::from_value(pod).unwrap()));
     let pods: Vec<LoggingPod> = pods.collect();
     let troubled = BTreeSet::from(["n4321".to_owned()]);
     let (logs, omitted) = choose(&pods, &[], &troubled);
