@@ -2,23 +2,21 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use anyhow::{Result, bail};
+use anyhow::Result;
+use k8s_openapi::api::core::v1::Namespace;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use super::hosts::HostNetwork;
+use super::{hosts::HostNetwork, request::NetworkRequest};
 use crate::{
     cli::{
         output::print_to_stderr,
         snapshot::{
-            client::ConnectedCluster,
-            cluster_state::ClusterState,
-            live::{Snapshot, WHEREABOUTS_GROUP, api_groups},
-            operator_settings,
-            part::Part,
-            readable::Readable,
-            reader::required,
+            client::ConnectedCluster, cluster_state::ClusterState, live::WHEREABOUTS_GROUP,
+            operator_settings, part::Part, readable::Readable, reader::FactReader,
         },
     },
+    k8s::{apply::Kind, collection::Collection},
     rules::validate::ResourceKind,
     settings::{GivenSettings, Settings},
 };
@@ -31,6 +29,10 @@ pub(super) struct KnownCluster {
     pub(super) has_whereabouts: Option<bool>,
     /// The namespace of the context.
     pub(super) user_namespace: String,
+    /// True if the namespace of the network is known to be missing.
+    pub(super) lacks_namespace: bool,
+    /// The NetworkAttachmentDefinition with the name of the network.
+    pub(super) nad: Readable<Option<Value>>,
 }
 
 impl KnownCluster {
@@ -45,14 +47,18 @@ impl KnownCluster {
             hosts: HashMap::new(),
             has_whereabouts: None,
             user_namespace: "default".to_owned(),
+            lacks_namespace: false,
+            nad: Readable::Read(None),
         }
     }
 
-    pub(super) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> Result<Self> {
-        let groups = api_groups(cluster).await?;
-        if !groups.contains(crate::api::GROUP) {
-            bail!("the CRDs of the operator are missing. Install the operator, or use --offline");
-        }
+    pub(super) async fn read(
+        cluster: &ConnectedCluster,
+        given: &GivenSettings,
+        request: &NetworkRequest,
+    ) -> Result<Self> {
+        let reader = FactReader::new(cluster);
+        let groups = reader.api_groups().await?;
         let mut known = Self::new(ClusterState::new(
             operator_settings::read(cluster, given).await?,
         ));
@@ -66,20 +72,32 @@ impl KnownCluster {
             ResourceKind::Network,
             ResourceKind::IbNetwork,
         ];
-        let snapshot = Snapshot::read(cluster, &[]).await;
         for part in Part::for_kinds(&BTreeSet::from(kinds.map(ResourceKind::as_str))) {
-            let listed = snapshot
-                .for_each(&[part], |object| known.insert(&object))
-                .await;
-            match Readable::with_right(&snapshot.right(part), listed) {
-                Readable::Unreadable { unreadable, .. } if matches!(part, Part::Everywhere(_)) => {
-                    print_to_stderr(format_args!(
-                        "warning: other networks were not compared: {unreadable}"
-                    ));
+            let mut listed = reader.for_each_of(&[part], |it| known.insert(&it)).await;
+            if let (Part::Everywhere(kind), Some(reason)) = (part, listed.reason()) {
+                print_to_stderr(format_args!(
+                    "warning: other networks were not compared: {reason}"
+                ));
+                if request.name.is_some() {
+                    continue;
                 }
-                listed => required(listed)?,
+                // A network with the default name must be found, or the objects would replace it.
+                listed = reader
+                    .for_each_of(&[Part::Own(kind)], |it| known.insert(&it))
+                    .await;
             }
+            listed.required()?;
         }
+        let namespace = request
+            .network_namespace
+            .as_ref()
+            .unwrap_or(&known.user_namespace);
+        let found = reader
+            .get::<IgnoredAny>(&Collection::of::<Namespace>(None), namespace)
+            .await;
+        known.lacks_namespace = matches!(found, Readable::Read(None));
+        let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
+        known.nad = reader.get(&nads, &request.name()).await;
         Ok(known)
     }
 

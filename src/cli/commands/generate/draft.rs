@@ -11,10 +11,14 @@ use super::{
     targets::Targets,
     vfs::{VfSettings, warn_about_other_uses},
 };
-use crate::cli::snapshot::{
-    checker::Checker,
-    cluster_state::ClusterState,
-    input::{self, Document},
+use crate::{
+    cli::snapshot::{
+        checker::{Checker, with_defaults},
+        cluster_state::ClusterState,
+        input::{self, Document},
+        readable::Readable,
+    },
+    rules::network::RESOURCE_ANNOTATION,
 };
 
 /// The flag that sets each field.
@@ -42,17 +46,27 @@ impl Draft {
         if !known.state.has_nodes {
             warnings.push(
                 "without a cluster, the command assumes an Ethernet NIC of a physical node that no policy uses, and for DPDK no \
-                 ConnectX NIC"
+                 ConnectX NIC. It cannot see if objects with these names exist"
                     .to_owned(),
             );
         }
+        if known.lacks_namespace {
+            let namespace = request
+                .network_namespace
+                .as_ref()
+                .unwrap_or(&known.user_namespace);
+            warnings.push(format!("the namespace {namespace} does not exist, so pods cannot use the network until you create it"));
+        }
         let targets = Targets::find(request, &known, &mut warnings)?;
         warn_about_other_uses(&targets, &known, &mut warnings);
-        let vfs = VfSettings::choose(request, &targets, &mut warnings)?;
+        let vfs = VfSettings::choose(request, &targets, &known, &mut warnings)?;
         let ipam = Ipam::choose(request, &targets, &known, &mut warnings);
         let text = manifest::write(request, &known, &targets, &vfs, ipam.as_ref())?;
         let text = format!("{}\n", text.trim_end());
         let objects = input::parse(&text)?;
+        for object in &objects {
+            check_replacement(request, &known, object, &mut warnings)?;
+        }
         check(&objects, known.state, &mut warnings)?;
         Ok(Self {
             text,
@@ -60,6 +74,43 @@ impl Draft {
             warnings,
         })
     }
+}
+
+/// Fails if an object would change a stored one that the user has not named.
+fn check_replacement(
+    request: &NetworkRequest,
+    known: &KnownCluster,
+    object: &Value,
+    warnings: &mut Vec<String>,
+) -> Result<()> {
+    let kind = object["kind"].as_str().unwrap_or_default();
+    let name = object["metadata"]["name"].as_str().unwrap_or_default();
+    let stored = match (kind, &known.nad) {
+        ("NetworkAttachmentDefinition", Readable::Read(nad)) => nad.as_ref(),
+        ("NetworkAttachmentDefinition", Readable::Unreadable { unreadable, .. })
+            if request.name.is_none() =>
+        {
+            bail!("--name is required, because the {kind} {name} can exist: {unreadable}")
+        }
+        _ => known.state.stored(object),
+    };
+    let content = |object: &Value| {
+        let resource = object["metadata"]["annotations"][RESOURCE_ANNOTATION].clone();
+        (with_defaults(object)["spec"].take(), resource)
+    };
+    if stored.is_none_or(|stored| content(stored) == content(object)) {
+        return Ok(());
+    }
+    if request.name.is_none() {
+        bail!(
+            "the {kind} {name} exists with other content. To add a network, choose a new --name. To replace it, use --name {}",
+            request.name()
+        );
+    }
+    warnings.push(format!(
+        "the {kind} {name} exists, and these objects change it. To keep it, choose another --name"
+    ));
+    Ok(())
 }
 
 /// Runs the checks of the command `check`.
@@ -71,17 +122,7 @@ fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>)
     if !state.has_nodes {
         state = ClusterState::unknown(state.settings, &documents);
     }
-    for object in objects
-        .iter()
-        .filter(|object| state.stored(object).is_some())
-    {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        warnings.push(format!(
-            "the {} {} exists, and these objects change it. To keep it, choose another --name",
-            text(&object["kind"]),
-            text(&object["metadata"]["name"])
-        ));
-    }
+    let has_several_policies = objects.len() > 2;
     for checked in Checker::new(state).check_all(&documents) {
         let errors = checked.errors.iter().map(|error| {
             let flag = FLAGS
@@ -101,7 +142,10 @@ fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>)
             );
         }
         for warning in checked.warnings {
-            if !warnings.contains(&warning) {
+            // Each policy has its own nodes, so equal warnings are different facts.
+            if has_several_policies {
+                warnings.push(format!("{}: {warning}", checked.name));
+            } else if !warnings.contains(&warning) {
                 warnings.push(warning);
             }
         }

@@ -26,7 +26,7 @@ pub(super) struct HostNetwork {
 struct HostNic {
     pci_address: String,
     mac: Option<MacAddress>,
-    has_link: bool,
+    link: LinkState,
 }
 
 /// A sign that a NIC carries the traffic of its node.
@@ -87,9 +87,14 @@ impl HostNetwork {
         let nics = links(&status).into_iter().map(|(nic, link, _)| HostNic {
             pci_address: nic.pci_address.clone(),
             mac: nic.mac.as_deref().and_then(parse_mac),
-            has_link: link == LinkState::Up,
+            link,
         });
         self.nics = nics.collect();
+    }
+
+    pub(super) fn lacks_carrier(&self, pci_address: &str) -> bool {
+        let mut nics = self.nics.iter();
+        nics.any(|nic| nic.pci_address == pci_address && nic.link == LinkState::NoCarrier)
     }
 
     /// Returns the strongest sign that the node uses a NIC. The link says nothing if a policy uses the NIC, because the config daemon
@@ -108,7 +113,10 @@ impl HostNetwork {
             Some(TrafficSign::NodeMac)
         } else if nic.mac.is_some() && others().any(|other| other.mac == nic.mac) {
             Some(TrafficSign::Bond)
-        } else if nic.has_link && !has_policy && !others().any(|other| other.has_link) {
+        } else if nic.link == LinkState::Up
+            && !has_policy
+            && !others().any(|other| other.link == LinkState::Up)
+        {
             Some(TrafficSign::OnlyLink)
         } else {
             None

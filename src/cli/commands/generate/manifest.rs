@@ -59,6 +59,7 @@ pub(super) fn write(
         "mtu": request.mtu,
         "vlan": request.vlan,
         "isInfiniband": vfs.is_infiniband,
+        "needsRdmaPlugin": vfs.needs_rdma_plugin,
         "isSwitchdev": vfs.is_switchdev,
         "isExternal": vfs.is_external,
         "device": match vfs.device {

@@ -29,10 +29,7 @@ use self::{
 use crate::{
     cli::{
         output::{self, ObjectFormat, print_error, print_to_stderr},
-        snapshot::{
-            client::{ClusterArgs, DEFAULT_NAMESPACE},
-            operator_settings,
-        },
+        snapshot::{client::ClusterArgs, installation::DEFAULT_NAMESPACE, operator_settings},
     },
     process,
     settings::GivenSettings,
@@ -114,8 +111,14 @@ impl GenerateCommand {
                 namespace, &given,
             )?));
         }
-        let read =
-            async { Box::pin(KnownCluster::read(&self.cluster.connect().await?, &given)).await };
+        let read = async {
+            Box::pin(KnownCluster::read(
+                &self.cluster.connect_to_installation().await?,
+                &given,
+                &self.request,
+            ))
+            .await
+        };
         process::runtime()?.block_on(read)
     }
 }

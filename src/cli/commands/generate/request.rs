@@ -39,11 +39,11 @@ pub(super) struct NetworkRequest {
     /// MTU of the NIC and its VFs, in bytes.
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u16).range(68..))]
     pub(super) mtu: Option<u16>,
-    /// Name of the policy, the network and the resource. The default is the name of the NIC.
+    /// Name of the policy, the network and the resource. The default is the name of the NIC. Only with this flag, the objects can replace existing ones.
     #[arg(long, value_parser = name)]
-    name: Option<String>,
+    pub(super) name: Option<String>,
     /// Use only this node. You can repeat the flag. The default is all nodes that have the NIC.
-    #[arg(long = "node", value_name = "NODE", value_delimiter = ',', value_parser = node_name)]
+    #[arg(long = "node", alias = "nodes", value_name = "NODE", value_delimiter = ',', value_parser = node_name)]
     pub(super) nodes: Vec<String>,
     /// Use only the nodes with these labels, such as rack=a,zone=b.
     #[arg(short = 'l', long, value_name = "LABELS", conflicts_with = "nodes", value_parser = labels)]

@@ -97,7 +97,7 @@ impl<'a> Targets<'a> {
         Ok(self.common_of_targets(&difference, has_it)? == Some(true))
     }
 
-    fn common_of_targets<T: PartialEq>(
+    pub(super) fn common_of_targets<T: PartialEq>(
         &self,
         difference: &str,
         property: impl Fn(&TargetNic<'a>) -> T,

@@ -198,7 +198,7 @@ fn a_subnet_that_is_small_or_in_use_gets_a_warning() {
         host,
     ];
     let draft = draft(
-        "--nic enp1s0 --vfs 6 --subnet 192.0.2.0/29",
+        "--nic enp1s0 --vfs 6 --subnet 192.0.2.0/29 --name enp1s0",
         cluster(&[json!([plain()])], &objects),
     );
     warns(
@@ -509,4 +509,82 @@ fn the_mode_of_one_nic_does_not_spread_to_other_nodes() {
         let known = cluster(&[nics.clone(), nics], &other);
         fails(FAST, known, &format!("different values of {field}"));
     }
+}
+
+#[test]
+fn only_a_given_name_replaces_other_content() {
+    let nodes = [json!([plain()]), json!([plain()])];
+    let first = draft(FAST, cluster(&nodes, &[])).objects;
+    let stored: Vec<Value> = first
+        .iter()
+        .map(crate::cli::snapshot::checker::with_defaults)
+        .collect();
+    assert_ne!(stored, first);
+    let again = draft(FAST, cluster(&nodes, &stored));
+    assert_eq!(again.objects, first);
+    assert!(!again.warnings.concat().contains("exists"), "{again:?}");
+    let one_node = "--nic enp1s0 --vfs 2 --dpdk --node a";
+    let said = "SriovNetworkNodePolicy enp1s0 exists with other content";
+    fails(one_node, cluster(&nodes, &first), said);
+    let said = "SriovNetwork enp1s0 exists with other content";
+    fails(
+        "--nic enp1s0 --vfs 2 --nodes a,b",
+        cluster(&nodes, &first),
+        said,
+    );
+    let named = draft(
+        &format!("{one_node} --name enp1s0"),
+        cluster(&nodes, &first),
+    );
+    warns(&named, "these objects change it");
+    let second = draft(&format!("{one_node} --name dpdk"), cluster(&nodes, &first));
+    assert_eq!(
+        second.objects[0]["spec"]["nicSelector"]["pfNames"],
+        json!(["enp1s0#4-5"])
+    );
+}
+
+#[test]
+fn each_drained_node_a_missing_carrier_and_a_missing_namespace_get_a_warning() {
+    let used = nic(&json!({"numVfs": 2, "linkSpeed": "-1 Mb/s"}));
+    let mut known = with(&[used.clone(), used]);
+    known.lacks_namespace = true;
+    let draft = draft(
+        &format!("{FAST} --node a,b --network-namespace typo"),
+        known,
+    );
+    warns(&draft, "enp1s0-a: 1 node will be drained");
+    warns(&draft, "enp1s0-b: 1 node will be drained");
+    warns(&draft, "no carrier on enp1s0 of a, enp1s0 of b");
+    warns(&draft, "the namespace typo does not exist");
+}
+
+#[test]
+fn exclusive_rdma_devices_get_the_rdma_plugin() {
+    let pool = |selector: Value| {
+        let spec = json!({"rdmaMode": "exclusive", "nodeSelector": {"matchLabels": selector}});
+        [custom("SriovNetworkPoolConfig", "rdma", &spec)]
+    };
+    let all = pool(json!({"rack": "1"}));
+    for (flags, link_type, pools, has_plugin) in [
+        (" --rdma", "ETH", &all[..], true),
+        (" --dpdk", "ETH", &all, true),
+        ("", "IB", &all, true),
+        ("", "ETH", &all, false),
+        (" --rdma", "ETH", &[], false),
+    ] {
+        let known = cluster(&[json!([connectx(link_type)])], pools);
+        let network = draft(&format!("{FAST}{flags}"), known).objects.remove(1);
+        assert_eq!(
+            network["spec"]["metaPlugins"] == r#"{"type": "rdma"}"#,
+            has_plugin,
+            "{flags}"
+        );
+    }
+    let nics = json!([connectx("ETH")]);
+    let mixed = cluster(
+        &[nics.clone(), nics],
+        &pool(json!({"kubernetes.io/hostname": "host-a"})),
+    );
+    fails(&format!("{FAST} --rdma"), mixed, "different RDMA modes");
 }

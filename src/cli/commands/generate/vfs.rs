@@ -15,16 +15,23 @@ use crate::{
     base::text::ShortList,
     rules::model::{
         nic_selector::{MELLANOX, Nic},
+        pool::Pool,
         vf_range::{VfRange, normalized},
     },
 };
 
 /// The settings of a policy, without its nodes.
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the settings are independent"
+)]
 pub(super) struct VfSettings {
     pub(super) nics: NicChoice,
     pub(super) num_vfs: i64,
     pub(super) device: VfDevice,
     pub(super) is_infiniband: bool,
+    /// With `rdmaMode: exclusive`, only the RDMA CNI plugin moves an RDMA device into a pod.
+    pub(super) needs_rdma_plugin: bool,
     /// The policies that share a NIC must agree about these two settings.
     pub(super) is_switchdev: bool,
     pub(super) is_external: bool,
@@ -55,6 +62,7 @@ impl VfSettings {
     pub(super) fn choose(
         request: &NetworkRequest,
         targets: &Targets<'_>,
+        known: &KnownCluster,
         warnings: &mut Vec<String>,
     ) -> Result<Self> {
         let is_infiniband = |nic: &Nic| nic.link_type.eq_ignore_ascii_case("ib");
@@ -83,10 +91,13 @@ impl VfSettings {
             None => physical_nics(request, targets, range),
         };
         let needed = range.map_or(request.vfs.into(), |range| i64::from(range.end()) + 1);
+        let device = device(request, targets, is_infiniband, warnings)?;
+        let has_rdma = matches!(device, VfDevice::Rdma | VfDevice::ConnectxDpdk);
         Ok(Self {
+            needs_rdma_plugin: has_rdma && has_exclusive_rdma(targets, known)?,
             nics,
             num_vfs: taken().filter_map(|it| it.num_vfs).fold(needed, i64::max),
-            device: device(request, targets, is_infiniband, warnings)?,
+            device,
             is_infiniband,
             is_switchdev: targets.has_setting("eSwitchMode", |it| {
                 it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV)
@@ -96,6 +107,23 @@ impl VfSettings {
             })?,
         })
     }
+}
+
+/// Returns true if the nodes have `rdmaMode: exclusive`, or get it from their pool. The plugin fails in the other mode.
+fn has_exclusive_rdma(targets: &Targets<'_>, known: &KnownCluster) -> Result<bool> {
+    let is_exclusive = |target: &TargetNic<'_>| {
+        let mut pools = known.state.cluster.pools();
+        let pool = pools.find(|pool| pool.is_match(|key| target.node.label(key)));
+        let reported = || {
+            known
+                .state
+                .reported(target.node.name())?
+                .rdma_mode
+                .as_deref()
+        };
+        pool.and_then(Pool::rdma_mode).or_else(reported) == Some("exclusive")
+    };
+    Ok(targets.common_of_targets("have different RDMA modes", is_exclusive)? == Some(true))
 }
 
 fn device(
@@ -202,7 +230,7 @@ fn physical_nics(
     }
 }
 
-/// Warns about the NICs that something else than a policy uses.
+/// Warns about the NICs that something else than a policy uses, or that have no carrier.
 pub(super) fn warn_about_other_uses(
     targets: &Targets<'_>,
     known: &KnownCluster,
@@ -229,6 +257,15 @@ pub(super) fn warn_about_other_uses(
             "the NIC {}: {}. A policy can interrupt this traffic, so check `ip route` on the node",
             sign.describe(),
             places.join(", ")
+        ));
+    }
+    let lacks_carrier = |it: &TargetNic<'_>| {
+        let host = known.hosts.get(it.node.name());
+        host.is_some_and(|host| host.lacks_carrier(&it.nic.pci_address))
+    };
+    if let Some(places) = targets.places(lacks_carrier) {
+        warnings.push(format!(
+            "there is no carrier on {places}. Check the cable and the port of the switch"
         ));
     }
     let is_foreign = |it: &TargetNic<'_>| {
