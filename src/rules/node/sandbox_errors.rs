@@ -17,7 +17,7 @@ const SANDBOX_ERRORS: &[KnownError] = &[
     KnownError {
         text: "is already allocated",
         cause: "The CNI plugin still reserves the VF for an earlier pod or for another network of this pod",
-        remedy: "Wait until the earlier pod is gone. The kubelet tries again",
+        remedy: "Wait until the earlier pod is gone. The kubelet tries again. If the VFs have moved from another resource, delete the pods of that resource",
     },
 ];
 

@@ -4,14 +4,12 @@ use k8s_openapi::api::core::v1::Event;
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 
+use super::explanation::MAX_MESSAGE;
 use crate::{
     base::text::shorten,
     cli::snapshot::{readable::Readable, reader::FactReader},
     k8s::{collection::Collection, event_time::last_seen},
 };
-
-/// The longest message that is kept of an Event, in bytes.
-const MAX_MESSAGE: usize = 4096;
 
 /// The parts of an Event that explanations need. Users and nodes can create Events of a megabyte.
 #[derive(Deserialize)]
@@ -45,7 +43,7 @@ pub(crate) async fn read_events(
     reader: &FactReader<'_>,
     events: Collection,
 ) -> Readable<Vec<Event>> {
-    let events = reader.list::<ShortEvent>(events).await;
+    let events = reader.list_first::<ShortEvent>(events).await;
     events.map(|events| events.into_iter().map(|event| event.0).collect())
 }
 

@@ -8,6 +8,8 @@ use crate::base::text::{MAX_LINE, one_line, shorten};
 
 /// The longest answer, in bytes. It can contain text from the cluster.
 const MAX_TEXT_BYTES: usize = 1024;
+/// The longest message of another program, in bytes. The kubelet and Multus put long prefixes before the cause.
+pub(super) const MAX_MESSAGE: usize = 16 << 10;
 /// The most fields that an answer names.
 const MAX_EVIDENCE: usize = 10;
 
@@ -56,6 +58,14 @@ impl Explanation {
 }
 
 impl Evidence {
+    /// Quotes the whole message of another program, because the cause can be anywhere in it.
+    pub(crate) fn message(object: &str, field: &str, message: &str) -> Self {
+        Self {
+            value: shorten(&one_line(message), MAX_MESSAGE).into_owned(),
+            ..Self::new(object, field, "")
+        }
+    }
+
     pub(crate) fn new(object: &str, field: &str, value: impl Display) -> Self {
         let short = |text: &str| shorten(&one_line(text), MAX_LINE).into_owned();
         Self {

@@ -11,26 +11,28 @@ mod events;
 mod explanation;
 mod node;
 mod pod;
+mod pod_vfs;
 mod report;
 mod target;
 
-use std::{io::stdout, process::ExitCode};
+use std::process::ExitCode;
 
 use anyhow::Result;
 
-use self::{node::NodeFacts, pod::PodFacts, report::ExplainReport, target::ExplainTarget};
+use self::{
+    node::NodeFacts,
+    pod::PodFacts,
+    report::{ExplainReport, ExplainVerdict},
+    target::ExplainTarget,
+};
 use crate::{
     cli::{
-        output::{self, ColorArgs, ReportFormat, print_error},
+        output::{self, ReportArgs},
         snapshot::{client::ClusterArgs, reader::FactReader},
     },
     process,
 };
 
-/// Exit code if something is wrong.
-const PROBLEM: u8 = 1;
-/// Exit code if the command cannot read the object.
-const UNREADABLE: u8 = 2;
 /// The help of `--namespace`, which has a second meaning in this command.
 const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise, the namespace of the operator, which the command finds by default";
 
@@ -39,7 +41,8 @@ const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise
 /// Each answer names the fields on which it is based, and the next command. The command reads the cluster with your permissions and
 /// changes nothing. It names the permissions that you lack.
 ///
-/// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot read the object.
+/// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot read the object, or finds no problem but
+/// cannot check everything.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator explain node/worker-1
@@ -51,11 +54,8 @@ pub(crate) struct ExplainCommand {
     target: String,
     /// The name, if OBJECT is only node or pod.
     name: Option<String>,
-    /// Format of the report.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
@@ -63,22 +63,12 @@ pub(crate) struct ExplainCommand {
 impl ExplainCommand {
     /// Runs the command. Prints an error if the command cannot read the object.
     pub(crate) fn run(&self) -> ExitCode {
-        match self.explain() {
-            Ok(true) => ExitCode::from(PROBLEM),
-            Ok(false) => ExitCode::SUCCESS,
-            Err(error) => {
-                print_error(&error);
-                ExitCode::from(UNREADABLE)
-            }
+        let report = process::runtime().and_then(|it| it.block_on(Box::pin(self.report())));
+        let verdict = report.and_then(|report| self.report.print(&report).map(|_| report.verdict));
+        match verdict {
+            Ok(ExplainVerdict::Unknown) => ExitCode::from(2),
+            verdict => output::exit_code(verdict.map(|it| it == ExplainVerdict::Healthy)),
         }
-    }
-
-    /// Prints the report. Returns whether something is wrong.
-    fn explain(&self) -> Result<bool> {
-        let report = process::runtime()?.block_on(Box::pin(self.report()))?;
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, &report, text)?;
-        Ok(report.has_problems)
     }
 
     async fn report(&self) -> Result<ExplainReport> {
@@ -89,7 +79,7 @@ impl ExplainCommand {
                 name,
             } => {
                 // Here, --namespace is the namespace of the pod.
-                let cluster = self.cluster.connect_ignoring_namespace().await?;
+                let cluster = self.cluster.connect_to(None).await?;
                 let given = self.cluster.namespace.as_deref();
                 let namespace = given.unwrap_or(cluster.client.default_namespace());
                 let target = ExplainTarget::Pod {

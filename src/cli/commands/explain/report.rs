@@ -1,10 +1,9 @@
 //! The report of `sriov-operator explain`, which is also the format of `--output json`.
 
-use minijinja::Error;
 use serde::Serialize;
 
 use super::explanation::Explanation;
-use crate::cli::output;
+use crate::cli::output::Report;
 
 /// The answers about one object.
 #[derive(Debug, Serialize)]
@@ -12,12 +11,21 @@ use crate::cli::output;
 pub(crate) struct ExplainReport {
     /// The object, as the user names it.
     subject: String,
+    pub(crate) verdict: ExplainVerdict,
     /// True if something is wrong.
     pub(crate) has_problems: bool,
     /// The problems come first.
     explanations: Vec<Explanation>,
     /// The parts that the command could not read, with the reasons.
     not_checked: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(crate) enum ExplainVerdict {
+    Healthy,
+    Unhealthy,
+    /// No problem shows, but a part could not be read.
+    Unknown,
 }
 
 impl ExplainReport {
@@ -27,21 +35,24 @@ impl ExplainReport {
         not_checked: Vec<String>,
     ) -> Self {
         explanations.sort_by_key(|explanation| !explanation.is_problem);
+        let has_problems = explanations.iter().any(|it| it.is_problem);
         Self {
             subject,
-            has_problems: explanations.iter().any(|it| it.is_problem),
+            verdict: match (has_problems, not_checked.is_empty()) {
+                (true, _) => ExplainVerdict::Unhealthy,
+                (false, true) => ExplainVerdict::Healthy,
+                (false, false) => ExplainVerdict::Unknown,
+            },
+            has_problems,
             explanations,
             not_checked,
         }
     }
+}
 
-    /// Returns the report for people.
-    pub(crate) fn text(&self, colors: bool) -> Result<String, Error> {
-        output::render(
-            &output::templates(colors)?,
-            include_str!("report.txt"),
-            self,
-        )
+impl Report for ExplainReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
     }
 }
 
@@ -63,16 +74,21 @@ mod tests {
                     "kubectl get b".to_owned(),
                 ),
             ],
-            vec!["you have no right to list pods".to_owned()],
+            vec!["you have no permission to list pods".to_owned()],
         );
         assert!(report.has_problems);
         let expected = "node/a\n\n\
             Problem: it [31mfails\n    Node a, status.x: 0\n    -> kubectl get b\n\n\
             Note: all is well\n    Node a, status.x: 1\n    -> kubectl get a\n\n\
-            Not checked: you have no right to list pods\n";
+            Not checked: you have no permission to list pods\n";
         assert_eq!(report.text(false).unwrap(), expected);
         let fine = ExplainReport::new("node/a".to_owned(), Vec::new(), Vec::new());
         assert!(!fine.has_problems);
         assert_eq!(fine.text(false).unwrap(), "node/a\n\nNo problems found.\n");
+
+        let unknown =
+            ExplainReport::new("node/a".to_owned(), Vec::new(), vec!["denied".to_owned()]);
+        assert_eq!(unknown.verdict, ExplainVerdict::Unknown);
+        assert!(!unknown.text(false).unwrap().contains("No problems"));
     }
 }

@@ -19,10 +19,12 @@ mod startup;
 mod tests;
 mod verdict;
 
-use std::{io::stdout, process::ExitCode, time::Duration};
+use std::{process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, bail, ensure};
 use ipnet::IpNet;
+use k8s_openapi::api::core::v1::Node;
+use serde::de::IgnoredAny;
 
 use self::{
     manifest::PodTemplate,
@@ -32,23 +34,24 @@ use self::{
     report::VerifyReport,
 };
 use crate::{
-    api::SriovNetworkNodePolicy,
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovOperatorConfig},
     base::{fingerprint::fingerprint, time},
     cli::{
-        output::{
-            self, ColorArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
-        },
+        output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
         snapshot::{
+            checker::INJECTOR_OFF,
             client::{ClusterArgs, ConnectedCluster},
             operator_image::OperatorImage,
             readable::Readable,
             reader::FactReader,
         },
     },
+    k8s::collection::Collection,
     process::{
         self,
         supervisor::{StopSignal, stop_signals},
     },
+    rules::render::Component,
     settings::{dns_label, dns_subdomain, duration},
 };
 
@@ -77,7 +80,7 @@ pub(crate) struct VerifyCommand {
     #[arg(value_name = "NETWORK", value_parser = NetworkName::parse)]
     network: NetworkName,
     /// One or two nodes for the pods, separated by a comma. The pods tolerate the taints of these nodes.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
+    #[arg(long, alias = "node", value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
     nodes: Vec<String>,
     /// For a network with static IPAM: the addresses of the two pods, such as 192.0.2.1/24,192.0.2.2/24.
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
@@ -91,11 +94,8 @@ pub(crate) struct VerifyCommand {
     /// Time limit of the test.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     timeout: Duration,
-    /// Format of the report.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
@@ -130,8 +130,8 @@ impl VerifyCommand {
         let preferred = given.unwrap_or(cluster.client.default_namespace());
         let network = TestedNetwork::find(&cluster, &wanted, preferred).await?;
         let reader = FactReader::new(&cluster);
-        let policies = cluster.collection::<SriovNetworkNodePolicy>();
-        let policies = reader.list(policies).await;
+        self.check_nodes(&reader).await?;
+        let policies = reader.list_own::<SriovNetworkNodePolicy>().await;
         let policies = policies.read().map_or([].as_slice(), Vec::as_slice);
         if let Some(failure) = network.find_userspace_driver(policies) {
             return self.print(&VerifyReport::new(&network, &[], Some(failure)));
@@ -168,8 +168,26 @@ impl VerifyCommand {
         };
         let mut report = VerifyReport::new(&network, &run.observed, failure);
         report.warnings.extend(warnings);
+        let config = reader
+            .get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
+            .await;
+        let config = config.read().and_then(Option::as_ref);
+        if config.is_some_and(|config| !Component::Injector.is_enabled(&config.spec)) {
+            report.warnings.push(INJECTOR_OFF.to_owned());
+        }
         report.not_checked = reader.unreadable();
         self.print(&report)
+    }
+
+    /// Fails if a named node does not exist. Its pod would wait until the time limit.
+    async fn check_nodes(&self, reader: &FactReader<'_>) -> Result<()> {
+        let nodes = Collection::of::<Node>(None).metadata_only();
+        for name in &self.nodes {
+            if let Readable::Read(None) = reader.get::<IgnoredAny>(&nodes, name).await {
+                bail!("--nodes: the node {name} does not exist");
+            }
+        }
+        Ok(())
     }
 
     /// Finds the operator. If `--namespace` does not contain the operator, it is the namespace of the network.
@@ -181,12 +199,15 @@ impl VerifyCommand {
         NetworkName,
     )> {
         let mut wanted = self.network.clone();
-        let cluster = self.cluster.connect().await?;
+        let cluster = self
+            .cluster
+            .connect_to(self.cluster.namespace.as_deref())
+            .await?;
         let image = OperatorImage::read(&cluster).await;
         if self.cluster.namespace.is_none() || matches!(image, Readable::Read(Some(_))) {
             return Ok((cluster, image, wanted));
         }
-        let found = self.cluster.connect_ignoring_namespace().await?;
+        let found = self.cluster.connect_to(None).await?;
         if found.namespace != cluster.namespace {
             wanted.namespace.get_or_insert(cluster.namespace);
         }
@@ -215,8 +236,7 @@ impl VerifyCommand {
     }
 
     fn print(&self, report: &VerifyReport) -> Result<ExitCode> {
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, report, text)?;
+        self.report.print(report)?;
         Ok(ExitCode::from(u8::from(!report.passed)))
     }
 }

@@ -16,7 +16,9 @@ use crate::{
         text::{ShortList, quote},
     },
     caches::nad_collection,
-    cli::snapshot::{client::ConnectedCluster, lists, operator_settings, readable::Readable},
+    cli::snapshot::{
+        client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
+    },
     k8s::{apply::Kind, collection::Collection},
     rules::{inject::Nad, network::NetworkKind},
     settings::GivenSettings,
@@ -158,7 +160,7 @@ async fn find_nad(
     let (client, name) = (&cluster.client, &wanted.name);
     let namespace = wanted.namespace.as_deref().unwrap_or(preferred);
     let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
-    let nad = Readable::with_right(&nads.right("get"), nads.get(client, name).await);
+    let nad = Readable::with_permission(&nads.right("get"), nads.get(client, name).await);
     if nad.is_unknown_kind() {
         bail!("the cluster does not know NetworkAttachmentDefinitions. Install Multus");
     }
@@ -168,7 +170,10 @@ async fn find_nad(
         Readable::Unreadable { unreadable, .. } => unreadable,
     };
     let everywhere = nad_collection().named(name).in_small_pages();
-    if let Ok(mut nads) = lists::list::<NadObject>(client, &everywhere).await {
+    if let Readable::Read(mut nads) = FactReader::new(cluster)
+        .list::<NadObject>(&everywhere)
+        .await
+    {
         if wanted.namespace.is_none() && nads.len() == 1 {
             return Ok(nads.remove(0));
         }
@@ -192,8 +197,8 @@ async fn explain_missing_nad(cluster: &ConnectedCluster, name: &str) -> Option<S
     for kind in NetworkKind::ALL {
         let all = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
         let named = all.named(name).in_small_pages();
-        let networks = lists::list::<NetworkObject>(&cluster.client, &named).await;
-        let Some(network) = networks.unwrap_or_default().pop() else {
+        let networks = FactReader::new(cluster).list::<NetworkObject>(&named).await;
+        let Some(network) = networks.required().unwrap_or_default().pop() else {
             continue;
         };
         let mut conditions = network.status.conditions.iter();

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStateTerminated, Event, Node, Pod};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
     manifest::{CONTAINER, INTERFACE},
@@ -12,11 +12,14 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
     cli::reports::probe::{ProbeReport, ProbedInterface},
-    rules::{model::NodeSummary, node::config_daemon::link::nics_without_link},
+    rules::{
+        model::NodeSummary,
+        node::{
+            config_daemon::link::nics_without_link,
+            multus::{Attachment, NETWORK_STATUS},
+        },
+    },
 };
-
-/// The annotation in which Multus lists the interfaces of a pod.
-pub(super) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct ObservedPod {
@@ -101,22 +104,23 @@ impl ObservedPod {
     }
 
     /// Returns the entry that Multus has written for the VF.
-    pub(super) fn attachment(&self) -> Option<Value> {
+    pub(super) fn attachment(&self) -> Option<Attachment> {
         let status = self
             .pod
             .metadata
             .annotations
             .as_ref()?
             .get(NETWORK_STATUS)?;
-        let entries: Vec<Value> = serde_json::from_str(status).ok()?;
-        entries.into_iter().find(|it| it["interface"] == INTERFACE)
+        Attachment::all(status)
+            .into_iter()
+            .find(|it| it.interface == INTERFACE)
     }
 
     /// Returns the addresses of the VF, without the link-local addresses of IPv6.
     pub(super) fn addresses(&self) -> Vec<IpAddr> {
         let attachment = self.attachment().unwrap_or_default();
-        let texts = attachment["ips"].as_array().into_iter().flatten();
-        let addresses = texts.filter_map(|text| text.as_str()?.parse().ok());
+        let texts = attachment.ips.iter().flatten();
+        let addresses = texts.filter_map(|text| text.parse().ok());
         addresses
             .filter(|it| !matches!(it, IpAddr::V6(address) if address.is_unicast_link_local()))
             .collect()
@@ -125,8 +129,7 @@ impl ObservedPod {
     /// Returns the PCI address of the VF.
     pub(super) fn vf(&self) -> Option<String> {
         let attachment = self.attachment().unwrap_or_default();
-        let address = attachment["device-info"]["pci"]["pci-address"].as_str();
-        let address = address.map(str::to_owned);
+        let address = attachment.pci_address().map(str::to_owned);
         address.or_else(|| self.interface()?.pci_address)
     }
 

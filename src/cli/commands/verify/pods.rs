@@ -57,10 +57,7 @@ impl<'a> TestPods<'a> {
         let read = call("read", name, api.get_opt(name)).await.map(drop);
         let deleted = call("delete", name, delete(&api, name, &dry_run)).await;
         for (verb, result) in [("get", read), ("delete", deleted.map(drop))] {
-            let right = self.collection().right(verb);
-            if let Readable::Unreadable { unreadable, .. } = Readable::with_right(&right, result) {
-                bail!("{unreadable}");
-            }
+            Readable::with_permission(&self.collection().right(verb), result).required()?;
         }
         Ok(())
     }
@@ -102,7 +99,7 @@ impl<'a> TestPods<'a> {
             let uid = observed.pod.metadata.uid.as_deref().unwrap_or_default();
             let events = Collection::of::<Event>(Some(self.namespace));
             let events = events.with_field("involvedObject.uid", uid);
-            if let Readable::Read(events) = self.reader.list(events).await {
+            if let Readable::Read(events) = self.reader.list_first(events).await {
                 observed.events = events;
             }
         }

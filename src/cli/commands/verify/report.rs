@@ -2,11 +2,10 @@
 
 use std::net::IpAddr;
 
-use minijinja::Error;
 use serde::Serialize;
 
 use super::{failure::TestFailure, network::TestedNetwork, observed::ObservedPod, verdict::route};
-use crate::cli::output;
+use crate::cli::output::Report;
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -127,10 +126,10 @@ impl VerifyReport {
             );
         }
     }
+}
 
-    /// Returns the report for people.
-    pub(super) fn text(&self, colors: bool) -> Result<String, Error> {
-        let templates = output::templates(colors)?;
-        output::render(&templates, include_str!("report.txt"), self)
+impl Report for VerifyReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
     }
 }

@@ -7,10 +7,11 @@ use super::{
     failure::{FailureCause, FailureCause::*, TestVerdict},
     manifest::CONTAINER,
     network::{NetworkName, TestedNetwork},
-    observed::{NETWORK_STATUS, NodeSupply, ObservedPod},
+    observed::{NodeSupply, ObservedPod},
     report::VerifyReport,
     verdict::judge,
 };
+use crate::{cli::output::Report, rules::node::multus::NETWORK_STATUS};
 
 fn object<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()

@@ -15,7 +15,10 @@ use crate::{
         model::allocation::{AllocationMode, DRA_DEVICES},
         node::dra::DRIVER_DAEMON_SET,
         render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
-        rollout::{judge::short_resources, status::NodePhase},
+        rollout::{
+            judge::{NodeFinding, short_resources},
+            status::NodePhase,
+        },
     },
     settings::DEFAULT_RESOURCE_PREFIX,
 };
@@ -30,9 +33,12 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let is_new = facts
         .pod(DEVICE_PLUGIN)
         .is_some_and(|pod| is_pod_new(pod, facts.now));
+    let mut findings = judged.verdict.findings.iter();
+    let has_finding = findings.any(|it| matches!(it, NodeFinding::ShortResource(_)));
     let explain = match judged.verdict.phase {
         NodePhase::NotOffered => Explanation::problem,
         NodePhase::Ready if !is_new => Explanation::problem,
+        NodePhase::Offering if !is_new && has_finding => Explanation::problem,
         NodePhase::Offering if !is_new && judged.is_quiet() => Explanation::information,
         _ => return Vec::new(),
     };
@@ -154,11 +160,37 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             "sriov-operator status".to_owned(),
         );
     }
+    if let Some(resource) = missing.iter().find(|it| lacks_rdma(facts, it)) {
+        return (
+            "The device plugin drops each VF without an RDMA device if the policy has isRdma. Check `rdma link show` on the node, and the log of the device plugin.",
+            Evidence::new(
+                &facts.state_name(),
+                &format!("spec.interfaces[*].vfGroups[{resource}].isRdma"),
+                true,
+            ),
+            facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
+        );
+    }
     (
         "The device plugin has not found them. Restart it, so that it searches again.",
         Evidence::new(&object, "status", "running"),
         facts.kubectl(&format!("delete pod {name}")),
     )
+}
+
+/// Returns true if a resource needs RDMA devices, and the node offers none of its VFs.
+fn lacks_rdma(facts: &NodeFacts, resource: &str) -> bool {
+    let nics = facts
+        .state()
+        .into_iter()
+        .flat_map(|it| it.spec.interfaces.iter().flatten());
+    let mut groups = nics.flat_map(|nic| nic.vf_groups.iter().flatten());
+    let offered = facts
+        .judged()
+        .and_then(|it| it.node.offered(facts.prefix(), resource));
+    offered == Some(0)
+        && groups
+            .any(|it| it.is_rdma == Some(true) && it.resource_name.as_deref() == Some(resource))
 }
 
 /// Returns whether the configuration of the device plugin contains a resource, or `None` if it cannot be read.
@@ -177,7 +209,9 @@ mod tests {
 
     use super::*;
     use crate::cli::{
-        commands::explain::node::tests::{change_node, facts, object, plugin_pod, problem},
+        commands::explain::node::tests::{
+            change_node, change_state, facts, object, plugin_pod, problem,
+        },
         snapshot::readable::Readable,
     };
 
@@ -197,6 +231,22 @@ mod tests {
         pod["metadata"]["creationTimestamp"] = json!("2027-01-15T07:59:30Z");
         facts.pods = Readable::Read(vec![object(pod)]);
         assert_eq!(explain(&facts), []);
+    }
+
+    #[test]
+    fn an_rdma_resource_without_devices_needs_no_restart() {
+        let mut facts = facts();
+        change_node(&mut facts, |node| {
+            node["status"]["allocatable"]["example.com/fast"] = json!("0");
+        });
+        problem(&explain(&facts), &["Restart it"]);
+        change_state(&mut facts, |state| {
+            state["spec"]["interfaces"][0]["vfGroups"][0]["isRdma"] = json!(true);
+        });
+        problem(
+            &explain(&facts),
+            &["without an RDMA device", "logs plugin-x"],
+        );
     }
 
     #[test]

@@ -8,7 +8,7 @@ use crate::{
         snapshot::node::is_pod_new,
     },
     k8s::pod::{CREATING, why_not_running},
-    rules::render::CONFIG_DAEMON,
+    rules::{model::Nodes, render::CONFIG_DAEMON},
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
@@ -34,6 +34,16 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
         .collect();
     if !missing.is_empty() {
         let selector = "spec.template.spec.nodeSelector";
+        let is_control_plane = labels
+            .iter()
+            .any(|(key, _)| Nodes::CONTROL_PLANE_LABELS.contains(&key.as_str()));
+        if is_control_plane && facts.state().is_none() {
+            return Some(Explanation::information(
+                "The config daemon does not run on this node of the control plane, which is normal.",
+                vec![Evidence::new(&object, selector, missing.join(","))],
+                "sriov-operator nics".to_owned(),
+            ));
+        }
         // The label of a driver container is missing after each boot, and the rollout waits for its return.
         let is_away = facts
             .judged()
@@ -108,6 +118,15 @@ mod tests {
             "kubectl label --overwrite node worker-1 node-role.kubernetes.io/worker=",
         ];
         problem(&explain(&unlabeled), &said);
+
+        unlabeled.state = Readable::Read(None);
+        let labels = json!({"node-role.kubernetes.io/control-plane": ""});
+        unlabeled.node = Readable::Read(Some(object(json!({"metadata": {"labels": labels}}))));
+        let normal = explain(&unlabeled).remove(0);
+        assert!(
+            !normal.is_problem && !normal.next.contains("label"),
+            "{normal:?}"
+        );
 
         let mut missing = facts();
         missing.pods = Readable::Read(Vec::new());

@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState},
     cli::{
-        commands::explain::explanation::Evidence,
+        commands::explain::explanation::{Evidence, Explanation},
         snapshot::{
             daemon_log::DaemonLog,
             judged_node::{NodeContext, ReadNode},
@@ -47,6 +47,9 @@ pub(crate) struct NodeFacts {
     pub(super) log: Option<DaemonLog>,
     /// The reason why a change of the node or its drain waits.
     pub(super) held: Option<Hold>,
+    pub(super) is_operator_stopped: bool,
+    /// The pods that have lost their VFs, or keep those of another resource.
+    pub(super) pod_problems: Vec<Explanation>,
 }
 
 impl NodeFacts {

@@ -9,6 +9,7 @@ mod facts;
 mod hardware;
 mod held;
 mod link;
+mod operator;
 mod policies;
 mod progress;
 mod read;
@@ -21,6 +22,7 @@ use super::explanation::Explanation;
 
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
 const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
+    operator::explain,
     ready::explain,
     held::explain,
     daemon::explain,
@@ -31,6 +33,7 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     applied::explain,
     allocatable::explain,
     link::explain,
+    |facts| facts.pod_problems.clone(),
     policies::explain,
 ];
 

@@ -62,7 +62,7 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> 
     };
     let error = node.whole_error(state);
     let mut known = error.as_deref().and_then(known_errors::find);
-    evidence.extend(error.map(|error| Evidence::new(&object, "status.lastSyncError", error)));
+    evidence.extend(error.map(|error| Evidence::message(&object, "status.lastSyncError", &error)));
     evidence.extend(facts.difference());
     let is_problem = verdict.phase.is_failure() || has_failed;
     // A config daemon can log errors from which it recovers.

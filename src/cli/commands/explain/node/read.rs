@@ -7,9 +7,9 @@ use super::facts::{NodeFacts, name_of};
 use crate::{
     base::time,
     cli::{
-        commands::explain::events::read_events,
+        commands::explain::{events::read_events, pod_vfs},
         snapshot::{
-            daemon_log::DaemonLog, held_nodes, live::Snapshot, part::Part, readable::Readable,
+            daemon_log::DaemonLog, held_nodes, installation, part::Part, readable::Readable,
             reader::FactReader,
         },
     },
@@ -29,12 +29,13 @@ impl NodeFacts {
             &[Part::ConfigDaemon, Part::PluginConfig],
         ]
         .concat();
-        let (snapshot, node, state, placed, unplaced, events) = tokio::join!(
-            Snapshot::read(cluster, &parts),
+        let (kept, is_operator_stopped, node, state, placed, unplaced, events) = tokio::join!(
+            FactReader::keeping(cluster, &parts),
+            installation::is_stopped(reader),
             reader.get(&nodes, name),
             reader.get_own(name),
-            reader.list(pods.clone().with_field("spec.nodeName", name)),
-            reader.list(pods.with_field("spec.nodeName", "").selected_by(daemons)),
+            reader.list_first(pods.clone().with_field("spec.nodeName", name)),
+            reader.list_first(pods.with_field("spec.nodeName", "").selected_by(daemons)),
             read_events(reader, cluster.collection::<Event>().with_fields(about)),
         );
         if let Readable::Read(None) = node {
@@ -46,9 +47,9 @@ impl NodeFacts {
             namespace: reader.cluster.namespace.clone(),
             node,
             state,
-            policies: reader.all(&snapshot, Part::POLICIES).await,
-            daemon_set: reader.one(&snapshot, Part::ConfigDaemon).await,
-            plugin_config: reader.one(&snapshot, Part::PluginConfig).await,
+            policies: kept.all(Part::POLICIES).await,
+            daemon_set: kept.one(Part::ConfigDaemon).await,
+            plugin_config: kept.one(Part::PluginConfig).await,
             pods: placed.and_then(|mut placed| {
                 unplaced.map(|unplaced| {
                     placed.extend(unplaced);
@@ -58,17 +59,23 @@ impl NodeFacts {
             events,
             log: None,
             held: None,
+            is_operator_stopped,
+            pod_problems: Vec::new(),
         };
+        if let Some(state) = facts.state() {
+            facts.pod_problems = pod_vfs::read(reader, state, facts.now).await;
+        }
         facts.held = match facts.judged() {
             Some(node) if node.shows_hold() => node.hold,
-            _ => match held_nodes::read(&snapshot).await {
-                Ok(mut decided) => decided.remove(name),
-                Err(error) => {
-                    reader.record(format!("held nodes: {error:#}"));
-                    None
-                }
-            },
+            // The reader knows why the holds are unknown.
+            _ => held_nodes::read(&kept)
+                .await
+                .ok()
+                .and_then(|mut all| all.remove(name)),
         };
+        for reason in kept.unreadable() {
+            reader.record(reason);
+        }
         facts.log = facts.read_log(reader).await;
         Ok(facts)
     }

@@ -40,6 +40,8 @@ pub(super) fn facts() -> NodeFacts {
     let plugin_config = json!({"resourceList": [{"resourceName": "fast"}]});
     NodeFacts {
         held: None,
+        is_operator_stopped: false,
+        pod_problems: Vec::new(),
         now,
         name: "worker-1".to_owned(),
         namespace: "sriov".to_owned(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use k8s_openapi::api::{
     admissionregistration::v1::MutatingWebhookConfiguration,
     core::v1::{Event, Node, Pod},
@@ -10,7 +11,7 @@ use k8s_openapi::api::{
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     base::field_error::join_errors,
-    cli::snapshot::readable::Readable,
+    cli::{commands::explain::explanation::Explanation, snapshot::readable::Readable},
     rules::model::allocation::{DRA_DEVICES, dra_devices},
     rules::{
         inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
@@ -22,12 +23,10 @@ use crate::{
     },
 };
 
-/// The annotation in which Multus lists the interfaces of a pod.
-pub(super) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
-
 /// The objects on which the answers about a pod are based.
 #[derive(Clone, Debug)]
 pub(crate) struct PodFacts {
+    pub(super) now: Timestamp,
     /// The namespace of the operator.
     pub(super) operator_namespace: String,
     pub(super) multus_namespace: String,
@@ -51,6 +50,8 @@ pub(crate) struct PodFacts {
     pub(super) extended_classes: Vec<DeviceClass>,
     /// The node state of the node of a pod with devices or claims.
     pub(super) node_state: Option<SriovNetworkNodeState>,
+    /// The problems of the other pods of its node, if the pod does not start. They can keep the VF that it has got.
+    pub(super) neighbors: Vec<Explanation>,
     /// The nodes that offer a device that the pod requests. Empty if the pod has a node.
     pub(super) nodes: Readable<Vec<OfferingNode>>,
 }
@@ -119,7 +120,13 @@ impl OfferingNode {
             .and_then(|all| all.get(DRA_DEVICES));
         let published = dra_devices(published.map_or("", String::as_str));
         offered.extend(published.map(|(name, count)| (name.to_owned(), count.into())));
-        offered.retain(|name, count| *count > 0 && requested.contains_key(name));
+        // The pod can have the wrong prefix.
+        let is_requested = |name: &str| {
+            requested
+                .keys()
+                .any(|it| without_prefix(it) == without_prefix(name))
+        };
+        offered.retain(|name, count| *count > 0 && is_requested(name));
         let spec = node.spec.as_ref();
         (!offered.is_empty()).then(|| Self {
             name: node.metadata.name.clone().unwrap_or_default(),
@@ -137,6 +144,10 @@ impl OfferingNode {
         let mut selector = selector.into_iter().flatten();
         !self.is_cordoned && selector.all(|(key, value)| self.labels.get(key) == Some(value))
     }
+}
+
+pub(super) fn without_prefix(resource: &str) -> &str {
+    resource.rsplit('/').next().unwrap_or_default()
 }
 
 /// Returns the annotation of a pod, or an empty text.

@@ -34,9 +34,17 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     if missing.is_empty() || !claimed.gaps.is_empty() {
         return Vec::new();
     }
-    let Some((reason, field, next)) = cause(facts) else {
-        return Vec::new();
-    };
+    let (reason, field, next) = cause(facts).unwrap_or_else(|| {
+        (
+            "Ask an administrator to check the injector.".to_owned(),
+            Evidence::new(
+                &WebhookConfiguration::Injector.to_string(),
+                "webhooks",
+                "unknown",
+            ),
+            "sriov-operator status".to_owned(),
+        )
+    });
     let names: Vec<&str> = missing.into_keys().collect();
     let names = names.join(", ");
     let text = format!("The pod does not request {names}, which its networks need. {reason}");
@@ -63,7 +71,7 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
     if let Some(config) = config.filter(|config| !Component::Injector.is_enabled(&config.spec)) {
         let enable = r#"'{"spec": {"enableInjector": true}}'"#;
         return Some((
-            "The webhook for pods is off. Turn it on, and create the pod again.".to_owned(),
+            "The injector is off. Turn it on, and create the pod again.".to_owned(),
             Evidence::new(
                 "SriovOperatorConfig default",
                 "spec.enableInjector",
@@ -77,7 +85,7 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
     let object = WebhookConfiguration::Injector.to_string();
     let Some(configuration) = facts.injector.read()? else {
         return Some((
-            "The webhook for pods is not registered.".to_owned(),
+            "The injector is not registered.".to_owned(),
             Evidence::new(&object, "metadata.name", "missing"),
             "sriov-operator status".to_owned(),
         ));
@@ -180,6 +188,9 @@ mod tests {
         let mut missing = without_request();
         missing.injector = Readable::Read(None);
         problem(&explain(&missing), &["is not registered"]);
+
+        missing.injector = Readable::from_failure("denied");
+        problem(&explain(&missing), &["does not request", "administrator"]);
 
         let mut exempt = without_request();
         exempt.namespace = "kube-system".to_owned();

@@ -1,14 +1,23 @@
-//! Checks that Multus has added the interfaces of the networks to a running pod.
+//! Checks that Multus has added the interfaces of the networks to a running pod, and that the pod still has their VFs.
 
-use super::facts::{NETWORK_STATUS, PodFacts, annotation};
+use super::facts::{PodFacts, annotation};
 use crate::{
     base::field_error::annotation_path,
-    cli::commands::explain::explanation::{Evidence, Explanation},
+    cli::commands::explain::{
+        explanation::{Evidence, Explanation},
+        pod_vfs,
+    },
+    rules::node::multus::NETWORK_STATUS,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    let is_handled = !annotation(&facts.pod, NETWORK_STATUS).is_empty();
-    if is_handled || facts.networks.is_empty() || facts.phase() != "Running" {
+    if !annotation(&facts.pod, NETWORK_STATUS).is_empty() {
+        let state = facts.node_state.iter();
+        return state
+            .filter_map(|it| pod_vfs::explain(&facts.pod, it, facts.now))
+            .collect();
+    }
+    if facts.networks.is_empty() || facts.phase() != "Running" {
         return Vec::new();
     }
     let spec = facts.pod.spec.as_ref();

@@ -1,10 +1,16 @@
 //! Checks that the NICs of the pod's virtual functions have a link.
 
-use super::facts::{NETWORK_STATUS, PodFacts, annotation};
+use super::facts::{PodFacts, annotation};
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::{model::vf_use::requested_devices, node::config_daemon::link::nics_without_link},
+    rules::{
+        model::vf_use::requested_devices,
+        node::{
+            config_daemon::link::nics_without_link,
+            multus::{Attachment, NETWORK_STATUS},
+        },
+    },
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -36,13 +42,13 @@ fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatu
     if facts.claimed_vfs().any(|vf| is_own(&vf.pci_address)) {
         return true;
     }
-    let attached = annotation(&facts.pod, NETWORK_STATUS);
-    if attached.contains("pci-address") {
-        return nic
-            .vfs
-            .iter()
-            .flatten()
-            .any(|vf| attached.contains(&vf.pci_address));
+    let attached = Attachment::all(annotation(&facts.pod, NETWORK_STATUS));
+    let mut addresses = attached
+        .iter()
+        .filter_map(Attachment::pci_address)
+        .peekable();
+    if addresses.peek().is_some() {
+        return addresses.any(is_own);
     }
     let requested = requested_devices(&facts.pod);
     let wanted = state
@@ -86,7 +92,7 @@ mod tests {
         );
         change_pod(&mut facts, |pod| {
             pod["metadata"]["annotations"][NETWORK_STATUS] =
-                json!(r#"{"pci-address": "0000:02:10.0"}"#);
+                json!(r#"[{"device-info": {"pci": {"pci-address": "0000:02:10.0"}}}]"#);
         });
         assert_eq!(explain(&facts), [], "the VF is of another NIC");
     }

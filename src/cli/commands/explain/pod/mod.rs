@@ -25,6 +25,7 @@ const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
     starting::explain,
     rejected::explain,
     interfaces::explain,
+    |facts| facts.neighbors.clone(),
     link::explain,
 ];
 

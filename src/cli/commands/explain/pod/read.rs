@@ -12,11 +12,12 @@ use serde_json::Value;
 use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
+    base::time,
     caches::read_claims,
     certs::published::WebhookConfiguration,
     cli::{
-        commands::explain::events::read_events,
-        snapshot::{lists, operator_settings, readable::Readable, reader::FactReader},
+        commands::explain::{events::read_events, pod_vfs},
+        snapshot::{operator_settings, readable::Readable, reader::FactReader},
     },
     k8s::{apply::Kind, claims, collection::Collection},
     rules::{
@@ -62,12 +63,19 @@ impl PodFacts {
             read_events(reader, events),
             reader.get_own(DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, injector.name()),
-            reader.list(reader.cluster.collection::<SriovNetworkNodePolicy>()),
+            reader.list_own::<SriovNetworkNodePolicy>(),
             read_networks(reader, &pod, &settings),
             read_nodes(reader, &pod),
             read_node_state(reader, &pod, &claims),
         );
+        let (now, mut neighbors) = (time::now(), Vec::new());
+        let phase = pod.status.as_ref().and_then(|it| it.phase.as_deref());
+        if let (Some(state), Some("Pending")) = (&node_state, phase) {
+            neighbors = pod_vfs::read(reader, state, now).await;
+        }
         Ok(Self {
+            now,
+            neighbors,
             operator_namespace: reader.cluster.namespace.clone(),
             namespace: namespace.to_owned(),
             name: name.to_owned(),
@@ -179,8 +187,10 @@ async fn read_extended_classes(reader: &FactReader<'_>, pod: &Pod) -> Vec<Device
     if has_node || requested_devices(pod).is_empty() {
         return Vec::new();
     }
-    let classes = lists::list(&reader.cluster.client, &claims::classes()).await;
-    let mut classes: Vec<DeviceClass> = classes.unwrap_or_default();
+    let classes = FactReader::new(reader.cluster)
+        .list(&claims::classes())
+        .await;
+    let mut classes: Vec<DeviceClass> = classes.required().unwrap_or_default();
     classes.retain(|class| class.extended_resource.is_some());
     classes
 }

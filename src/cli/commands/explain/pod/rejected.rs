@@ -1,26 +1,28 @@
-//! Checks if the node rejected the pod because its device was missing. This happens after a restart of the node.
+//! Explains a pod that has failed. After a reboot, a node rejects a pod whose device is still missing.
 
-use super::facts::PodFacts;
+use super::{facts::PodFacts, starting::stopped_containers};
 use crate::cli::commands::explain::explanation::{Evidence, Explanation};
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let status = facts.pod.status.as_ref();
     let reason = status.and_then(|status| status.reason.as_deref());
-    if reason != Some("UnexpectedAdmissionError") {
+    if facts.phase() != "Failed" {
         return Vec::new();
     }
+    let text = if reason == Some("UnexpectedAdmissionError") {
+        "The node rejected the pod, because a device was not available."
+    } else {
+        "The pod has failed."
+    };
     let message = status.and_then(|status| status.message.as_deref());
+    let fields = [("status.reason", reason), ("status.message", message)].into_iter();
+    let fields =
+        fields.filter_map(|(field, value)| Some(Evidence::message(&facts.object(), field, value?)));
     vec![Explanation::problem(
-        "The node rejected the pod, because a device was not available. The pod does not start again. Delete it, so that its controller \
-         creates a new one.",
-        vec![
-            Evidence::new(&facts.object(), "status.reason", "UnexpectedAdmissionError"),
-            Evidence::new(
-                &facts.object(),
-                "status.message",
-                message.unwrap_or_default(),
-            ),
-        ],
+        &format!(
+            "{text} It does not start again. Delete it, so that its controller creates a new one."
+        ),
+        fields.chain(stopped_containers(facts)).collect(),
         facts.kubectl(&format!("delete pod {}", facts.name)),
     )]
 }
@@ -40,5 +42,9 @@ mod tests {
             pod["status"] = json!({"phase": "Failed", "reason": "UnexpectedAdmissionError", "message": "no devices"});
         });
         problem(&explain(&facts), &["no devices", "delete pod app"]);
+        change_pod(&mut facts, |pod| {
+            pod["status"]["reason"] = json!("OutOfopenshift.io/fast");
+        });
+        problem(&explain(&facts), &["has failed", "OutOfopenshift.io/fast"]);
     }
 }

@@ -1,11 +1,13 @@
-//! Explains why the pod does not start on its node.
+//! Explains why the pod does not start on its node, or does not return. A pod that has run once keeps the phase Running.
+
+use std::{cmp::Reverse, collections::BTreeSet};
+
+use k8s_openapi::api::core::v1::Event;
 
 use super::facts::PodFacts;
 use crate::{
-    cli::commands::explain::{
-        events::last_event,
-        explanation::{Evidence, Explanation},
-    },
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    k8s::{event_time::last_seen, pod::CREATING},
     rules::node::sandbox_errors,
 };
 
@@ -14,40 +16,93 @@ const WITHOUT_DEVICE: &str = "VF pci addr is required";
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let spec = facts.pod.spec.as_ref();
+    let containers = stopped_containers(facts);
+    let mut conditions = facts
+        .pod
+        .status
+        .iter()
+        .flat_map(|it| it.conditions.iter().flatten());
+    let is_unready = conditions.any(|it| it.type_ == "Ready" && it.status == "False");
+    let has_run = facts.phase() == "Running" && (is_unready || !containers.is_empty());
     let node = spec.and_then(|spec| spec.node_name.as_deref());
-    let warning = last_event(&facts.events, |event| {
-        event.type_.as_deref() == Some("Warning")
-    });
-    let (Some(node), Some(warning), "Pending") = (node, warning, facts.phase()) else {
+    let Some(node) = node.filter(|_| has_run || facts.phase() == "Pending") else {
         return Vec::new();
     };
-    let reason = warning.reason.as_deref().unwrap_or_default();
-    let message = warning.message.as_deref().unwrap_or_default();
-    let (text, next) = if message.contains(WITHOUT_DEVICE) {
+    let warnings = last_warnings(facts);
+    let describe = facts.kubectl(&format!("describe pod {}", facts.name));
+    let on_node = Evidence::new(&facts.object(), "spec.nodeName", node);
+    if warnings.is_empty() && containers.is_empty() {
+        let text = "The pod is not ready yet, and reports no error.";
+        return vec![Explanation::information(text, vec![on_node], describe)];
+    }
+    let last = warnings.first().map_or("", |(_, message)| message);
+    let (text, next) = if last.contains(WITHOUT_DEVICE) {
         (
             "The pod does not start, because it has no device for one of its networks. Its containers must request the resource of the \
              network, and the NetworkAttachmentDefinition must name the resource.",
             facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
         )
+    } else if has_run && !containers.is_empty() {
+        (
+            "A container of the pod does not start again. A pod keeps its devices after a reboot, even if they have changed. If the \
+             error is about a device, create the pod again.",
+            describe,
+        )
+    } else if has_run {
+        ("The pod runs, but is not ready.", describe)
     } else {
         (
             "The pod does not start on its node.",
             format!("sriov-operator explain node/{node}"),
         )
     };
-    let text = sandbox_errors::find(message).map_or_else(
+    let text = sandbox_errors::find(last).map_or_else(
         || text.to_owned(),
         |known| format!("{text} {}.", known.advice()),
     );
-    let field = format!("the Event {reason}");
-    vec![Explanation::problem(
-        &text,
-        vec![
-            Evidence::new(&facts.object(), &field, message),
-            Evidence::new(&facts.object(), "spec.nodeName", node),
-        ],
-        next,
-    )]
+    let events = warnings.iter().map(|(reason, message)| {
+        Evidence::message(&facts.object(), &format!("the Event {reason}"), message)
+    });
+    let evidence = events.chain(containers).chain([on_node]).collect();
+    vec![Explanation::problem(&text, evidence, next)]
+}
+
+/// Returns the reason and the message of the last warning of the node for each reason. The newest one comes first.
+fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
+    let events = facts.events.read().into_iter().flatten();
+    let mut events: Vec<&Event> = events
+        .filter(|it| it.type_.as_deref() == Some("Warning"))
+        .collect();
+    events.sort_by_key(|event| Reverse(last_seen(event)));
+    // The pod has found a node since these warnings.
+    let mut seen = BTreeSet::from(["FailedScheduling"]);
+    let warnings = events.into_iter().map(|it| {
+        (
+            it.reason.as_deref().unwrap_or_default(),
+            it.message.as_deref().unwrap_or_default(),
+        )
+    });
+    warnings.filter(|(reason, _)| seen.insert(reason)).collect()
+}
+
+/// Returns the states of the containers that wait because of an error, or that have failed.
+pub(super) fn stopped_containers(facts: &PodFacts) -> Vec<Evidence> {
+    let lists = facts
+        .pod
+        .status
+        .iter()
+        .flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
+    let stopped = lists.flatten().flatten().filter_map(|container| {
+        let state = container.state.as_ref()?;
+        let failed = state.terminated.as_ref().filter(|it| it.exit_code != 0);
+        let waiting = state.waiting.as_ref().map(|it| [&it.reason, &it.message]);
+        let texts = waiting.or(failed.map(|it| [&it.reason, &it.message]))?;
+        let texts: Vec<&str> = texts.into_iter().filter_map(Option::as_deref).collect();
+        let is_starting = matches!(texts[..], [CREATING | "PodInitializing", ..]);
+        let field = format!("the container {}", container.name);
+        (!is_starting).then(|| Evidence::message(&facts.object(), &field, &texts.join(": ")))
+    });
+    stopped.collect()
 }
 
 #[cfg(test)]
@@ -86,5 +141,44 @@ mod tests {
             r#"failed to find plugin "whereabouts" in path"#,
         )]);
         problem(&explain(&facts), &["lacks a plugin", "spec.ipam"]);
+    }
+
+    fn warning(reason: &str, message: &str) -> Event {
+        object(
+            json!({"metadata": {}, "involvedObject": {}, "type": "Warning", "reason": reason, "message": message}),
+        )
+    }
+
+    #[test]
+    fn the_cause_after_the_prefixes_of_the_kubelet_and_multus_is_shown() {
+        let (mut facts, sandbox) = (facts(), "0123456789abcdef".repeat(4));
+        let cause =
+            "failed to allocate for range 0: network 203.0.113.1/32 too small to allocate from";
+        let message = format!(
+            "Failed to create pod sandbox: rpc error: code = Unknown desc = failed to setup network for sandbox {sandbox}: plugin \
+             type=multus-shim failed (add): ContainerID:{sandbox} {}: {cause}: StdinData: {}",
+            "K8S_POD_NAMESPACE=default;".repeat(40),
+            "e30".repeat(1000)
+        );
+        change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
+        facts.events = Readable::Read(vec![warning("FailedCreatePodSandBox", &message)]);
+        problem(&explain(&facts), &[cause]);
+    }
+
+    #[test]
+    fn a_pod_that_does_not_return_after_a_reboot_is_a_problem() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| {
+            pod["status"]["containerStatuses"] = json!([{
+                "name": "a", "image": "", "imageID": "", "ready": false, "restartCount": 1,
+                "state": {"waiting": {"reason": "CreateContainerError"}},
+            }]);
+        });
+        problem(
+            &explain(&facts),
+            &["CreateContainerError", "create the pod again"],
+        );
+        facts.events = Readable::Read(vec![warning("Failed", "lstat /dev/vfio/37: no such file")]);
+        problem(&explain(&facts), &["/dev/vfio/37"]);
     }
 }

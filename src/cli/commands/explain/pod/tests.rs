@@ -29,6 +29,8 @@ pub(super) fn facts() -> PodFacts {
         "failurePolicy": "Ignore", "namespaceSelector": {"matchExpressions": [exempt]},
     });
     PodFacts {
+        now: "2027-01-15T08:00:00Z".parse().unwrap(),
+        neighbors: Vec::new(),
         multus_namespace: "kube-system".into(),
         resource_name_keys: vec!["example.com/resource".into()],
         operator_namespace: "sriov".to_owned(),

@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::PodCondition;
 
-use super::facts::{OfferingNode, PodFacts};
+use super::facts::{OfferingNode, PodFacts, without_prefix};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::model::vf_use::requested_devices,
@@ -10,14 +10,15 @@ use crate::{
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    let (Some(condition), Some(nodes)) = (unscheduled(facts), facts.nodes.read()) else {
+    let Some(condition) = unscheduled(facts) else {
         return Vec::new();
     };
     let message = condition.message.as_deref().unwrap_or_default();
-    let scheduler = Evidence::new(&facts.object(), "status.conditions[PodScheduled]", message);
+    let scheduler = Evidence::message(&facts.object(), "status.conditions[PodScheduled]", message);
     let requested = requested_devices(&facts.pod);
     let missing = requested.iter().filter_map(|(resource, count)| {
-        let (text, mut evidence, next) = explain_resource(facts, nodes, resource, *count)?;
+        let (text, mut evidence, next) =
+            explain_resource(facts, facts.nodes.read()?, resource, *count)?;
         evidence.push(scheduler.clone());
         Some(Explanation::problem(&text, evidence, next))
     });
@@ -72,7 +73,8 @@ fn explain_resource(
         .filter(|node| node.offered.contains_key(resource));
     let offering: Vec<&OfferingNode> = offering.collect();
     if offering.is_empty() {
-        return Some(explain_missing(facts, resource));
+        return explain_prefix(facts, nodes, resource)
+            .or_else(|| Some(explain_missing(facts, resource)));
     }
     let field = format!("status.allocatable[{resource}]");
     let show = |node: &OfferingNode, value: String| {
@@ -126,6 +128,33 @@ fn explain_resource(
     ))
 }
 
+/// Names the resource that the nodes offer with another prefix.
+fn explain_prefix(
+    facts: &PodFacts,
+    nodes: &[OfferingNode],
+    resource: &str,
+) -> Option<(String, Vec<Evidence>, String)> {
+    let (node, (offered, count)) = nodes.iter().find_map(|node| {
+        let mut offered = node.offered.iter();
+        Some((
+            node,
+            offered.find(|(it, _)| without_prefix(it) == without_prefix(resource))?,
+        ))
+    })?;
+    Some((
+        format!(
+            "The pod requests {resource}, but the nodes offer {offered}. Correct the prefix in the pod or in its \
+             NetworkAttachmentDefinition, and create the pod again."
+        ),
+        vec![Evidence::new(
+            &format!("Node {}", node.name),
+            &format!("status.allocatable[{offered}]"),
+            count,
+        )],
+        facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
+    ))
+}
+
 /// Explains why no node offers a resource.
 fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, String) {
     let nodes = Evidence::new(
@@ -133,7 +162,7 @@ fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, 
         &format!("status.allocatable[{resource}]"),
         "missing",
     );
-    let name = resource.rsplit('/').next().unwrap_or_default();
+    let name = without_prefix(resource);
     let policies = facts.policies.read();
     let policy = policies.into_iter().flatten().find(|policy| {
         let spec = policy.spec.as_ref();
@@ -248,6 +277,20 @@ mod tests {
             &explain(&facts),
             &["The policy p creates it", "sriov-operator status"],
         );
+    }
+
+    #[test]
+    fn a_wrong_prefix_is_named_and_unknown_nodes_do_not_hide_the_scheduler() {
+        let mut facts = pending(0);
+        let node = json!({"metadata": {"name": "a"}, "status": {"allocatable": {"example.com/fast": "4", "example.com/x": "1"}}});
+        let node = OfferingNode::new(&object(node), &requested_devices(&facts.pod));
+        facts.nodes = Readable::Read(node.into_iter().collect());
+        problem(
+            &explain(&facts),
+            &["requests openshift.io/fast, but the nodes offer example.com/fast"],
+        );
+        facts.nodes = Readable::from_failure("denied");
+        problem(&explain(&facts), &["The scheduler says: 0/3"]);
     }
 
     #[test]

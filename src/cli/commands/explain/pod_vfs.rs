@@ -1,0 +1,194 @@
+//! Follows the VFs of running pods by their PCI addresses.
+
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+
+use super::explanation::{Evidence, Explanation};
+use crate::{
+    api::SriovNetworkNodeState,
+    base::{field_error::annotation_path, time::span},
+    cli::snapshot::reader::FactReader,
+    k8s::{collection::Collection, object::RawObject},
+    rules::{
+        model::vf_use::{HOLDING_PODS, requested_devices},
+        node::{
+            config_daemon::failures::SETTLING,
+            multus::{Attachment, NETWORK_STATUS, VfFault, find_vf_fault},
+        },
+    },
+};
+
+/// Returns a problem if a running pod has lost a VF, or has one that now belongs to another resource.
+pub(super) fn explain(
+    pod: &Pod,
+    state: &SriovNetworkNodeState,
+    now: Timestamp,
+) -> Option<Explanation> {
+    // A report can be half a minute old.
+    if span(attached_at(pod)?, now) < SETTLING {
+        return None;
+    }
+    let (attached, requested) = (
+        Attachment::all(pod.annotations().get(NETWORK_STATUS)?),
+        requested_devices(pod),
+    );
+    let mut addresses = attached.iter().filter_map(Attachment::pci_address);
+    let (address, fault) =
+        addresses.find_map(|it| Some((it, find_vf_fault(it, &requested, state)?)))?;
+    let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+    let (text, reported) = match fault {
+        VfFault::Lost => (
+            "has lost its VF".to_owned(),
+            "on the host, or missing".to_owned(),
+        ),
+        VfFault::Moved(resource) => (
+            format!(
+                "keeps a VF that has moved to the resource {resource}, so a new pod that gets this VF does not start"
+            ),
+            format!("in the resource {resource}"),
+        ),
+    };
+    let state = format!("SriovNetworkNodeState {}", state.name_any());
+    Some(Explanation::problem(
+        &format!("The pod {namespace}/{name} {text}. Delete the pod."),
+        vec![
+            Evidence::new(
+                &format!("Pod {namespace}/{name}"),
+                &annotation_path(NETWORK_STATUS),
+                address,
+            ),
+            Evidence::new(&state, &format!("the VF {address}"), reported),
+        ],
+        format!("kubectl -n {namespace} delete pod {name}"),
+    ))
+}
+
+/// Returns the problems of all pods of a node.
+pub(super) async fn read(
+    reader: &FactReader<'_>,
+    state: &SriovNetworkNodeState,
+    now: Timestamp,
+) -> Vec<Explanation> {
+    let fields = format!("spec.nodeName={},{HOLDING_PODS}", state.name_any());
+    let pods = Collection::of::<Pod>(None).with_fields(fields);
+    let has_device = |pod: &RawObject| pod.text.contains("pci-address");
+    let mut problems = Vec::new();
+    let add = |_: &_, pod: Pod| problems.extend(explain(&pod, state, now));
+    reader.scan(&pods.in_small_pages(), has_device, add).await;
+    problems
+}
+
+/// Returns when a running pod got its interfaces. After a reboot, this is later than its start.
+fn attached_at(pod: &Pod) -> Option<Timestamp> {
+    let status = pod.status.as_ref();
+    let status = status.filter(|it| it.phase.as_deref() == Some("Running"))?;
+    let mut conditions = status.conditions.iter().flatten();
+    let time = match conditions.find(|it| it.type_ == "PodReadyToStartContainers") {
+        Some(sandbox) if sandbox.status != "True" => return None,
+        Some(sandbox) => sandbox.last_transition_time.as_ref(),
+        None => status.start_time.as_ref(),
+    };
+    Some(time.or(pod.metadata.creation_timestamp.as_ref())?.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{cli::snapshot::reader::ConnectedCluster, k8s::fake_api::FakeApi};
+
+    const NOW: &str = "2027-01-15T08:00:00Z";
+
+    fn state(recording: &str, moment: &str) -> SriovNetworkNodeState {
+        let path = format!(
+            "{}/tests/data/recordings/{recording}.json",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        let recording: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+        let state = &recording[moment]["nodeState"];
+        let status = json!({"syncStatus": state["status"]["syncStatus"], "interfaces": state["status"]["interfaces"]});
+        serde_json::from_value(
+            json!({"metadata": {"name": "a"}, "spec": state["spec"], "status": status}),
+        )
+        .unwrap()
+    }
+
+    fn pod(address: &str, started: &str) -> Value {
+        let attached = json!([{"name": "default"}, {"interface": "net1", "device-info": {"pci": {"pci-address": address}}}]);
+        let container = json!({"name": "c", "resources": {"requests": {"openshift.io/both": "1"}}});
+        json!({
+            "metadata": {"name": "p", "namespace": "default", "annotations": {NETWORK_STATUS: attached.to_string()}},
+            "spec": {"nodeName": "a", "containers": [container]},
+            "status": {"phase": "Running", "startTime": format!("2027-01-15T{started}Z")},
+        })
+    }
+
+    #[test]
+    fn the_recordings_show_lost_and_moved_vfs() {
+        let (moved, recreated) = ("21-override-vfs-in-use", "22-daemonset-pod-loses-vf");
+        let used = "0000:01:10.2";
+        for (recording, moment, address, started, said) in [
+            (recreated, "before", used, "07:00:00", None),
+            (
+                recreated,
+                "after",
+                used,
+                "07:00:00",
+                Some("has lost its VF"),
+            ),
+            (recreated, "after", used, "07:59:30", None),
+            (
+                recreated,
+                "before",
+                "0000:01:10.4",
+                "07:00:00",
+                Some("has lost its VF"),
+            ),
+            (recreated, "before", "0000:77:00.1", "07:00:00", None),
+            (
+                "23-num-vfs-by-hand",
+                "after",
+                used,
+                "07:00:00",
+                Some("has lost its VF"),
+            ),
+            (
+                moved,
+                "after",
+                used,
+                "07:00:00",
+                Some("moved to the resource other"),
+            ),
+            ("20-plan-during-attempt", "before", used, "07:00:00", None),
+        ] {
+            let pod = serde_json::from_value(pod(address, started)).unwrap();
+            let found = explain(&pod, &state(recording, moment), NOW.parse().unwrap());
+            assert_eq!(
+                found.is_some(),
+                said.is_some(),
+                "{recording} {moment} {address}"
+            );
+            if let Some((found, said)) = found.zip(said) {
+                assert!(found.is_problem && found.text.contains(said), "{found:?}");
+                assert_eq!(found.next, "kubectl -n default delete pod p");
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn the_pods_of_a_node_that_keep_moved_vfs_are_named() {
+        let api = FakeApi::default();
+        api.put("/api/v1/pods", pod("0000:01:10.2", "07:00:00"));
+        let (cluster, state) = (
+            ConnectedCluster::fake(&api),
+            state("21-override-vfs-in-use", "after"),
+        );
+        let found = read(&FactReader::new(&cluster), &state, NOW.parse().unwrap()).await;
+        assert!(
+            found[0].text.starts_with("The pod default/p keeps a VF"),
+            "{found:?}"
+        );
+    }
+}

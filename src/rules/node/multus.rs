@@ -1,0 +1,72 @@
+//! The interfaces that Multus has added to a pod, and what has happened to their VFs since then.
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::resources::resources_by_address;
+use crate::{
+    api::SriovNetworkNodeState, base::text::non_empty, rules::model::vf_use::DeviceCounts,
+};
+
+/// The annotation in which Multus lists the interfaces of a pod.
+pub(crate) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
+
+/// An entry of [`NETWORK_STATUS`].
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+pub(crate) struct Attachment {
+    pub(crate) interface: String,
+    pub(crate) ips: Option<Vec<String>>,
+    device_info: Value,
+}
+
+/// The reason why a running pod must be created again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum VfFault {
+    /// The VF was deleted, or created again on the host.
+    Lost,
+    /// The VF now belongs to this resource. The kubelet counts devices for each resource, so it gives the VF to a second pod.
+    Moved(String),
+}
+
+impl Attachment {
+    /// Parses the annotation. An invalid one has no entries.
+    pub(crate) fn all(annotation: &str) -> Vec<Self> {
+        serde_json::from_str(annotation).unwrap_or_default()
+    }
+
+    pub(crate) fn pci_address(&self) -> Option<&str> {
+        self.device_info["pci"]["pci-address"].as_str()
+    }
+}
+
+/// Compares the device of a pod with a report that is newer than the pod. `requested` has the resources of the pod.
+pub(crate) fn find_vf_fault(
+    address: &str,
+    requested: &DeviceCounts,
+    state: &SriovNetworkNodeState,
+) -> Option<VfFault> {
+    // During an attempt, the report shows the VFs before it.
+    let status = state.status.as_ref();
+    let status = status.filter(|it| it.sync_status.as_deref() == Some("Succeeded"))?;
+    let mut nics = status.interfaces.iter().flatten();
+    let mut vfs = nics.clone().flat_map(|nic| nic.vfs.iter().flatten());
+    let Some(vf) = vfs.find(|vf| vf.pci_address == address) else {
+        // A device on another bus can belong to another device plugin.
+        let is_pf = nics.clone().any(|nic| nic.pci_address == address);
+        let has_pf = nics.any(|nic| bus(&nic.pci_address) == bus(address));
+        return (has_pf && !is_pf).then_some(VfFault::Lost);
+    };
+    // The config daemon sees only the interfaces of the host.
+    if non_empty(vf.name.as_ref()).is_some() && non_empty(vf.vdpa_type.as_ref()).is_none() {
+        return Some(VfFault::Lost);
+    }
+    let resource = resources_by_address(&state.spec, status).remove(address)?;
+    let mut names = requested.keys().filter_map(|it| it.rsplit('/').next());
+    let is_requested = requested.is_empty() || names.any(|name| name == resource);
+    (!is_requested).then_some(VfFault::Moved(resource))
+}
+
+fn bus(address: &str) -> Option<&str> {
+    address.rsplit_once(':').map(|(bus, _)| bus)
+}
