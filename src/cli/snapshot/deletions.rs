@@ -26,6 +26,10 @@ struct Deletion {
 }
 
 impl DeletionArgs {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.delete.is_empty()
+    }
+
     /// Removes the objects from the state. Fails if one does not exist, because a misspelled name would look like a harmless deletion.
     pub(crate) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         for (index, deletion) in self.delete.iter().enumerate() {

@@ -1,6 +1,6 @@
 //! The VFs that the device plugin should offer for each resource.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus},
@@ -57,4 +57,25 @@ pub(crate) fn resources_by_address(
         }
     }
     resources
+}
+
+/// Returns the resources that lose VFs to another resource, without their prefix.
+pub(crate) fn moved_resources(
+    before: &SriovNetworkNodeStateSpec,
+    after: &SriovNetworkNodeStateSpec,
+) -> BTreeSet<String> {
+    let moved = groups(before).filter(|(nic, resource, range)| {
+        groups(after).any(|new| new.0 == *nic && new.1 != *resource && new.2.has_overlap(*range))
+    });
+    moved.map(|(_, resource, _)| resource.to_owned()).collect()
+}
+
+/// Returns the PCI address of the PF, the resource and the VFs of each group.
+fn groups(spec: &SriovNetworkNodeStateSpec) -> impl Iterator<Item = (&str, &str, VfRange)> {
+    spec.interfaces.iter().flatten().flat_map(|nic| {
+        nic.vf_groups.iter().flatten().filter_map(|group| {
+            let range = VfRange::parse(group.vf_range.as_deref()?)?;
+            Some((&*nic.pci_address, group.resource_name.as_deref()?, range))
+        })
+    })
 }

@@ -21,8 +21,8 @@ pub struct AffectedNodes {
     failed: usize,
     /// The number of these nodes that drain at the same time, if this is known.
     limit: Option<usize>,
-    /// The first change with the worst effect.
-    reason: Option<(NodeEffect, String)>,
+    /// The first change with the worst effect, if possible a certain one.
+    reason: Option<((NodeEffect, bool), String)>,
     /// True if other nodes were not compared.
     is_partial: bool,
 }
@@ -47,11 +47,12 @@ impl AffectedNodes {
             _ => {}
         }
         let worst = possible.unwrap_or(effect);
-        let is_worse = self.reason.as_ref().is_none_or(|(known, _)| worst > *known);
-        let reason = changes.iter().find(|change| change.effect == worst);
+        let rank = (worst, possible.is_none());
+        let is_worse = self.reason.as_ref().is_none_or(|(known, _)| rank > *known);
+        let reason = changes.iter().find(|it| (it.effect, it.is_certain) == rank);
         let needs_reason = worst > NodeEffect::Drain || possible == Some(NodeEffect::Drain);
         if let Some(reason) = reason.filter(|_| is_worse && needs_reason) {
-            self.reason = Some((worst, reason.text.clone()));
+            self.reason = Some((rank, reason.text.clone()));
         }
     }
 
@@ -75,11 +76,11 @@ impl AffectedNodes {
         }
     }
 
-    /// Returns the warning, such as `12 nodes will be drained one at a time, 3 of them will restart (ConnectX firmware: 8 -> 16 VFs)`.
+    /// Returns the warning, such as `12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)`.
     pub fn warning(&self) -> Option<String> {
         let (mut parts, pace) = (Vec::new(), self.pace());
         if self.drained > 0 && self.drained == self.restarted {
-            parts.push(format!("{} will restart{pace}", node_count(self.restarted)));
+            parts.push(format!("{} will reboot{pace}", node_count(self.restarted)));
         } else if self.drained > 0 {
             parts.push(format!(
                 "{} will be drained{pace}",
@@ -87,13 +88,13 @@ impl AffectedNodes {
             ));
         }
         if self.restarted > 0 && self.restarted < self.drained {
-            parts.push(format!("{} of them will restart", self.restarted));
+            parts.push(format!("{} of them will reboot", self.restarted));
         }
         if self.maybe_drained > 0 {
             parts.push(format!("{} may be drained", node_count(self.maybe_drained)));
         }
         if self.unclear > 0 {
-            parts.push(format!("{} may restart", node_count(self.unclear)));
+            parts.push(format!("{} may reboot", node_count(self.unclear)));
         }
         if self.failed > 0 {
             parts.push(format!("{} cannot apply it", node_count(self.failed)));

@@ -2,7 +2,7 @@
 //!
 //! Only one node of each group is compared.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::HashSet};
 
 use super::{
     node_groups::{NodeGroup, NodeGroups},
@@ -150,12 +150,23 @@ impl<'a> Rollout<'a> {
         if compared.len() < self.changes.len() {
             affected.set_partial();
         }
+        let in_progress: HashSet<&str> = self.cluster.in_progress().collect();
         for change in compared {
-            let changes = change.changes(self.settings_before, self.settings);
-            affected.add(change.group.nodes.len(), &changes);
-            let effect = certain_effect(&changes);
-            if matches!(effect, NodeEffect::Drain | NodeEffect::Restart) {
-                drained.extend(&change.group.nodes);
+            let nodes = change.group.nodes.iter();
+            let (busy, idle): (Vec<&Node>, _) =
+                nodes.partition(|it| in_progress.contains(it.name()));
+            for (nodes, is_in_progress) in [(idle, false), (busy, true)] {
+                if nodes.is_empty() {
+                    continue;
+                }
+                let changes = change.changes(self.settings_before, self.settings, is_in_progress);
+                affected.add(nodes.len(), &changes);
+                if matches!(
+                    certain_effect(&changes),
+                    NodeEffect::Drain | NodeEffect::Restart
+                ) {
+                    drained.extend(nodes);
+                }
             }
         }
         if !self.settings.disables_drain {
@@ -185,6 +196,7 @@ impl GroupChange<'_> {
         &self,
         settings_before: DaemonSettings,
         settings: DaemonSettings,
+        is_in_progress: bool,
     ) -> Vec<NodeChange> {
         let (nics, others) = (self.group.nics.unwrap_or_default(), &self.group.others);
         let mut others = others.clone();
@@ -194,8 +206,9 @@ impl GroupChange<'_> {
             node_state::nic_settings(nics, &policies, settings)
         };
         let (before, after) = (spec(self.old, settings_before), spec(self.new, settings));
-        let reported =
+        let mut reported =
             ReportedNode::assumed(nics, before.interfaces.as_deref().unwrap_or_default());
+        reported.is_synced = !is_in_progress || before == after;
         let mut changes = predict_changes(&RolloutView {
             reported: &reported,
             before: &before,

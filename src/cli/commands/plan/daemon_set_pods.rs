@@ -3,15 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Result;
 use k8s_openapi::api::core::v1::Pod;
-use kube::Client;
 use serde::Serialize;
 
 use crate::{
     cli::snapshot::{
         claims::{claims_of, drop_pods_without_vfs},
-        lists::for_each,
+        reader::FactReader,
     },
     k8s::collection::Collection,
     rules::{
@@ -34,13 +32,12 @@ pub(crate) struct DaemonSetPod {
     pub(crate) daemon_set: Option<String>,
 }
 
-/// Returns the pods on these nodes, sorted by node. Adds a note if their claims cannot be read.
+/// Returns the pods on these nodes, sorted by node.
 pub(crate) async fn find(
-    client: &Client,
+    reader: &FactReader<'_>,
     nodes: &BTreeSet<&str>,
     resources: &BTreeMap<String, VfResources>,
-    notes: &mut Vec<String>,
-) -> Result<Vec<DaemonSetPod>> {
+) -> Vec<DaemonSetPod> {
     let all = || Collection::of::<Pod>(None);
     let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
         let of_node = |node: &&str| all().with_field("spec.nodeName", node).in_small_pages();
@@ -50,7 +47,7 @@ pub(crate) async fn find(
     };
     let mut pods = Vec::new();
     for collection in &collections {
-        let add = |pod: PodFields| {
+        let add = |_: &_, pod: PodFields| {
             let Some(resources) = pod.node().and_then(|node| resources.get(node)) else {
                 return;
             };
@@ -68,11 +65,9 @@ pub(crate) async fn find(
                 pods.push((pod, claims));
             }
         };
-        for_each(client, collection, add).await?;
+        reader.scan(collection, |_| true, add).await;
     }
-    if let Err(error) = drop_pods_without_vfs(client, &mut pods).await {
-        notes.push(format!("pods of DaemonSets with ResourceClaims: {error}"));
-    }
+    drop_pods_without_vfs(reader, &mut pods).await;
     pods.sort_unstable();
-    Ok(pods.into_iter().map(|(pod, _)| pod).collect())
+    pods.into_iter().map(|(pod, _)| pod).collect()
 }

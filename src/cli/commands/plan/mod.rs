@@ -6,28 +6,31 @@
 //! ```
 
 mod daemon_set_pods;
+mod moved_vf_pods;
 mod nodes;
 mod protected_pods;
 mod report;
 #[cfg(test)]
 mod tests;
 
-use std::{io::stdout, path::PathBuf, process::ExitCode};
+use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result};
 
 use self::{nodes::Baseline, report::RolloutReport};
 use crate::{
     cli::{
-        output::{self, ColorArgs, ReportFormat},
+        output::{self, ReportArgs},
         snapshot::{
             checker::Checker,
             cluster_state::ClusterState,
             deletions::DeletionArgs,
-            input::{DirectoryArgs, Document},
+            directory::DirectoryArgs,
+            input::Document,
             kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
-            source::{SourceArgs, kinds},
+            reader::FactReader,
+            source::{SourceArgs, check_dump_has_nodes, kinds},
         },
     },
     process,
@@ -59,11 +62,8 @@ pub(crate) struct PlanCommand {
     files: Vec<PathBuf>,
     #[command(flatten)]
     deletions: DeletionArgs,
-    /// Format of the plan.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     directories: DirectoryArgs,
     #[command(flatten)]
@@ -88,7 +88,12 @@ impl PlanCommand {
 
     fn read_files(&self) -> Result<(Vec<Document>, Option<ClusterState>)> {
         let paths = [&*self.filename, &self.files].concat();
-        Ok((self.directories.read(&paths)?, self.source.read_dump()?))
+        let documents = self.directories.read_all(&paths)?;
+        let mut dump = self.source.read_dump(&documents)?;
+        if let Some(dump) = &mut dump {
+            check_dump_has_nodes(dump)?;
+        }
+        Ok((documents, dump))
     }
 
     fn print_plan(&self, documents: &[Document], dump: Option<ClusterState>) -> Result<()> {
@@ -96,47 +101,44 @@ impl PlanCommand {
             Some(state) => self.plan(state, documents)?,
             None => process::runtime()?.block_on(self.live_report(documents))?,
         };
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
+        self.report.print(&report).map(drop)
     }
 
     async fn live_report(&self, documents: &[Document]) -> Result<RolloutReport> {
-        let cluster = self.source.cluster.connect().await?;
+        let cluster = self.source.cluster.connect_to_installation().await?;
         warn_about_namespace(&cluster, documents);
         let mut kinds = kinds(documents);
         // Reads everything that node states depend on.
         kinds.insert(ResourceKind::NodePolicy.as_str());
-        let state = live::read(&cluster, &self.source.given_settings(), &kinds).await;
+        let state = live::read(&cluster, &self.source.given_settings(), &kinds, documents).await;
         let state = state.context("failed to read the cluster")?;
         let resources = state.vf_resources();
-        let mut report = self.plan(state, documents)?;
-        let (evictions, mut notes) = (report.evictions(), Vec::new());
-        let pods = protected_pods::find(&cluster.client, &evictions, &resources, &mut notes).await;
-        match pods {
-            Ok(pods) => report.protected_pods = pods,
-            Err(error) => report
-                .notes
-                .push(format!("PodDisruptionBudgets: {error:#}")),
-        }
-        match daemon_set_pods::find(
-            &cluster.client,
-            &report.disturbed_nodes(),
-            &resources,
-            &mut notes,
-        )
-        .await
-        {
-            Ok(pods) => report.daemon_set_pods = pods,
-            Err(error) => report.notes.push(format!("pods of DaemonSets: {error:#}")),
-        }
-        report.notes.append(&mut notes);
+        let prefix = state.settings.components.resource_prefix.clone();
+        let (mut report, reader) = (self.plan(state, documents)?, FactReader::new(&cluster));
+        report.protected_pods =
+            protected_pods::find(&reader, &report.evictions(), &resources).await;
+        report.daemon_set_pods =
+            daemon_set_pods::find(&reader, &report.disturbed_nodes(), &resources).await;
+        report.moved_vf_pods =
+            moved_vf_pods::find(&reader, &report.moved_resources(), &prefix).await;
+        let unknown = reader.unreadable().into_iter();
+        report
+            .notes
+            .extend(unknown.map(|reason| format!("the lists of pods are incomplete: {reason}")));
         Ok(report)
     }
 
     /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of the objects.
     fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
-        let before = Baseline::new(&state);
+        let mut before = Baseline::new(&state);
+        let needs_deletions = !self.deletions.is_empty() && !documents.is_empty() && {
+            let mut checker = Checker::new(state.clone()).applying(&self.apply);
+            checker.check_all(documents).iter().any(|it| !it.allowed)
+        };
         self.deletions.apply(&mut state)?;
+        if needs_deletions {
+            before.add_step(&state);
+        }
         let mut checker = Checker::new(state).applying(&self.apply);
         checker.accept_all(documents)?;
         Ok(RolloutReport::new(&checker.state, &before))

@@ -1,13 +1,13 @@
 //! Compares each node with its future state.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use serde::Serialize;
 
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    base::fingerprint::fingerprint,
-    cli::snapshot::{cluster_state::ClusterState, planner::NodeStatePlanner},
+    base::{fingerprint::fingerprint, time},
+    cli::snapshot::{cluster_state::ClusterState, held_nodes, planner::NodeStatePlanner},
     rules::{
         drain::{DRAIN_REQUIRED, REBOOT_REQUIRED},
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
@@ -17,13 +17,14 @@ use crate::{
                 predict_changes,
             },
             device_plugin::restart::PluginEffect,
+            resources::moved_resources,
         },
         node_state::{
             NodePlan, hash_spec, is_same_plugin_config,
             plugin::{PluginFormat, format_config},
             refusal::refused_policies,
         },
-        rollout::{moves::redirect, plugin_map::PluginMap},
+        rollout::{hold::HoldReason, moves::redirect, plugin_map::PluginMap},
     },
 };
 
@@ -32,6 +33,8 @@ pub(super) struct Baseline {
     settings: DaemonSettings,
     /// The fingerprint of the configuration of each device plugin, if the cluster state lacks the ConfigMap.
     plugins: HashMap<String, u64>,
+    /// The drains and reboots that the deletions cause before the files can be applied, by node.
+    after_deletions: HashMap<String, Vec<NodeChange>>,
 }
 
 impl Baseline {
@@ -49,7 +52,37 @@ impl Baseline {
         Self {
             settings: state.cluster.daemon_settings(),
             plugins: plugins.collect(),
+            after_deletions: HashMap::new(),
         }
+    }
+
+    /// Adds the state between the deletions and the files. The config daemon acts on it at once, unless the rollout is paused.
+    pub(super) fn add_step(&mut self, state: &ClusterState) {
+        let held = held_nodes::find(state, time::now());
+        let paused = held
+            .iter()
+            .filter(|it| it.reason == HoldReason::Paused.as_str());
+        let paused: BTreeSet<&str> = paused
+            .flat_map(|it| &it.nodes)
+            .map(String::as_str)
+            .collect();
+        let mut comparison = NodeComparison::new(state, self);
+        let names = state
+            .cluster
+            .nodes()
+            .names()
+            .filter(|it| !paused.contains(it));
+        let nodes = names
+            .filter_map(|name| comparison.compare(name))
+            .map(|mut node| {
+                node.changes
+                    .retain(|it| matches!(it.effect, NodeEffect::Drain | NodeEffect::Restart));
+                for change in &mut node.changes {
+                    change.text.insert_str(0, "before the apply: ");
+                }
+                (node.name, node.changes)
+            });
+        self.after_deletions = nodes.collect();
     }
 }
 
@@ -65,6 +98,9 @@ pub(super) struct PlannedNode {
     pub(super) changes: Vec<NodeChange>,
     #[serde(skip_serializing_if = "Option::is_none")]
     device_plugin: Option<PluginEffect>,
+    /// The resources whose VFs move to another resource without a drain.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) moved_resources: BTreeSet<String>,
     /// True if the pods of the node can lose their VFs. With `disableDrain`, the effect does not show this.
     #[serde(skip)]
     pub(super) disturbs_pods: bool,
@@ -77,6 +113,8 @@ pub(super) struct NodeComparison<'a> {
     planner: NodeStatePlanner<'a>,
     /// The policies that a node with other changes does not get.
     pub(super) notes: Vec<String>,
+    /// True if a node drains only because the deletions come before the files.
+    pub(super) needs_pause: bool,
 }
 
 impl<'a> NodeComparison<'a> {
@@ -86,6 +124,7 @@ impl<'a> NodeComparison<'a> {
             before,
             planner: NodeStatePlanner::new(state),
             notes: Vec::new(),
+            needs_pause: false,
         }
     }
 
@@ -101,6 +140,11 @@ impl<'a> NodeComparison<'a> {
         let stored = self.state.node_state_spec(name).unwrap_or(&empty);
         let was_enabled = stored.interfaces.as_ref().is_some_and(|it| !it.is_empty());
         let mut changes = self.daemon_changes(name, stored, &plan);
+        let earlier = self.before.after_deletions.get(name);
+        if let Some(earlier) = earlier.filter(|it| certain_effect(it) > certain_effect(&changes)) {
+            changes.splice(..0, earlier.iter().cloned());
+            self.needs_pause = true;
+        }
         let has_new_plugin = was_enabled && self.has_new_plugin(name, &plan);
 
         let cluster = &self.state.cluster;
@@ -136,7 +180,12 @@ impl<'a> NodeComparison<'a> {
         let plugin = self.add_move(name, &plan, &mut changes).or(plugin);
         let settings = cluster.daemon_settings();
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
-        Some(self.planned(name, changes, plugin))
+        let mut node = self.planned(name, changes, plugin);
+        // A drain evicts the pods of the old resource.
+        if node.effect == NodeEffect::Configure {
+            node.moved_resources = moved_resources(stored, &plan.spec);
+        }
+        Some(node)
     }
 
     /// Adds the move of a node between the device plugin and the DRA driver, and returns its effect on the device plugin.
@@ -235,6 +284,7 @@ impl<'a> NodeComparison<'a> {
             possible_effect: possible_effect(&changes),
             changes,
             device_plugin,
+            moved_resources: BTreeSet::new(),
             disturbs_pods,
         }
     }

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Result;
-use futures::future::try_join_all;
+use futures::future::join_all;
 use k8s_openapi::api::{core::v1::Pod, policy::v1::PodDisruptionBudget};
-use kube::{Client, core::Selector};
+use kube::core::Selector;
 use serde::Serialize;
 
 use crate::{
@@ -13,7 +12,7 @@ use crate::{
         output::print_to_stderr,
         snapshot::{
             claims::{claims_of, drop_pods_without_vfs},
-            lists::for_each,
+            reader::FactReader,
         },
     },
     k8s::{collection::Collection, object::ObjectKey},
@@ -41,34 +40,34 @@ pub(crate) struct ProtectedPod {
     pub(crate) allowed_evictions: i32,
 }
 
-/// Returns the protected pods on these nodes, sorted by node. Adds a note if their claims cannot be read.
+/// Returns the protected pods on these nodes, sorted by node.
 pub(crate) async fn find(
-    client: &Client,
+    reader: &FactReader<'_>,
     evictions: &BTreeMap<&str, DrainRequest>,
     resources: &BTreeMap<String, VfResources>,
-    notes: &mut Vec<String>,
-) -> Result<Vec<ProtectedPod>> {
+) -> Vec<ProtectedPod> {
     if evictions.is_empty() {
-        return Ok(Vec::new());
+        return Vec::new();
     }
     let mut pods = Vec::new();
     let all = Collection::of::<PodDisruptionBudget>(None).in_small_pages();
     let mut budgets = Vec::new();
-    for_each(client, &all, |budget| {
-        budgets.extend(ListedBudget::new(budget));
-    })
-    .await?;
+    reader
+        .scan(
+            &all,
+            |_| true,
+            |_, budget| budgets.extend(ListedBudget::new(budget)),
+        )
+        .await;
     for budgets in budgets.chunks(CONCURRENT) {
         let found = budgets
             .iter()
-            .map(|budget| pods_of(client, budget, evictions, resources));
-        pods.extend(try_join_all(found).await?.into_iter().flatten());
+            .map(|budget| pods_of(reader, budget, evictions, resources));
+        pods.extend(join_all(found).await.into_iter().flatten());
     }
-    if let Err(error) = drop_pods_without_vfs(client, &mut pods).await {
-        notes.push(format!("protected pods with ResourceClaims: {error}"));
-    }
+    drop_pods_without_vfs(reader, &mut pods).await;
     pods.sort_unstable();
-    Ok(pods.into_iter().map(|(pod, _)| pod).collect())
+    pods.into_iter().map(|(pod, _)| pod).collect()
 }
 
 /// The parts of a `PodDisruptionBudget` that are needed. Users can create many large ones.
@@ -102,14 +101,14 @@ impl ListedBudget {
 
 /// Returns the pods of a budget that drains can evict, each with the claims on which its eviction depends.
 async fn pods_of(
-    client: &Client,
+    reader: &FactReader<'_>,
     budget: &ListedBudget,
     evictions: &BTreeMap<&str, DrainRequest>,
     resources: &BTreeMap<String, VfResources>,
-) -> Result<Vec<(ProtectedPod, Vec<ObjectKey>)>> {
+) -> Vec<(ProtectedPod, Vec<ObjectKey>)> {
     let mut pods = Vec::new();
     let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
-    let add = |pod: PodFields| {
+    let add = |_: &_, pod: PodFields| {
         let Some(resources) = pod.node().and_then(|node| resources.get(node)) else {
             return;
         };
@@ -133,6 +132,8 @@ async fn pods_of(
             pods.push((pod, claims));
         }
     };
-    for_each(client, &all.selected_by(budget.selector.clone()), add).await?;
-    Ok(pods)
+    reader
+        .scan(&all.selected_by(budget.selector.clone()), |_| true, add)
+        .await;
+    pods
 }

@@ -1,12 +1,16 @@
 //! The plan for all nodes, which is also the format of `--output json`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-use minijinja::Error;
+use minijinja::{Environment, Value as Variable, value::Serde};
 use serde::Serialize;
 
 use super::{
     daemon_set_pods::DaemonSetPod,
+    moved_vf_pods::MovedVfPod,
     nodes::{Baseline, NodeComparison, PlannedNode},
     protected_pods::ProtectedPod,
 };
@@ -14,7 +18,7 @@ use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::{
-        output,
+        output::Report,
         snapshot::{
             cluster_state::ClusterState,
             held_nodes::{self, HeldGroup},
@@ -23,10 +27,12 @@ use crate::{
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
         model::ClusterView,
-        node::config_daemon::NodeEffect,
+        node::config_daemon::{NodeChange, NodeEffect},
         validate::node_policy::find_wait,
     },
 };
+
+const TWO_STEPS: &str = "the files are valid only after the deletion, and the nodes act between both steps. To prevent this: kubectl sriov rollout pause, delete, apply, kubectl sriov rollout resume";
 
 /// The effects of a change on the nodes.
 #[derive(Debug, Serialize)]
@@ -43,6 +49,8 @@ pub(crate) struct RolloutReport {
     pub(crate) protected_pods: Vec<ProtectedPod>,
     /// The pods that keep running while their VFs change. Empty without a running cluster.
     pub(crate) daemon_set_pods: Vec<DaemonSetPod>,
+    /// The pods that keep VFs of another resource, so that the user must delete them. Empty without a running cluster.
+    pub(crate) moved_vf_pods: Vec<MovedVfPod>,
     /// The parts that the plan does not contain, with the reasons.
     pub(crate) notes: Vec<String>,
 }
@@ -71,6 +79,13 @@ struct PlannedDrains {
     #[serde(skip_serializing_if = "Option::is_none")]
     blocked: Option<String>,
     nodes: Vec<String>,
+}
+
+/// Nodes with equal changes.
+#[derive(Serialize)]
+struct EqualNodes<'a> {
+    nodes: Vec<&'a str>,
+    changes: &'a [NodeChange],
 }
 
 impl RolloutReport {
@@ -102,6 +117,15 @@ impl RolloutReport {
             }
             nodes.push(node);
         }
+        if comparison.needs_pause {
+            notes.insert(0, TWO_STEPS.to_owned());
+        }
+        let moved = nodes.iter().flat_map(|node| &node.moved_resources);
+        for resource in moved.collect::<BTreeSet<_>>() {
+            notes.push(format!(
+                "VFs move from the resource {resource} to another one. Delete the pods of {resource} after the change, or a new pod gets a used VF and does not start"
+            ));
+        }
         notes.append(&mut comparison.notes);
         Self {
             summary,
@@ -110,8 +134,33 @@ impl RolloutReport {
             held: held_nodes::find(state, time::now()),
             protected_pods: Vec::new(),
             daemon_set_pods: Vec::new(),
+            moved_vf_pods: Vec::new(),
             notes,
         }
+    }
+
+    /// Groups the nodes by their changes. Reboots come first, and then possible reboots, failures and drains.
+    fn groups(&self) -> Vec<EqualNodes<'_>> {
+        let mut groups = BTreeMap::new();
+        for node in &self.nodes {
+            let is_reboot = |effect| effect == Some(NodeEffect::Restart);
+            let rank = (
+                is_reboot(Some(node.effect)),
+                is_reboot(node.possible_effect),
+                node.effect,
+            );
+            let changes = node
+                .changes
+                .iter()
+                .map(|it| (&it.nic, it.effect, it.is_certain, &it.text));
+            let group = groups.entry((Reverse(rank), changes.collect::<Vec<_>>()));
+            let group = group.or_insert_with(|| EqualNodes {
+                nodes: Vec::new(),
+                changes: &node.changes,
+            });
+            group.nodes.push(&node.name);
+        }
+        groups.into_values().collect()
     }
 
     /// Returns which pods are evicted from each node.
@@ -131,19 +180,19 @@ impl RolloutReport {
         evictions.collect()
     }
 
+    /// Returns the resources whose VFs move to another resource, by node.
+    pub(crate) fn moved_resources(&self) -> BTreeMap<&str, &BTreeSet<String>> {
+        let nodes = self
+            .nodes
+            .iter()
+            .filter(|it| !it.moved_resources.is_empty());
+        nodes.map(|it| (&*it.name, &it.moved_resources)).collect()
+    }
+
     /// Returns the nodes whose pods can lose their VFs.
     pub(crate) fn disturbed_nodes(&self) -> BTreeSet<&str> {
         let nodes = self.nodes.iter().filter(|node| node.disturbs_pods);
         nodes.map(|node| node.name.as_str()).collect()
-    }
-
-    /// Returns the plan for people.
-    pub(crate) fn text(&self, colors: bool) -> Result<String, Error> {
-        output::render(
-            &output::templates(colors)?,
-            include_str!("report.txt"),
-            self,
-        )
     }
 }
 
@@ -191,4 +240,14 @@ fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
         nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
     });
     drains.collect()
+}
+
+impl Report for RolloutReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
+    }
+
+    fn prepare(&self, environment: &mut Environment<'static>) {
+        environment.add_global("groups", Variable::from(Serde(&self.groups())));
+    }
 }

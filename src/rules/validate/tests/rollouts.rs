@@ -70,7 +70,7 @@ fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
         (
             json!({"numVfs": 16}),
             &[
-                "12 nodes will be drained one at a time, 3 of them will restart (ConnectX firmware: 8 -> 16 VFs)",
+                "12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)",
             ][..],
         ),
         (json!({"resourceName": "s"}), &[]),
@@ -98,7 +98,7 @@ fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
     });
     assert_eq!(
         warnings(&cluster, &json!({"numVfs": 16})),
-        ["3 nodes will restart (ConnectX firmware: 8 -> 16 VFs)"]
+        ["3 nodes will reboot (ConnectX firmware: 8 -> 16 VFs)"]
     );
 }
 
@@ -110,13 +110,13 @@ fn pools_and_the_config_count_the_nodes_that_restart() {
     let pool = json!({"rdmaMode": "exclusive", "nodeSelector": rack});
     assert_eq!(
         create(ResourceKind::PoolConfig, "pool", pool),
-        ["1 node will restart (rdmaMode: none -> exclusive, if no other pool selects them)"]
+        ["1 node will reboot (rdmaMode: none -> exclusive, if no other pool selects them)"]
     );
     let pool = json!({"rdmaMode": "exclusive", "maxUnavailable": "50%"});
     assert_eq!(
         create(ResourceKind::PoolConfig, "pool", pool),
         [
-            "12 nodes will restart 6 at a time (rdmaMode: none -> exclusive, if no other pool selects them)"
+            "12 nodes will reboot 6 at a time (rdmaMode: none -> exclusive, if no other pool selects them)"
         ]
     );
     let pool = json!({"maxUnavailable": 3});
@@ -124,7 +124,7 @@ fn pools_and_the_config_count_the_nodes_that_restart() {
     let config = json!({"configurationMode": "systemd"});
     assert_eq!(
         create(ResourceKind::OperatorConfig, "default", config),
-        ["12 nodes will restart one at a time (configurationMode: daemon -> systemd)"]
+        ["12 nodes will reboot one at a time (configurationMode: daemon -> systemd)"]
     );
 }
 
@@ -157,7 +157,7 @@ fn a_deletion_counts_the_nodes_that_it_drains() {
         json!({"rdmaMode": "exclusive"}),
     );
     assert!(
-        pool[0].starts_with("3 nodes will restart one at a time (rdmaMode: exclusive -> none"),
+        pool[0].starts_with("3 nodes will reboot one at a time (rdmaMode: exclusive -> none"),
         "{pool:?}"
     );
     for harmless in [
@@ -227,7 +227,7 @@ fn a_restart_of_the_config_daemon_compares_all_nodes() {
     let systemd = |gate: bool| json!({"configurationMode": "systemd", "featureGates": {"manageSoftwareBridges": gate}});
     let restarts = changed(&mixed(), systemd(true), systemd(false));
     assert!(
-        restarts[0].starts_with("12 nodes will restart"),
+        restarts[0].starts_with("12 nodes will reboot"),
         "{restarts:?}"
     );
 }

@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::snapshot::operator_settings,
+    cli::{
+        output::Report,
+        snapshot::{operator_settings, reader::ConnectedCluster},
+    },
     k8s::fake_api::FakeApi,
     rules::drain::{DrainRequest, VfResources},
     settings::GivenSettings,
@@ -32,7 +35,11 @@ fn command(flags: &[&str]) -> Result<PlanCommand> {
 fn plan_with(flags: &[&str], objects: &[Value]) -> Result<Value> {
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
     let command = command(&[flags, &["--cluster-state", dump]].concat())?;
-    let state = command.source.read_dump()?.context("no dump")?;
+    let documents: Vec<_> = objects
+        .iter()
+        .map(|it| Document::new("test", it.clone()))
+        .collect();
+    let state = command.source.read_dump(&documents)?.context("no dump")?;
     plan_of(state, &command, objects)
 }
 
@@ -181,17 +188,17 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         )
     });
     let resources = BTreeMap::from(resources);
-    let found = protected_pods::find(&api.client(), &evictions, &resources, &mut Vec::new()).await;
-    let found = found.unwrap();
+    let cluster = ConnectedCluster::fake(&api);
+    let reader = FactReader::new(&cluster);
+    let found = protected_pods::find(&reader, &evictions, &resources).await;
     let names: Vec<&str> = found.iter().map(|pod| &*pod.name).collect();
     assert_eq!(names, ["uses-a-vf", "anything"]);
     assert_eq!((&*found[0].budget, found[0].allowed_evictions), ("db", 0));
     let lists = api.requests("/pods?");
     assert!(lists[0].contains("labelSelector=app"), "{lists:?}");
 
-    let none =
-        protected_pods::find(&api.client(), &BTreeMap::new(), &resources, &mut Vec::new()).await;
-    assert_eq!(none.unwrap(), []);
+    let none = protected_pods::find(&reader, &BTreeMap::new(), &resources).await;
+    assert_eq!(none, []);
     assert_eq!(
         api.requests("").len(),
         2,
@@ -241,7 +248,15 @@ fn a_deletion_drains_the_nodes_with_virtual_functions() {
     let mut renamed = policy(&json!({}));
     renamed["metadata"]["name"] = "faster".into();
     let plan = plan_with(&["--delete", "fast"], &[renamed]).unwrap();
-    assert_eq!(plan["summary"]["configure"], 3);
+    assert_eq!(
+        effects(&plan),
+        ["worker-0 drain", "worker-1 drain", "worker-2 configure"]
+    );
+    assert!(
+        plan["notes"]
+            .to_string()
+            .contains("rollout pause, delete, apply")
+    );
 }
 
 #[test]
@@ -277,7 +292,7 @@ fn a_change_of_only_the_device_plugin_is_in_the_plan() {
 fn a_stored_policy_that_a_nic_cannot_get_fails_and_drains_no_node() {
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
     let command = command(&["--cluster-state", dump]).unwrap();
-    let mut state = command.source.read_dump().unwrap().unwrap();
+    let mut state = command.source.read_dump(&[]).unwrap().unwrap();
     state.insert(&policy(&json!({"numVfs": 500})));
     let plan = plan_of(state, &command, &[]).unwrap();
     assert_eq!(
@@ -326,9 +341,8 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
             .map(String::as_str)
             .chain(["drained"])
             .collect();
-        let found = daemon_set_pods::find(&api.client(), &nodes, &resources, &mut Vec::new())
-            .await
-            .unwrap();
+        let cluster = ConnectedCluster::fake(&api);
+        let found = daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources).await;
         let found: Vec<_> = found
             .iter()
             .map(|it| (&*it.name, it.daemon_set.as_deref()))
@@ -364,4 +378,140 @@ fn a_missing_file_has_its_own_exit_code() {
         let command = command(&[&flags[..], &["--cluster-state", dump]].concat()).unwrap();
         assert_eq!(command.run(), ExitCode::from(code), "{flags:?}");
     }
+}
+
+/// Returns the dump of the tests after a change of its text.
+fn dump_with(change: impl FnOnce(&mut Vec<Value>)) -> Result<(PlanCommand, ClusterState)> {
+    use crate::cli::snapshot::{file::FileLimit, input};
+    let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
+    let documents = input::read(&[dump.into()], FileLimit::Dump)?.into_iter();
+    let mut items = documents.map(|it| it.object).collect();
+    change(&mut items);
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, json!({"kind": "List", "items": items}).to_string())?;
+    let command = command(&["--cluster-state", &file.path().to_string_lossy()])?;
+    let state = command.read_files()?.1.context("no dump")?;
+    Ok((command, state))
+}
+
+fn each(items: &mut [Value], kind: &str, change: &Value) {
+    for item in items.iter_mut().filter(|it| it["kind"] == kind) {
+        json_patch::merge(item, change);
+    }
+}
+
+#[test]
+fn during_a_pause_a_policy_gets_a_new_name_without_a_drain() {
+    let (_, mut state) = dump_with(|_| {}).unwrap();
+    let annotations = json!({"sriovnetwork.openshift.io/rollout-paused": "true"});
+    state.insert(&json!({
+        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig", "spec": {},
+        "metadata": {"name": "default", "namespace": "sriov-network-operator", "annotations": annotations},
+    }));
+    let mut renamed = policy(&json!({}));
+    renamed["metadata"]["name"] = "quick".into();
+    let plan = plan_of(state, &command(&["--delete", "fast"]).unwrap(), &[renamed]).unwrap();
+    assert_eq!(plan["summary"]["configure"], 3, "{plan:#}");
+}
+
+#[test]
+fn input_that_is_ignored_is_named() {
+    let broken = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}});
+    let (command, state) = dump_with(|it| each(it, "SriovNetworkNodeState", &broken)).unwrap();
+    let plan = plan_of(state, &command, &[policy(&json!({"numVfs": 16}))]).unwrap();
+    assert_eq!(effects(&plan)[1], "worker-1 drain");
+    let said = "a part of SriovNetworkNodeState worker-0 is ignored: status.conditions[0]";
+    assert!(plan["notes"].to_string().contains(said), "{plan:#}");
+
+    let error = |change: &dyn Fn(&mut Vec<Value>)| dump_with(change).err().unwrap().to_string();
+    let quoted = error(&|it| each(it, "Node", &json!({"metadata": {"generation": "1"}})));
+    assert!(
+        quoted.contains("worker-0 is ignored: metadata.generation"),
+        "{quoted}"
+    );
+    let missing = error(&|it| it.retain(|it| it["kind"] != "Node"));
+    assert!(missing.contains("permission to list nodes"), "{missing}");
+
+    let empty = tempfile::NamedTempFile::new().unwrap();
+    let command = self::command(&["-f", empty.path().to_str().unwrap()]).unwrap();
+    assert_eq!(command.run(), ExitCode::from(2));
+}
+
+#[tokio::test]
+async fn the_pods_of_vfs_that_move_to_another_resource_are_listed() {
+    let (command, state) = dump_with(|_| {}).unwrap();
+    let renamed = Document::new("test", policy(&json!({"resourceName": "other"})));
+    let mut report = command.plan(state, &[renamed]).unwrap();
+    let api = FakeApi::default();
+    for (name, node, resource) in [
+        ("old", "worker-0", "fast_nics"),
+        ("gpu", "worker-0", "gpu"),
+        ("far", "other", "fast_nics"),
+    ] {
+        let container =
+            json!({"resources": {"requests": {format!("openshift.io/{resource}"): "1"}}});
+        let spec = json!({"nodeName": node, "containers": [container]});
+        api.put(
+            "/api/v1/pods",
+            json!({"metadata": {"name": name, "namespace": "apps"}, "spec": spec}),
+        );
+    }
+    let cluster = ConnectedCluster::fake(&api);
+    report.moved_vf_pods = moved_vf_pods::find(
+        &FactReader::new(&cluster),
+        &report.moved_resources(),
+        "openshift.io",
+    )
+    .await;
+    assert_eq!(report.moved_vf_pods.len(), 1);
+    let text = report.text(false).unwrap();
+    assert!(
+        text.contains("apps/old") && text.contains("Delete the pods of fast_nics"),
+        "{text}"
+    );
+}
+
+#[test]
+fn equal_nodes_form_a_group_and_reboots_come_first() {
+    let (command, state) = dump_with(|items| {
+        let is_of_node = |it: &&Value| {
+            it["metadata"]["name"]
+                .as_str()
+                .is_some_and(|it| it.starts_with("worker-"))
+        };
+        let originals: Vec<Value> = items.iter().filter(is_of_node).cloned().collect();
+        for (copy, original) in (0..9).flat_map(|copy| originals.iter().map(move |it| (copy, it))) {
+            let name = original["metadata"]["name"].as_str().unwrap();
+            // The nodes that drain are the first ones in the alphabet.
+            let prefix = if name == "worker-1" { "a" } else { name };
+            let mut object = original.clone();
+            object["metadata"]["name"] = format!("{prefix}-{copy}").into();
+            items.push(object);
+        }
+    })
+    .unwrap();
+    let more = Document::new("test", policy(&json!({"numVfs": 16})));
+    let report = command.plan(state, &[more]).unwrap();
+    let expected = "\
+10 nodes: worker-0, worker-0-0, worker-0-1, and 7 more
+  reboot     ens1f0  ConnectX firmware: 4 -> 16 VFs
+  drain      ens1f0  numVfs: 4 -> 16
+  configure  -       the device plugin restarts: new pods with VFs wait
+
+10 nodes: a-0, a-1, a-2, and 7 more
+  drain      ens1f0  numVfs: 4 -> 16
+  configure  -       the device plugin restarts: new pods with VFs wait
+
+10 nodes: worker-2, worker-2-0, worker-2-1, and 7 more
+  configure  ens1f0  numVfs: 0 -> 16
+  configure  -       the device plugin starts
+
+drains:
+  POOL     AT ONCE  NODES
+  workers  1        a-0, a-1, a-2, and 17 more
+
+nodes: 10 reboot, 10 drain, 10 change without a drain, 0 stay
+";
+    assert_eq!(report.narrow_text().unwrap(), expected);
+    assert!(report.wide_text(false).unwrap().contains("a-8, worker-1"));
 }

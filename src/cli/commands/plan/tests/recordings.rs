@@ -196,13 +196,8 @@ fn the_predictions_match_each_recording() {
             (&json!(effect), &possible),
             "{seen}"
         );
-        // The webhook does not know of a running attempt.
-        assert_eq!(
-            warnings.contains("be drained"),
-            is_drained && !is_in_progress,
-            "{seen}"
-        );
-        assert_eq!(warnings.contains("may restart"), is_rebooted, "{seen}");
+        assert_eq!(warnings.contains("be drained"), is_drained, "{seen}");
+        assert_eq!(warnings.contains("may reboot"), is_rebooted, "{seen}");
 
         let pods = |field: &str| recording["summary"][field].as_i64().unwrap();
         let plugin = match pods("devicePluginPodsCreated") - pods("devicePluginPodsDeleted") {
@@ -308,4 +303,11 @@ fn external_virtual_functions_drain_the_node_when_they_return_after_a_reboot() {
     );
     moment["nodeState"]["status"] = rebooted["after"]["nodeState"]["status"].clone();
     assert_eq!(Prediction::new(&moment, &[]).node["effect"], "drain");
+}
+
+#[test]
+fn the_plan_names_the_resource_whose_used_vfs_move() {
+    let recording = recording("21");
+    let prediction = Prediction::new(&recording["before"], &steps(&recording));
+    assert_eq!(prediction.node["movedResources"], json!(["both"]));
 }

@@ -361,12 +361,12 @@ fn the_warning_counts_the_nodes_and_names_the_worst_change() {
     for (nodes, expected) in [
         (
             vec![(9, Drain, true), (3, Restart, true)],
-            "12 nodes will be drained, 3 of them will restart (Restart)",
+            "12 nodes will be drained, 3 of them will reboot (Restart)",
         ),
         (vec![(1, Drain, true)], "1 node will be drained"),
         (vec![(5, Drain, false)], "5 nodes may be drained (Drain)"),
-        (vec![(2, Restart, true)], "2 nodes will restart (Restart)"),
-        (vec![(2, Restart, false)], "2 nodes may restart (Restart)"),
+        (vec![(2, Restart, true)], "2 nodes will reboot (Restart)"),
+        (vec![(2, Restart, false)], "2 nodes may reboot (Restart)"),
         (
             vec![(2, Drain, true), (1, Fail, true)],
             "2 nodes will be drained, 1 node cannot apply it (Fail)",
@@ -384,13 +384,13 @@ fn the_warning_counts_the_nodes_and_names_the_worst_change() {
             &nodes[..],
             1,
             false,
-            "12 nodes will be drained one at a time, 3 of them will restart (Restart)",
+            "12 nodes will be drained one at a time, 3 of them will reboot (Restart)",
         ),
         (
             &nodes[1..],
             2,
             false,
-            "3 nodes will restart 2 at a time (Restart)",
+            "3 nodes will reboot 2 at a time (Restart)",
         ),
         (
             &nodes[..1],
@@ -439,4 +439,14 @@ fn a_node_is_compared_with_its_spec() {
     expect(nic(json!({})), external(8), numbers);
     let virtual_nic = nic(json!({"netFilter": "openstack/NetworkID:1"}));
     expect(virtual_nic, json!({"mtu": 9000}), None);
+}
+
+#[test]
+fn the_reason_of_a_certain_reboot_is_no_condition() {
+    let reboot = |text| NodeChange::of_node(NodeEffect::Restart, text);
+    let possible = reboot("first switchdev, if").uncertain();
+    let mut affected = crate::rules::rollout::plan::AffectedNodes::default();
+    affected.add(1, std::slice::from_ref(&possible));
+    affected.add(1, &[possible, reboot("firmware")]);
+    assert!(affected.warning().unwrap().contains("(firmware)"));
 }
