@@ -7,27 +7,27 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    cluster_state::{ANY_NODE, ClusterState},
-    input::Document,
-    kubectl_apply::ApplyArgs,
-    metadata,
-    schema::Schema,
-    server_side,
+    cluster_state::ClusterState, input::Document, kubectl_apply::ApplyArgs, metadata,
+    schema::Schema, server_side,
 };
 use crate::{
     api,
-    base::{field_error::FieldError, text::quote},
+    base::field_error::FieldError,
     cli::output::print_to_stderr,
     rules::{
         inject::{self, Injection, KnownClaims, KnownNads, PodReview},
         model::{ClusterView, ParsedPolicy},
         network::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
+        render::Component,
         validate::{
-            self, MISSING_RESOURCE, NicClaim, ResourceKind, StatusCause, ValidationSettings,
-            ValidationSubject, node_policy::BRIDGE_WITHOUT_GATE,
+            self, NicClaim, ResourceKind, StatusCause, Validation, ValidationSettings,
+            ValidationSubject, WarningKind,
         },
     },
 };
+
+/// The warning about a pod that would get its VFs from the injector.
+pub(crate) const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its containers request the resource. To turn it on, set spec.enableInjector of the SriovOperatorConfig";
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.
 pub(crate) struct Checker {
@@ -59,6 +59,8 @@ pub(crate) struct CheckedObject {
     /// The JSON patch of a pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) patch: Option<Vec<Value>>,
+    #[serde(skip)]
+    validation: Validation,
 }
 
 /// A reason why an object is denied.
@@ -127,44 +129,67 @@ impl Checker {
         for document in others {
             // No report contains this object, and a repeated key can hide another object in it.
             print_warnings(document);
-            self.state.insert(&document.object);
+            match self.state.changed(&document.object) {
+                Some(stored) => {
+                    let (merged, _) = self.apply.apply(Some(stored), &document.object);
+                    self.state.insert(&merged);
+                }
+                None => self.state.insert(&document.object),
+            }
         }
         // An unknown cluster may support any NIC.
         let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
         self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
         let check = |document| self.apply(document);
         let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
-        // The policy of a network can come later in the files.
-        let policies = ClusterView::from(&self.state.cluster).policies_except("");
-        let resources: HashSet<String> =
-            policies.map(|it| quote(&it.spec().resource_name)).collect();
-        let is_created = |warning: &str| {
-            let named = warning.strip_prefix(MISSING_RESOURCE);
-            let named = named.and_then(|rest| rest.trim_start().split(',').next());
-            named.is_some_and(|name| resources.contains(name))
-        };
-        for object in &mut checked {
-            object.warnings.retain(|warning| !is_created(warning));
-        }
-        // The same holds for the config. Without a cluster, its feature gates may be unknown.
-        let is_unknown = !self.state.is_complete && self.state.stored_config().is_none();
-        if is_unknown || self.state.cluster.daemon_settings().manages_bridges {
-            for object in &mut checked {
-                object.warnings.retain(|it| it != BRIDGE_WITHOUT_GATE);
-            }
-        }
+        self.add_warnings(&mut checked);
         checked
+    }
+
+    /// Adds the warnings that are facts after all files. The policy of a network and the config can come later in them.
+    fn add_warnings(&self, checked: &mut [CheckedObject]) {
+        let state = &self.state;
+        let policies = ClusterView::from(&state.cluster).policies_except("");
+        let resources: HashSet<&String> = policies.map(|it| &it.spec().resource_name).collect();
+        let is_fact = |kind: &WarningKind| match kind {
+            WarningKind::Object => true,
+            WarningKind::Nodes | WarningKind::Rollout => state.has_nodes,
+            WarningKind::MissingResource(name) => state.is_complete && !resources.contains(name),
+            WarningKind::BridgeGate => {
+                (state.is_complete || state.stored_config().is_some())
+                    && !state.cluster.daemon_settings().manages_bridges
+            }
+        };
+        for object in checked {
+            object
+                .warnings
+                .splice(..0, object.validation.warnings_of(is_fact));
+        }
     }
 
     /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the objects.
     pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
         let checked = self.check_all(documents);
         let Some(denied) = checked.iter().find(|object| !object.allowed) else {
-            let reviewed = documents.iter().filter(|it| is_reviewed(&it.object));
-            reviewed.for_each(print_warnings);
+            for object in &checked {
+                // The caller shows the drains and the reboots itself.
+                let rollout = object
+                    .validation
+                    .warnings_of(|it| *it == WarningKind::Rollout);
+                for warning in object.warnings.iter().filter(|it| !rollout.contains(it)) {
+                    let CheckedObject {
+                        source, kind, name, ..
+                    } = object;
+                    print_to_stderr(format_args!("warning: {source}: {kind} {name}: {warning}"));
+                }
+            }
             return Ok(());
         };
         let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
+        // An ignored object can be the cause of the denial.
+        for ignored in &self.state.ignored {
+            print_to_stderr(format_args!("warning: {ignored}"));
+        }
         bail!(
             "{}: the cluster would deny {} {}: {}",
             denied.source,
@@ -233,7 +258,9 @@ impl Checker {
     /// Checks an object that replaces the stored one.
     #[cfg(test)]
     pub(crate) fn replace(&mut self, object: &Value) -> CheckedObject {
-        self.check("test", self.with_namespace(object), &[])
+        let mut checked = self.check("test", self.with_namespace(object), &[]);
+        self.add_warnings(std::slice::from_mut(&mut checked));
+        checked
     }
 
     /// Checks an object as the API server would store it. `errors` are those of the apply.
@@ -298,13 +325,7 @@ impl Checker {
             schema.complete(&mut stored);
             stored
         });
-        let subject = ValidationSubject::new(kind, object, stored.as_ref());
-        let defaults = validate::default_node_policy(&subject)
-            .and_then(|patch| serde_json::from_slice::<json_patch::Patch>(&patch).ok());
-        if let Some(defaults) = defaults {
-            // The patch was created for this object, and a patch that fails changes nothing.
-            let _ = json_patch::patch(object, &defaults);
-        }
+        add_webhook_defaults(kind, object, stored.as_ref());
         let subject = ValidationSubject::new(kind, object, stored.as_ref());
         let view = (&self.state.cluster).into();
         let validation = validate::validate(&subject, view, &self.rules);
@@ -313,12 +334,7 @@ impl Checker {
         let causes = validation.causes().into_iter();
         let causes = causes.filter(|cause| !known.contains(&cause.field));
         checked.errors.extend(causes.map(ObjectError::from));
-        let warnings = validation.warnings().into_iter();
-        let is_known = |warning: &String| {
-            (self.state.has_nodes || !warning.contains(ANY_NODE))
-                && (self.state.is_complete || !warning.starts_with(MISSING_RESOURCE))
-        };
-        checked.warnings.extend(warnings.filter(is_known));
+        checked.validation = validation;
         if checked.errors.is_empty() {
             checked.nad = self.derive_nad(kind, object, checked);
         }
@@ -380,7 +396,12 @@ impl Checker {
             inject::decide_with_claims(&pod, nads, claims, control_switches, multus_namespace)
                 .unwrap_or_else(Injection::from)
         });
+        let is_off = self.state.stored_config().is_some()
+            && !Component::Injector.is_enabled(&self.state.config().spec);
         match injection {
+            Ok(Injection::Patched { .. } | Injection::Denied { .. }) if is_off => {
+                checked.warnings.push(INJECTOR_OFF.to_owned());
+            }
             Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
             Ok(Injection::Patched { patch, warnings }) => {
                 checked.patch = serde_json::from_slice(&patch).ok();
@@ -402,6 +423,25 @@ impl Checker {
             }),
             Err(error) => checked.errors.push((&error).into()),
         }
+    }
+}
+
+/// Returns a custom resource with the defaults of the API server and of the webhook. Other objects stay as they are.
+pub(crate) fn with_defaults(object: &Value) -> Value {
+    let mut object = object.clone();
+    if let Some(kind) = object["kind"].as_str().and_then(ResourceKind::parse) {
+        Schema::of(kind).complete(&mut object);
+        add_webhook_defaults(kind, &mut object, None);
+    }
+    object
+}
+
+fn add_webhook_defaults(kind: ResourceKind, object: &mut Value, stored: Option<&Value>) {
+    let defaults = validate::default_node_policy(&ValidationSubject::new(kind, object, stored))
+        .and_then(|patch| serde_json::from_slice::<json_patch::Patch>(&patch).ok());
+    if let Some(defaults) = defaults {
+        // The patch was created for this object, and a patch that fails changes nothing.
+        let _ = json_patch::patch(object, &defaults);
     }
 }
 

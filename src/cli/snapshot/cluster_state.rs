@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::input::Document;
 use crate::{
@@ -12,6 +12,7 @@ use crate::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
         SriovOperatorConfig,
     },
+    base::field_error::decode_field,
     process::default_control_switches,
     rules::{
         drain::VfResources,
@@ -26,9 +27,10 @@ use crate::{
 };
 
 /// The name prefix of a placeholder node, which represents all nodes that one node selector selects.
-pub(crate) const ANY_NODE: &str = "selected by ";
+const ANY_NODE: &str = "selected by ";
 
 /// The state of a cluster that admission reads, and the stored custom resources.
+#[derive(Clone)]
 pub(crate) struct ClusterState {
     pub(crate) namespace: String,
     /// False without a cluster: other objects may exist.
@@ -45,12 +47,20 @@ pub(crate) struct ClusterState {
     pub(crate) claims: ClaimObjects,
     pub(crate) control_switches: ControlSwitches,
     stored: HashMap<ResourceId, Value>,
-    node_state_specs: HashMap<String, SriovNetworkNodeStateSpec>,
-    reported: HashMap<String, ReportedNode>,
-    node_states: HashMap<String, NodeStateSummary>,
+    /// The other objects that a document changes. The value is null if the object does not exist.
+    changed: HashMap<[String; 3], Value>,
+    node_states: HashMap<String, DecodedNodeState>,
     pub(crate) nodes: HashMap<String, NodeSummary>,
     /// The objects that are malformed and were ignored, one line each.
     pub(crate) ignored: Vec<String>,
+}
+
+/// The parts of a node state. A malformed part is `None`.
+#[derive(Clone)]
+struct DecodedNodeState {
+    spec: Option<SriovNetworkNodeStateSpec>,
+    reported: Option<ReportedNode>,
+    summary: Option<NodeStateSummary>,
 }
 
 /// Kind, namespace and name of a custom resource.
@@ -84,21 +94,21 @@ impl ClusterState {
             },
             settings,
             stored: HashMap::new(),
-            node_state_specs: HashMap::new(),
-            reported: HashMap::new(),
+            changed: HashMap::new(),
             node_states: HashMap::new(),
             nodes: HashMap::new(),
             ignored: Vec::new(),
         }
     }
 
-    /// Returns the state of an unknown cluster. If the documents contain no nodes, the state has a placeholder node for the node
+    /// Returns the state of an unknown cluster. A Node without a node state says nothing about NICs. So without both, the state has a placeholder node for the node
     /// selector of each policy, so that the policies are compared with each other.
     pub(crate) fn unknown(settings: Settings, documents: &[Document]) -> Self {
-        let mut state = Self::new(settings);
+        let mut state = Self::new(settings).expecting(documents);
         state.is_complete = false;
         let objects = documents.iter().map(|document| &document.object);
-        if objects.clone().any(|object| object["kind"] == "Node") {
+        let has = |kind: &str| objects.clone().any(|object| object["kind"] == kind);
+        if has("Node") && has("SriovNetworkNodeState") {
             return state;
         }
         state.has_nodes = false;
@@ -115,13 +125,31 @@ impl ClusterState {
         state
     }
 
+    /// Keeps the objects that these documents change, so that a partial manifest can be merged into them.
+    pub(crate) fn expecting(mut self, documents: &[Document]) -> Self {
+        let ids = documents.iter().filter_map(|it| changed_id(&it.object));
+        self.changed.extend(ids.map(|id| (id, Value::Null)));
+        self
+    }
+
+    /// Returns the stored version of an object that is no custom resource of a user, if a document changes it.
+    pub(super) fn changed(&self, object: &Value) -> Option<&Value> {
+        self.changed
+            .get(&changed_id(object)?)
+            .filter(|it| !it.is_null())
+    }
+
     /// Adds an object, if admission reads its kind.
     pub(crate) fn insert(&mut self, object: &Value) {
         let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
         let name = text("/metadata/name").unwrap_or_default();
         let namespace = text("/metadata/namespace").unwrap_or("default");
         let injector = &self.settings.admission.injector;
+        if let Some(changed) = changed_id(object).and_then(|id| self.changed.get_mut(&id)) {
+            changed.clone_from(object);
+        }
         match text("/kind").unwrap_or_default() {
+            "Node" | "SriovNetworkNodeState" if !self.has_nodes => return,
             "NetworkAttachmentDefinition" => {
                 let annotations = &object["metadata"]["annotations"];
                 let nad = Nad::new(&injector.resource_name_keys, |key| {
@@ -151,28 +179,47 @@ impl ClusterState {
                 self.daemon_selector = BTreeMap::deserialize(selector).ok();
             }
             "SriovNetworkNodeState" if namespace == self.namespace => {
-                // Ignores a spec that cannot be decoded.
-                if let Ok(spec) = serde_json::from_value(object["spec"].clone()) {
-                    self.node_state_specs.insert(name.to_owned(), spec);
-                }
-                let status = SriovNetworkNodeStateStatus::deserialize(&object["status"]).ok();
-                if let Some(status) = &status {
-                    let mut reported = ReportedNode::from(status);
-                    reported.is_synced &= !has_unanswered_spec(object);
-                    self.reported.insert(name.to_owned(), reported);
-                }
-                if let Ok(summary) = NodeStateSummary::of(object) {
-                    self.node_states.insert(name.to_owned(), summary);
-                }
+                let decoded = self.decode_node_state(name, object);
+                self.node_states.insert(name.to_owned(), decoded);
             }
-            kind => {
-                if let Some(id) = resource_id(kind, object) {
-                    self.stored.insert(id, object.clone());
-                }
-            }
+            "ConfigMap" if namespace == self.namespace => {}
+            kind => match resource_id(kind, object) {
+                Some(id) => drop(self.stored.insert(id, object.clone())),
+                None if ResourceKind::parse(kind).is_some() => {}
+                None => return,
+            },
         }
         let ignored = self.cluster.insert_object(object, &self.namespace);
         self.ignored.extend(ignored.iter().map(ToString::to_string));
+    }
+
+    /// Decodes a node state, and names its malformed parts. A mistake in a condition hides no NIC.
+    fn decode_node_state(&mut self, name: &str, object: &Value) -> DecodedNodeState {
+        let status =
+            decode_field::<Option<SriovNetworkNodeStateStatus>>("status", &object["status"]);
+        let spec = decode_field("spec", &object["spec"]);
+        for error in status.as_ref().err().into_iter().chain(spec.as_ref().err()) {
+            self.ignored.push(format!(
+                "a part of SriovNetworkNodeState {name} is ignored: {error}"
+            ));
+        }
+        let mut repaired = None;
+        let status = status.unwrap_or_else(|_| {
+            let object = repaired.insert(object.clone());
+            json_patch::merge(object, &json!({"status": {"conditions": null}}));
+            Deserialize::deserialize(&object["status"]).ok()
+        });
+        let generation = object["metadata"]["generation"].as_i64();
+        let reported = status.map(|status| {
+            let mut reported = ReportedNode::from(&status);
+            reported.is_synced &= !has_unanswered_spec(&status, generation);
+            reported
+        });
+        DecodedNodeState {
+            spec: spec.unwrap_or_default(),
+            reported,
+            summary: NodeStateSummary::of(repaired.as_ref().unwrap_or(object)).ok(),
+        }
     }
 
     /// Removes a policy or a pool of the operator's namespace. Returns false if it does not exist.
@@ -194,16 +241,16 @@ impl ClusterState {
 
     /// Returns the stored spec of the node state.
     pub(crate) fn node_state_spec(&self, node: &str) -> Option<&SriovNetworkNodeStateSpec> {
-        self.node_state_specs.get(node)
+        self.node_states.get(node)?.spec.as_ref()
     }
 
     pub(crate) fn node_state(&self, node: &str) -> Option<&NodeStateSummary> {
-        self.node_states.get(node)
+        self.node_states.get(node)?.summary.as_ref()
     }
 
     /// Returns the state that the config daemon of a node reports.
     pub(crate) fn reported(&self, node: &str) -> Option<&ReportedNode> {
-        self.reported.get(node)
+        self.node_states.get(node)?.reported.as_ref()
     }
 
     /// Returns the resources with which pods get VFs, by node.
@@ -214,7 +261,7 @@ impl ClusterState {
                 .nodes
                 .get(node)
                 .map_or("", NodeSummary::former_resources);
-            let state = self.node_states.get(node).into_iter();
+            let state = self.node_state(node).into_iter();
             let stored: Vec<&str> = state
                 .flat_map(|state| state.written.resources.with_former(former))
                 .collect();
@@ -271,14 +318,25 @@ impl ClusterState {
 
 /// Returns true if the conditions of a node state say that its spec is not applied yet. `syncStatus` is still that of the previous spec
 /// until the config daemon has read the new one.
-fn has_unanswered_spec(state: &Value) -> bool {
-    let generation = state["metadata"]["generation"].as_i64();
-    let conditions = state["status"]["conditions"].as_array();
-    conditions.into_iter().flatten().any(|condition| {
-        let observed = condition["observedGeneration"].as_i64();
+fn has_unanswered_spec(status: &SriovNetworkNodeStateStatus, generation: Option<i64>) -> bool {
+    status.conditions.iter().any(|condition| {
+        let observed = condition.observed_generation;
         let is_outdated = observed.is_some() && observed < generation;
-        condition["type"] == "Progressing" && (condition["status"] == "True" || is_outdated)
+        condition.type_ == "Progressing" && (condition.status == "True" || is_outdated)
     })
+}
+
+/// Returns kind, namespace and name of an object that admission reads but does not review.
+fn changed_id(object: &Value) -> Option<[String; 3]> {
+    let (kind, metadata) = (object["kind"].as_str()?, &object["metadata"]);
+    let namespace = match kind {
+        "Node" => "",
+        "ConfigMap" | "DaemonSet" | "NetworkAttachmentDefinition" | "SriovNetworkNodeState" => {
+            metadata["namespace"].as_str().unwrap_or("default")
+        }
+        _ => return None,
+    };
+    Some([kind, namespace, metadata["name"].as_str()?].map(str::to_owned))
 }
 
 fn resource_id(kind: &str, object: &Value) -> Option<ResourceId> {

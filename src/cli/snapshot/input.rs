@@ -6,6 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 
 use super::{
+    budget::MemoryBudget,
     file::{self, FileLimit},
     lines::Lines,
     yaml::{self, ParsedDocument},
@@ -46,63 +47,52 @@ impl Document {
     }
 }
 
-/// The flag of kubectl for directories.
-#[derive(Debug, clap::Args)]
-pub(crate) struct DirectoryArgs {
-    /// Also read the subdirectories of a directory. In a directory, only .yaml, .yml and .json files count.
-    #[arg(short = 'R', long)]
-    recursive: bool,
-}
-
-impl DirectoryArgs {
-    /// Returns the objects that a user wrote in these files and directories.
-    pub(crate) fn read(&self, paths: &[PathBuf]) -> Result<Vec<Document>> {
-        let mut files = Vec::new();
-        for path in paths {
-            let found = files.len();
-            file::find(path, self.recursive, &mut files)?;
-            let hint = if self.recursive {
-                ""
-            } else {
-                "; --recursive also reads its subdirectories"
-            };
-            ensure!(
-                files.len() > found,
-                "{} contains no .yaml, .yml or .json file{hint}",
-                path.display()
-            );
-        }
-        read(&files, FileLimit::Objects)
-    }
-}
-
 /// Returns the objects of all files, in their order.
 pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>> {
     let mut documents = Vec::new();
     for path in files {
         let source = path.display().to_string();
-        // The lines of a dump would double its memory.
-        let parsed = parse_documents(&file::read(path, limit)?, limit != FileLimit::Dump)
-            .with_context(|| format!("{source} must contain YAML or JSON"))?;
-        for parsed in parsed {
-            let first = documents.len();
-            add_objects(parsed.value, parsed.lines, &source, &mut documents)?;
-            if let Some(document) = documents.get_mut(first) {
-                document.warnings = parsed.warnings;
-            }
-        }
+        add_documents(&file::read(path, limit)?, &source, limit, &mut documents)?;
     }
     Ok(documents)
 }
 
+/// Adds the objects of a file. Returns the first error, but also adds the objects after a document that is no object.
+pub(super) fn add_documents(
+    text: &str,
+    source: &str,
+    limit: FileLimit,
+    documents: &mut Vec<Document>,
+) -> Result<()> {
+    // The lines of a dump would double its memory.
+    let parsed = match limit {
+        FileLimit::Dump => parse_documents(text, false, MemoryBudget::for_dump(text.len())),
+        _ => parse_documents(text, true, MemoryBudget::for_objects()),
+    };
+    let mut result = Ok(());
+    for parsed in parsed.with_context(|| format!("{source} must contain YAML or JSON"))? {
+        let first = documents.len();
+        result = result.and(add_objects(parsed.value, parsed.lines, source, documents));
+        if let Some(document) = documents.get_mut(first) {
+            document.warnings = parsed.warnings;
+        }
+    }
+    result
+}
+
 /// Parses all documents. An error does not quote the text, because a symbolic link can lead to a file with secrets.
 pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
-    let documents = parse_documents(text, false)?.into_iter();
+    let documents = parse_documents(text, false, MemoryBudget::for_objects())?.into_iter();
     Ok(documents.map(|document| document.value).collect())
 }
 
-fn parse_documents(text: &str, keeps_lines: bool) -> Result<Vec<ParsedDocument>> {
+fn parse_documents(
+    text: &str,
+    keeps_lines: bool,
+    mut budget: MemoryBudget,
+) -> Result<Vec<ParsedDocument>> {
     if text.trim_start().starts_with('{') {
+        budget.spend_on_json(text)?;
         if let Ok(documents) = parse_json(text, keeps_lines) {
             return Ok(documents);
         }
@@ -111,7 +101,7 @@ fn parse_documents(text: &str, keeps_lines: bool) -> Result<Vec<ParsedDocument>>
             "the document has more than {MAX_JSON_DEPTH} levels, which is the limit"
         );
     }
-    yaml::parse(text, 0, keeps_lines)
+    yaml::parse(text, 0, keeps_lines, &mut budget)
 }
 
 fn parse_json(text: &str, keeps_lines: bool) -> serde_json::Result<Vec<ParsedDocument>> {
@@ -120,7 +110,11 @@ fn parse_json(text: &str, keeps_lines: bool) -> serde_json::Result<Vec<ParsedDoc
     while let Some(value) = values.next() {
         let (mut value, part) = (value?, &text[start..values.byte_offset()]);
         // Nearly all JSON is also YAML, whose parser knows the lines and the repeated keys.
-        let as_yaml = keeps_lines.then(|| yaml::parse(part, skipped, true).ok()?.pop());
+        let as_yaml = keeps_lines.then(|| {
+            yaml::parse(part, skipped, true, &mut MemoryBudget::for_objects())
+                .ok()?
+                .pop()
+        });
         drop_fractions(&mut value);
         documents.push(ParsedDocument {
             value,
@@ -259,6 +253,24 @@ mod tests {
         let doubled = (1..40).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1));
         let doubled: String = doubled.collect();
         assert!(parse(&format!("kind: List\na0: &a0 [x, x]\n{doubled}")).is_err());
+    }
+
+    #[test]
+    fn a_dense_file_is_an_error_with_the_limit() {
+        let items = vec![r#"{"a":1}"#; 200_000].join(",");
+        let aliases = format!(
+            "a: &a [{}]\nb: [{}]",
+            "{a: 1},".repeat(1000),
+            "*a,".repeat(200)
+        );
+        for text in [
+            format!(r#"{{"kind": "A", "b": [{items}]}}"#),
+            format!("b: [{items}]"),
+            aliases,
+        ] {
+            let error = parse(&text).unwrap_err().to_string();
+            assert!(error.contains("more than 96 MiB of memory"), "{error}");
+        }
     }
 
     #[test]

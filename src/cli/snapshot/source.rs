@@ -2,19 +2,20 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use serde_json::Value;
 
 use super::{
-    client::{ClusterArgs, DEFAULT_NAMESPACE},
+    client::ClusterArgs,
     cluster_state::ClusterState,
     file::FileLimit,
     input::{self, Document},
+    installation::{self, DEFAULT_NAMESPACE},
     operator_settings,
 };
 use crate::{
+    api::API_VERSION,
     base::names::check_dns_label,
-    cli::output::print_to_stderr,
     rules::validate::ResourceKind,
     settings::{GivenSettings, Settings},
 };
@@ -53,50 +54,77 @@ impl SourceArgs {
         operator_settings::assume(namespace, &self.given_settings())
     }
 
-    /// Returns the state of the cluster in the dump. `None` if no dump is given.
-    pub(crate) fn read_dump(&self) -> Result<Option<ClusterState>> {
+    /// Returns the state of the cluster in the dump, for applying these documents. `None` if no dump is given.
+    pub(crate) fn read_dump(&self, documents: &[Document]) -> Result<Option<ClusterState>> {
         if self.cluster_state.is_empty() {
             return Ok(None);
         }
-        let documents = input::read(&self.cluster_state, FileLimit::Dump)?;
-        let mut state = ClusterState::new(self.offline_settings(&documents)?);
-        for document in documents {
+        let dump = input::read(&self.cluster_state, FileLimit::Dump)?;
+        if let Some(given) = &self.cluster.namespace {
+            let found = namespaces(&dump, is_of_installation).map(str::to_owned);
+            installation::check_among(&found.collect(), given, self.cluster.namespace_source())?;
+        }
+        let mut state = ClusterState::new(self.offline_settings(&dump)?).expecting(documents);
+        for document in dump {
             state.insert(&document.object);
         }
         Ok(Some(state))
     }
 }
 
-/// Returns the namespace of the objects that work only in the namespace of the operator, so that a wrong default denies none of them.
-fn guess_namespace(documents: &[Document]) -> &str {
-    let find = |is_sign: fn(&Value) -> bool| {
-        let signs = documents
-            .iter()
-            .map(|it| &it.object)
-            .filter(|it| is_sign(it));
-        let namespaces = signs.filter_map(|object| object["metadata"]["namespace"].as_str());
-        let namespaces = namespaces.filter(|namespace| check_dns_label(namespace).is_ok());
-        namespaces.min_by_key(|namespace| *namespace != DEFAULT_NAMESPACE)
-    };
-    let certain = find(|it| it["kind"] == "SriovNetworkNodeState")
-        .or_else(|| find(|it| it["kind"] == ResourceKind::OperatorConfig.as_str()));
-    if let Some(namespace) = certain {
-        return namespace;
+/// Fails if a dump has no nodes, because each policy would be denied. Adds a note if it has no node states.
+pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
+    if state.cluster.nodes().is_empty() {
+        let cause = state.ignored.first().map_or(
+            "the user who wrote it needs the permission to list nodes",
+            String::as_str,
+        );
+        bail!("--cluster-state has no usable Node: {cause}");
     }
-    let probable = find(|object| {
-        let target = object["spec"]["networkNamespace"]
-            .as_str()
-            .unwrap_or_default();
-        object["metadata"]["namespace"] == DEFAULT_NAMESPACE
-            || (!target.is_empty() && object["metadata"]["namespace"] != target)
-    });
-    let namespace = probable.unwrap_or(DEFAULT_NAMESPACE);
-    if namespace != DEFAULT_NAMESPACE {
-        print_to_stderr(format_args!(
-            "warning: assuming that the operator runs in namespace {namespace}, because a network there has a networkNamespace. To name another one, use --namespace"
+    if state.cluster.daemon_nodes().next().is_none() {
+        let namespace = &state.namespace;
+        state.ignored.push(format!(
+            "--cluster-state has no usable node state in namespace {namespace}"
         ));
     }
-    namespace
+    Ok(())
+}
+
+/// Returns the namespace of the objects that work only in the namespace of the operator, so that a wrong default denies none of them.
+fn guess_namespace(documents: &[Document]) -> &str {
+    let signs: [fn(&Value) -> bool; 5] = [
+        |it| it["kind"] == "SriovNetworkNodeState",
+        is_of_installation,
+        |it| {
+            it["kind"] == ResourceKind::NodePolicy.as_str()
+                || it["kind"] == ResourceKind::PoolConfig.as_str()
+        },
+        |it| {
+            let (own, target) = (
+                &it["metadata"]["namespace"],
+                &it["spec"]["networkNamespace"],
+            );
+            own == DEFAULT_NAMESPACE
+                || (target.as_str().is_some_and(|it| !it.is_empty()) && own != target)
+        },
+        |it| it["apiVersion"] == API_VERSION,
+    ];
+    let best = |is_sign| namespaces(documents, is_sign).min_by_key(|it| *it != DEFAULT_NAMESPACE);
+    signs
+        .into_iter()
+        .find_map(best)
+        .unwrap_or(DEFAULT_NAMESPACE)
+}
+
+fn is_of_installation(object: &Value) -> bool {
+    object["kind"] == "SriovNetworkNodeState"
+        || object["kind"] == ResourceKind::OperatorConfig.as_str()
+}
+
+fn namespaces(documents: &[Document], is_sign: fn(&Value) -> bool) -> impl Iterator<Item = &str> {
+    let signs = documents.iter().filter(move |it| is_sign(&it.object));
+    let namespaces = signs.filter_map(|it| it.object["metadata"]["namespace"].as_str());
+    namespaces.filter(|namespace| check_dns_label(namespace).is_ok())
 }
 
 /// Returns the kinds of these objects.

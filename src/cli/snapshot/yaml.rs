@@ -6,7 +6,10 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::{Map, Value};
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle};
 
-use super::lines::Lines;
+use super::{
+    budget::{COLLECTION, MemoryBudget, SCALAR},
+    lines::Lines,
+};
 use crate::base::text::quote;
 
 /// The most bytes that anchors and aliases may add to a text.
@@ -33,6 +36,8 @@ struct Node {
     value: Value,
     lines: Lines,
     size: usize,
+    /// The bytes that count for the [`MemoryBudget`].
+    weight: usize,
     levels: usize,
 }
 
@@ -42,11 +47,17 @@ struct Reader<'a> {
     anchors: HashMap<usize, Node>,
     /// The bytes that anchors and aliases have added to the whole file.
     repeated: &'a mut usize,
+    budget: &'a mut MemoryBudget,
     warnings: Vec<String>,
 }
 
 /// Parses the documents of a text that follows `skipped` lines. An error names the line, but does not quote it.
-pub(super) fn parse(text: &str, skipped: usize, keeps_lines: bool) -> Result<Vec<ParsedDocument>> {
+pub(super) fn parse(
+    text: &str,
+    skipped: usize,
+    keeps_lines: bool,
+    budget: &mut MemoryBudget,
+) -> Result<Vec<ParsedDocument>> {
     let (mut documents, mut repeated) = (Vec::new(), 0);
     for (skipped, text) in split(text, skipped)? {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
@@ -63,6 +74,7 @@ pub(super) fn parse(text: &str, skipped: usize, keeps_lines: bool) -> Result<Vec
             keeps_lines,
             anchors: HashMap::new(),
             repeated: &mut repeated,
+            budget,
             warnings: Vec::new(),
         };
         documents.extend(reader.document()?);
@@ -134,10 +146,12 @@ impl Reader<'_> {
                         Value::from(&*text)
                     };
                     let size = VALUE_SIZE + text.len();
+                    self.budget.spend(SCALAR)?;
                     (
                         Node {
                             value,
                             size,
+                            weight: SCALAR,
                             ..Node::default()
                         },
                         anchor,
@@ -145,10 +159,12 @@ impl Reader<'_> {
                 }
                 Event::SequenceStart(_, anchor, _) => {
                     check_depth(depth + 1, line)?;
+                    self.budget.spend(COLLECTION)?;
                     (self.sequence(depth + 1)?, anchor)
                 }
                 Event::MappingStart(_, anchor, _) => {
                     check_depth(depth + 1, line)?;
+                    self.budget.spend(COLLECTION)?;
                     (self.mapping(depth + 1)?, anchor)
                 }
                 Event::Alias(anchor) => {
@@ -156,7 +172,7 @@ impl Reader<'_> {
                     let node =
                         node.with_context(|| format!("line {line}: an anchor contains itself"))?;
                     check_depth(depth + node.levels, line)?;
-                    self.repeat(node.size, line)?;
+                    self.repeat(&node, line)?;
                     (node, 0)
                 }
                 Event::SequenceEnd | Event::MappingEnd | Event::DocumentEnd => return Ok(None),
@@ -164,7 +180,7 @@ impl Reader<'_> {
             };
             node.lines.line = Some(line);
             if anchor != 0 {
-                self.repeat(node.size, line)?;
+                self.repeat(&node, line)?;
                 self.anchors.insert(anchor, node.clone());
             }
             return Ok(Some((node, line)));
@@ -263,14 +279,14 @@ impl Reader<'_> {
         }
     }
 
-    fn repeat(&mut self, size: usize, line: usize) -> Result<()> {
-        *self.repeated += size;
+    fn repeat(&mut self, node: &Node, line: usize) -> Result<()> {
+        *self.repeated += node.size;
         ensure!(
             *self.repeated <= MAX_REPEATED,
             "line {line}: aliases add more than {} MiB, which is the limit",
             MAX_REPEATED >> 20
         );
-        Ok(())
+        self.budget.spend(node.weight)
     }
 }
 
@@ -278,6 +294,7 @@ impl Node {
     fn collection() -> Self {
         Self {
             size: VALUE_SIZE,
+            weight: COLLECTION,
             levels: 1,
             ..Self::default()
         }
@@ -286,6 +303,7 @@ impl Node {
     /// Adds the size of a child, and returns its value and its lines.
     fn count(&mut self, child: Self) -> (Value, Lines) {
         self.size += child.size;
+        self.weight += child.weight;
         self.levels = self.levels.max(child.levels + 1);
         (child.value, child.lines)
     }

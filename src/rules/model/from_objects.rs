@@ -35,11 +35,11 @@ impl Cluster {
     /// supported NICs.
     /// Ignores other objects. Returns the objects that are ignored because they are invalid.
     pub fn insert_object(&mut self, object: &Value, namespace: &str) -> Vec<IgnoredObject> {
-        let head: ObjectHead = match decode("object", "", object) {
+        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let head: ObjectHead = match decode("object", name, object) {
             Ok(head) => head,
             Err(ignored) => return vec![ignored],
         };
-        let name = head.metadata.name.as_deref().unwrap_or_default();
         let is_managed = head.metadata.namespace.as_deref() == Some(namespace);
         let result = match head.kind.as_str() {
             "Node" => decode("Node", name, object).map(|node: Node| {

@@ -20,7 +20,7 @@ mod size;
 mod subject;
 pub mod validation;
 
-pub(crate) use self::network::MISSING_RESOURCE;
+pub(crate) use self::validation::WarningKind;
 pub use self::{
     defaults::default_node_policy,
     node_policy::{NicClaim, claims},

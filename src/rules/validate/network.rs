@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 
 use super::{
     subject::{ValidationSettings, ValidationSubject},
-    validation::Validation,
+    validation::{Validation, WarningKind},
 };
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
@@ -16,8 +16,6 @@ use crate::{
     },
 };
 
-/// The beginning of the warning about a resource without a policy.
-pub(crate) const MISSING_RESOURCE: &str = "spec.resourceName: no policy creates the resource";
 /// The description of the required field.
 const RESOURCE_NAME: (&str, &str) = (
     "resourceName",
@@ -72,8 +70,8 @@ fn warn_about_missing_resource(name: &str, view: ClusterView<'_>, validation: &m
     let mut policies = view.policies_except(DEFAULT_POLICY_NAME);
     let is_created = policies.any(|policy| policy.spec().resource_name == name);
     if !is_created && !name.is_empty() && !view.cluster.nodes().is_empty() {
-        validation.add_warning(format!(
-            "{MISSING_RESOURCE} {}, so that the pods of this network stay Pending until one does",
+        validation.add_warning_of(WarningKind::MissingResource(name.to_owned()), format!(
+            "spec.resourceName: no policy creates the resource {}, so that the pods of this network stay Pending until one does",
             quote(name)
         ));
     }

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::{
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
-    validation::Validation,
+    validation::{Validation, WarningKind},
 };
 use crate::{
     api::{SriovNetworkPoolConfigSpec, pool_config::CONTROL_PLANE_POOL},
@@ -96,16 +96,19 @@ fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validat
         }
     }
     if !shared.is_empty() {
-        validation.add_warning(format!(
+        validation.add_warning_of(WarningKind::Nodes, format!(
             "spec.nodeSelector: a node with two pools does not drain, and keeps its RDMA mode: {}",
             shared.join(", ")
         ));
     }
     if !virtual_machines.is_empty() {
-        validation.add_warning(format!(
-            "spec.rdmaMode: has no effect in a virtual machine: {}",
-            virtual_machines.join(", ")
-        ));
+        validation.add_warning_of(
+            WarningKind::Nodes,
+            format!(
+                "spec.rdmaMode: has no effect in a virtual machine: {}",
+                virtual_machines.join(", ")
+            ),
+        );
     }
 }
 

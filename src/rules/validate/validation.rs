@@ -19,8 +19,23 @@ pub struct Validation {
     errors: Vec<FieldError>,
     more_errors: usize,
     temporary: bool,
-    warnings: Vec<String>,
+    warnings: Vec<(WarningKind, String)>,
     admitted: Option<Arc<ParsedPolicy>>,
+}
+
+/// The facts on which a warning depends. A command that only guesses these facts leaves the warning out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum WarningKind {
+    /// The object itself.
+    Object,
+    /// The nodes that the warning names.
+    Nodes,
+    /// The nodes that drain or reboot.
+    Rollout,
+    /// No policy creates this resource.
+    MissingResource(String),
+    /// The feature gate for bridges is off.
+    BridgeGate,
 }
 
 /// One item of `status.details.causes`.
@@ -72,12 +87,17 @@ impl Validation {
     }
 
     pub(crate) fn add_warning(&mut self, warning: impl Into<String>) {
-        self.warnings.push(warning.into());
+        self.add_warning_of(WarningKind::Object, warning);
+    }
+
+    pub(crate) fn add_warning_of(&mut self, kind: WarningKind, warning: impl Into<String>) {
+        self.warnings.push((kind, warning.into()));
     }
 
     /// Adds a warning if nodes drain or restart.
     pub(crate) fn warn_about_nodes(&mut self, affected: &AffectedNodes) {
-        self.warnings.extend(affected.warning());
+        self.warnings
+            .extend(affected.warning().map(|it| (WarningKind::Rollout, it)));
     }
 
     /// Records the validated policy, for [`Self::admitted`].
@@ -135,7 +155,13 @@ impl Validation {
 
     /// Returns the warnings, limited so that the API server drops none.
     pub fn warnings(&self) -> Vec<String> {
-        limit_warnings(self.warnings.clone())
+        self.warnings_of(|_| true)
+    }
+
+    /// Returns the warnings of some kinds, with the limits of [`Self::warnings`].
+    pub(crate) fn warnings_of(&self, is_wanted: impl Fn(&WarningKind) -> bool) -> Vec<String> {
+        let wanted = self.warnings.iter().filter(|(kind, _)| is_wanted(kind));
+        limit_warnings(wanted.map(|(_, text)| text.clone()).collect())
     }
 }
 

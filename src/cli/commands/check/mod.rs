@@ -13,31 +13,28 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::{io::stdout, path::PathBuf, process::ExitCode};
+use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result, bail};
 
 use self::report::CheckReport;
 use crate::{
     cli::{
-        output::{self, ColorArgs, ReportFormat, print_error},
+        output::{self, ReportArgs},
         snapshot::{
             checker::Checker,
             claims,
             cluster_state::ClusterState,
-            input::{DirectoryArgs, Document},
+            directory::DirectoryArgs,
+            input::Document,
             kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
-            source::{SourceArgs, kinds},
+            source::{SourceArgs, check_dump_has_nodes, kinds},
         },
     },
     process,
+    rules::validate::ResourceKind,
 };
-
-/// Exit code if an object is denied.
-const DENIED: u8 = 1;
-/// Exit code if the input is not usable.
-const UNUSABLE: u8 = 2;
 
 /// Check objects with the rules of admission, without applying them.
 ///
@@ -46,7 +43,7 @@ const UNUSABLE: u8 = 2;
 ///
 /// The verdict is that of `kubectl apply`, which merges an object into the stored one. Valid objects count for the objects after them.
 /// Nodes, node states, NetworkAttachmentDefinitions and ConfigMaps in the files
-/// count as part of the cluster.
+/// count as part of the cluster. The command names each file that it cannot use, and checks the others.
 ///
 /// The exit code is 0 if all objects are valid, 1 if an object is denied, and 2 if the input is not usable.
 #[derive(Debug, clap::Args)]
@@ -63,11 +60,8 @@ pub(crate) struct CheckCommand {
     /// Check only what needs no cluster. This is the default without a kubeconfig.
     #[arg(long, conflicts_with = "cluster_state")]
     offline: bool,
-    /// Format of the report.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     directories: DirectoryArgs,
     #[command(flatten)]
@@ -79,33 +73,34 @@ pub(crate) struct CheckCommand {
 impl CheckCommand {
     /// Runs the command. Prints an error about the input.
     pub(crate) fn run(&self) -> ExitCode {
-        match self.check() {
-            Ok(true) => ExitCode::SUCCESS,
-            Ok(false) => ExitCode::from(DENIED),
-            Err(error) => {
-                print_error(&error);
-                ExitCode::from(UNUSABLE)
-            }
-        }
+        output::exit_code(self.check())
     }
 
     /// Prints the report. Returns whether all objects are valid.
     fn check(&self) -> Result<bool> {
-        let documents = self
+        let input = self
             .directories
             .read(&[&*self.files, &self.filename].concat())?;
-        let mut checker = Checker::new(self.cluster_state(&documents)?).applying(&self.apply);
-        let report = CheckReport::new(&mut checker, &documents);
-        if report.objects.is_empty() {
-            bail!("the files contain no SR-IOV custom resource and no pod");
+        let mut checker = Checker::new(self.cluster_state(&input.documents)?).applying(&self.apply);
+        let report = CheckReport::new(&mut checker, &input.documents).with_files(&input);
+        let unusable = input.ignored.iter().find(|file| file.unusable);
+        if !report.objects.is_empty() {
+            self.report.print(&report)?;
         }
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, &report, text)?;
-        Ok(report.allowed)
+        match unusable {
+            Some(file) if report.allowed => bail!("{}", file.reason),
+            None if report.objects.is_empty() => {
+                bail!("the files contain no SR-IOV custom resource and no pod")
+            }
+            _ => Ok(report.allowed),
+        }
     }
 
     fn cluster_state(&self, documents: &[Document]) -> Result<ClusterState> {
-        if let Some(state) = self.source.read_dump()? {
+        if let Some(mut state) = self.source.read_dump(documents)? {
+            if kinds(documents).contains(ResourceKind::NodePolicy.as_str()) {
+                check_dump_has_nodes(&mut state)?;
+            }
             return Ok(state);
         }
         let cluster = &self.source.cluster;
@@ -114,10 +109,15 @@ impl CheckCommand {
             return Ok(ClusterState::unknown(settings, documents));
         }
         let read = async {
-            let cluster = cluster.connect().await?;
+            let cluster = cluster.connect_to_installation().await?;
             warn_about_namespace(&cluster, documents);
-            let mut state =
-                live::read(&cluster, &self.source.given_settings(), &kinds(documents)).await?;
+            let mut state = live::read(
+                &cluster,
+                &self.source.given_settings(),
+                &kinds(documents),
+                documents,
+            )
+            .await?;
             state.claims = claims::read_for_documents(&cluster.client, documents).await;
             anyhow::Ok(state)
         };

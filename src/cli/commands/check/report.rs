@@ -1,13 +1,13 @@
 //! The report of `sriov-operator check`, which is also the format of `--output json`.
 
-use minijinja::Error;
 use serde::Serialize;
 
 use super::node_states::{NodeStatePreview, node_states};
 use crate::cli::{
-    output,
+    output::Report,
     snapshot::{
         checker::{CheckedObject, Checker},
+        directory::{IgnoredFile, InputFiles},
         input::Document,
     },
 };
@@ -21,6 +21,8 @@ pub(crate) struct CheckReport {
     /// True if the objects were checked without a cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     offline: bool,
+    /// The namespace of the operator. Without a cluster, it follows from the files.
+    namespace: String,
     pub(crate) objects: Vec<CheckedObject>,
     /// The states of the nodes that the objects affect.
     node_states: Vec<NodeStatePreview>,
@@ -30,6 +32,9 @@ pub(crate) struct CheckReport {
     /// The malformed objects of the cluster, which were ignored.
     #[serde(flatten, serialize_with = "crate::cli::output::former_names::ignored")]
     ignored: Vec<String>,
+    /// The files with a document that is no Kubernetes object.
+    ignored_files: Vec<IgnoredFile>,
+    has_kustomization: bool,
 }
 
 impl CheckReport {
@@ -42,16 +47,25 @@ impl CheckReport {
             node_states: node_states(&checker.state, &objects),
             skipped: documents.len().saturating_sub(objects.len()),
             ignored: checker.state.ignored.clone(),
+            namespace: checker.state.namespace.clone(),
+            ignored_files: Vec::new(),
+            has_kustomization: false,
             objects,
         }
     }
 
-    /// Returns the report for people.
-    pub(crate) fn text(&self, colors: bool) -> Result<String, Error> {
-        output::render(
-            &output::templates(colors)?,
-            include_str!("report.txt"),
-            self,
-        )
+    /// Adds the files that were ignored.
+    pub(crate) fn with_files(self, input: &InputFiles) -> Self {
+        Self {
+            ignored_files: input.ignored.clone(),
+            has_kustomization: input.has_kustomization,
+            ..self
+        }
+    }
+}
+
+impl Report for CheckReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
     }
 }

@@ -18,7 +18,7 @@ use crate::{
             node_policy::has_bridge,
             vf_range::{NicEntry, VfClaim, VfClaims, VfRange},
         },
-        validate::Validation,
+        validate::{Validation, WarningKind},
     },
 };
 
@@ -251,7 +251,7 @@ impl<'a> Conflicts<'a> {
         for ((other, wins), places) in &self.overruled {
             let (other, places) = (quote(other), places.join("; "));
             let winner = if *wins { "that" } else { "this" };
-            validation.add_warning(format!(
+            validation.add_warning_of(WarningKind::Nodes, format!(
                 "spec.priority: policy {other} selects the same VFs, and only {winner} policy gets them: {places}"
             ));
         }
@@ -264,11 +264,14 @@ impl<'a> Conflicts<'a> {
                 SharedSetting::NumVfs => "spec.numVfs",
                 SharedSetting::Bridge => "spec.bridge",
             };
-            validation.add_warning(format!(
-                "{field}: policy {} has another value for the same NIC: {}",
-                quote(other),
-                places.join("; ")
-            ));
+            validation.add_warning_of(
+                WarningKind::Nodes,
+                format!(
+                    "{field}: policy {} has another value for the same NIC: {}",
+                    quote(other),
+                    places.join("; ")
+                ),
+            );
         }
     }
 }

@@ -18,7 +18,7 @@ use crate::{
             vf_range::NicEntry,
         },
         node::device_plugin::{selector_error, socket_error},
-        validate::{Validation, ValidationSettings},
+        validate::{Validation, ValidationSettings, WarningKind},
     },
 };
 
@@ -29,7 +29,7 @@ pub(crate) const RESOURCE_NAME: &str =
 pub(crate) const NIC_SELECTOR: &str =
     "at least one of vendor, deviceID, pfNames, rootDevices and netFilter must be set";
 /// The warning about a bridge that the config daemon does not manage.
-pub(crate) const BRIDGE_WITHOUT_GATE: &str = "spec.bridge: has no effect without the feature gate manageSoftwareBridges in the SriovOperatorConfig";
+const BRIDGE_WITHOUT_GATE: &str = "spec.bridge: has no effect without the feature gate manageSoftwareBridges in the SriovOperatorConfig";
 /// The most PCI ids in an error.
 const MAX_IDS: usize = 12;
 
@@ -62,7 +62,7 @@ fn warn_about_bridge(policy: &ParsedPolicy, cluster: &Cluster, validation: &mut 
         return;
     };
     if !cluster.daemon_settings().manages_bridges {
-        validation.add_warning(BRIDGE_WITHOUT_GATE);
+        validation.add_warning_of(WarningKind::BridgeGate, BRIDGE_WITHOUT_GATE);
     }
     let uplink = ovs.uplink.as_ref().and_then(|it| it.interface.as_ref());
     if let Some((requested, mtu)) = uplink.and_then(|it| it.mtu_request).zip(policy.mtu())

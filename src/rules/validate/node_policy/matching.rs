@@ -21,7 +21,7 @@ use crate::{
         },
         node::config_daemon::limits::{PfLimit, PfLimits, PfRequest},
         validate::{
-            Validation, ValidationSettings,
+            Validation, ValidationSettings, WarningKind,
             node_groups::{NodeGroup, NodeGroups},
             rollout::Rollout,
         },
@@ -120,10 +120,13 @@ pub(crate) fn check<'a>(
         no_match::add_no_nic_errors(spec, policy, &reported, cluster.nic_ids(), validation);
     }
     if !unreported.is_empty() {
-        validation.add_warning(format!(
-            "the policy was not checked for nodes that have not reported their NICs yet: {}",
-            unreported.join(", ")
-        ));
+        validation.add_warning_of(
+            WarningKind::Nodes,
+            format!(
+                "the policy was not checked for nodes that have not reported their NICs yet: {}",
+                unreported.join(", ")
+            ),
+        );
     }
 }
 
@@ -183,14 +186,17 @@ impl NicLimits {
             validation.add_error(FieldError::invalid("spec.vdpaType", vdpa_type, detail));
         }
         if !self.ignored_mtu.is_empty() {
-            validation.add_warning(format!(
-                "spec.mtu: has no effect in a virtual machine: {}",
-                self.ignored_mtu.join("; ")
-            ));
+            validation.add_warning_of(
+                WarningKind::Nodes,
+                format!(
+                    "spec.mtu: has no effect in a virtual machine: {}",
+                    self.ignored_mtu.join("; ")
+                ),
+            );
         }
         if !self.external_num_vfs.is_empty() {
             // The tool that creates the VFs may run later.
-            validation.add_warning(format!(
+            validation.add_warning_of(WarningKind::Nodes, format!(
                 "spec.numVfs: the operator uses the VFs of externally managed PFs as soon as they exist: {}",
                 self.external_num_vfs.join("; ")
             ));
@@ -237,13 +243,16 @@ impl<'a> NamePresence<'a> {
     fn report(mut self, nodes: usize, validation: &mut Validation) {
         self.0.sort_unstable_by_key(|count| count.entry);
         for count in self.0.iter().filter(|count| count.missing_count > 0) {
-            validation.add_warning(format!(
-                "{}: {} exists on {} of {nodes} selected nodes; it is missing on {}",
-                count.entry.path(),
-                quote(count.name),
-                nodes - count.missing_count,
-                count.missing.join(", ")
-            ));
+            validation.add_warning_of(
+                WarningKind::Nodes,
+                format!(
+                    "{}: {} exists on {} of {nodes} selected nodes; it is missing on {}",
+                    count.entry.path(),
+                    quote(count.name),
+                    nodes - count.missing_count,
+                    count.missing.join(", ")
+                ),
+            );
         }
     }
 }

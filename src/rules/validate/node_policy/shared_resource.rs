@@ -11,7 +11,7 @@ use crate::{
     rules::{
         model::{ParsedPolicy, nic_selector::Nic},
         node_state::misfit::{filter_conflict, have_vfs},
-        validate::Validation,
+        validate::{Validation, WarningKind},
     },
 };
 
@@ -80,7 +80,7 @@ impl<'a> SharedResource<'a> {
                 } else {
                     "the value of this policy applies"
                 };
-                validation.add_warning(format!(
+                validation.add_warning_of(WarningKind::Nodes, format!(
                     "spec.{field}: policy {name} has another value for the same resourceName, and {effect}: {nodes}"
                 ));
             }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
+    cli::output::{Report, ReportFormat},
     cli::snapshot::{
         checker::CheckedObject, file::FileLimit, input, operator_settings,
         planner::NodeStatePlanner,
@@ -23,6 +24,7 @@ mod agreement;
 mod apply;
 mod effects;
 mod offline;
+mod repository;
 mod shown;
 mod unusable;
 

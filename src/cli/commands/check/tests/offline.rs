@@ -44,8 +44,15 @@ fn nodes_in_the_files_are_used() {
     });
     let mut elsewhere = policy("a", "ens1f0");
     elsewhere["spec"]["nodeSelector"] = json!({"rack": "z"});
-    let report = offline(&[node, elsewhere]);
+    let state = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetworkNodeState", "metadata": {"name": "n", "namespace": NAMESPACE},
+    });
+    let report = offline(&[node.clone(), state, elsewhere.clone()]);
     assert_eq!(report.objects[0].errors[0].field, "spec.nodeSelector");
+
+    // A manifest that only labels a node says nothing about the cluster.
+    let report = offline(&[node, elsewhere, policy("b", "ens1f1")]);
+    assert!(report.allowed, "{report:?}");
 }
 
 #[test]
@@ -112,4 +119,29 @@ fn a_dump_shows_the_namespace_of_the_operator() {
         dump.path().to_str().unwrap(),
     ]);
     assert_eq!(command.cluster_state(&[]).unwrap().namespace, "vendor");
+}
+
+#[test]
+fn policies_show_the_namespace_and_no_warning_is_about_an_invented_node() {
+    let pool = json!({
+        "apiVersion": API_VERSION, "kind": "SriovNetworkPoolConfig", "metadata": {"name": "rdma"},
+        "spec": {"rdmaMode": "exclusive", "nodeSelector": {}},
+    });
+    let documents =
+        [policy("a", "ens1f0#0-3"), policy("b", "ens1f0#3-7"), pool].map(|mut object| {
+            object["metadata"]["namespace"] = "openshift-sriov-network-operator".into();
+            document(&object)
+        });
+    let state = command(&["check", "--offline", "-"]).cluster_state(&documents);
+    let report = CheckReport::new(&mut Checker::new(state.unwrap()), &documents);
+    let allowed: Vec<bool> = report.objects.iter().map(|it| it.allowed).collect();
+    assert_eq!(allowed, [true, false, true]);
+    assert!(
+        report.objects.iter().all(|it| it.warnings.is_empty()),
+        "{report:?}"
+    );
+    assert_eq!(
+        json(&report)["namespace"],
+        "openshift-sriov-network-operator"
+    );
 }

@@ -125,7 +125,7 @@ fn pods_use_the_networks_in_the_same_files() {
 #[test]
 fn dev_mode_allows_unsupported_nics() {
     let empty = json!({
-        "apiVersion": "v1", "kind": "ConfigMap", "data": {},
+        "apiVersion": "v1", "kind": "ConfigMap", "data": null,
         "metadata": {"name": "supported-nic-ids", "namespace": NAMESPACE},
     });
     let documents = [empty, policy("p", "ens1f0")];
