@@ -2,7 +2,10 @@
 //! the cluster can neither break a line nor control the terminal.
 
 pub(crate) mod former_names;
+mod program;
 pub(crate) mod progress;
+mod report;
+mod table;
 mod text;
 
 use std::{
@@ -16,8 +19,14 @@ use clap::ColorChoice;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-pub(crate) use self::text::{BAD, GOOD, STRONG, paint, render, templates};
-use crate::base::text::{error_chain, escape_control};
+pub(crate) use self::{
+    report::{Report, TextStyle},
+    text::{BAD, GOOD, STRONG, paint, render, templates},
+};
+use crate::{
+    base::text::{error_chain, escape_control},
+    process,
+};
 
 /// The format of printed objects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -36,6 +45,8 @@ pub(crate) enum ReportFormat {
     #[default]
     #[value(alias = "table")]
     Text,
+    /// Text with all rows and columns.
+    Wide,
     /// JSON.
     Json,
     /// YAML.
@@ -43,6 +54,38 @@ pub(crate) enum ReportFormat {
     /// JSON on one line.
     #[value(skip)]
     JsonLine,
+}
+
+/// The flags of a command that prints a [`Report`].
+#[derive(Clone, Copy, Debug, clap::Args)]
+#[command(about = None, long_about = None)]
+pub(crate) struct ReportArgs {
+    /// Format of the report.
+    #[arg(short, long, value_enum, default_value_t)]
+    pub(crate) output: ReportFormat,
+    #[command(flatten)]
+    color: ColorArgs,
+}
+
+impl ReportArgs {
+    /// Prints a report. Returns false if the reader has exited, such as `head`.
+    pub(crate) fn print(self, result: &impl Report) -> Result<bool> {
+        let style =
+            TextStyle::of_stdout(self.color.is_enabled(), self.output == ReportFormat::Wide);
+        report(&mut stdout().lock(), self.output, result, || {
+            Ok(result.render(style)?)
+        })
+    }
+
+    /// Reads a report and prints it. Returns the exit code of [`exit_code`].
+    pub(crate) fn run<R: Report>(
+        self,
+        read: impl Future<Output = Result<R>>,
+        is_good: fn(&R) -> bool,
+    ) -> ExitCode {
+        let report = process::runtime().and_then(|runtime| runtime.block_on(Box::pin(read)));
+        exit_code(report.and_then(|report| self.print(&report).map(|_| is_good(&report))))
+    }
 }
 
 #[derive(Clone, Copy, Debug, clap::Args)]
@@ -93,7 +136,9 @@ pub(crate) fn report(
     text: impl FnOnce() -> Result<String>,
 ) -> Result<bool> {
     match format {
-        ReportFormat::Text => print(out, &text()?),
+        ReportFormat::Text | ReportFormat::Wide => {
+            print(out, &program::with_name(&text()?, program::name()))
+        }
         format => print(out, &to_text(format, report)?),
     }
 }
@@ -113,12 +158,13 @@ pub(crate) fn print_progress(text: impl std::fmt::Display) {
 
 /// Prints one line to standard error.
 pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
-    let _ = writeln!(std::io::stderr(), "{}", escape_control(&text.to_string()));
+    let text = program::with_name(&text.to_string(), program::name());
+    let _ = writeln!(std::io::stderr(), "{}", escape_control(&text));
 }
 
 pub(crate) fn print_error(error: &anyhow::Error) {
     let error = error_chain(error.as_ref());
-    print_to_stderr(format_args!("sriov-operator: {error}"));
+    print_to_stderr(format_args!("{}: {error}", program::name()));
 }
 
 /// Returns the exit code of a command that reports: 0 for a good result, 1 for a bad one, and 2 without a result. Prints the error.
@@ -139,7 +185,9 @@ pub(crate) fn to_text(format: ReportFormat, value: &impl Serialize) -> Result<St
             .map(|text| format!("---\n{}", text.trim_end()))
             .context("failed to write YAML")?,
         ReportFormat::JsonLine => serde_json::to_string(value)?,
-        ReportFormat::Json | ReportFormat::Text => serde_json::to_string_pretty(value)?,
+        ReportFormat::Json | ReportFormat::Text | ReportFormat::Wide => {
+            serde_json::to_string_pretty(value)?
+        }
     };
     Ok(escape_lines(&text) + "\n")
 }

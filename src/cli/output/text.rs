@@ -1,4 +1,4 @@
-//! Text for people: templates, tables and colors.
+//! Text for people: templates and colors.
 
 use std::borrow::Cow;
 
@@ -7,8 +7,8 @@ use minijinja::{
     syntax::SyntaxConfig, value::Serde,
 };
 use serde::Serialize;
-use unicode_width::UnicodeWidthStr;
 
+use super::table::align_tables;
 use crate::base::text::{ShortList, escape_control};
 
 /// The codes of the colors.
@@ -69,8 +69,18 @@ pub(crate) fn render(
     template: &str,
     value: &impl Serialize,
 ) -> Result<String, Error> {
+    render_within(environment, template, value, None)
+}
+
+/// Renders like [`render`], with tables of at most this width.
+pub(super) fn render_within(
+    environment: &Environment<'_>,
+    template: &str,
+    value: &impl Serialize,
+    columns: Option<usize>,
+) -> Result<String, Error> {
     let text = environment.render_str(template, Variable::from(Serde(value)))?;
-    Ok(align_tables(&text))
+    Ok(align_tables(&text, columns))
 }
 
 fn write_escaped(out: &mut Output, _: &mut State, value: &Variable) -> Result<(), Error> {
@@ -90,67 +100,11 @@ fn escaped(value: &Variable) -> Cow<'static, str> {
     }
 }
 
-/// The widest column. A longer cell does not widen its column, because cells contain texts of users.
-const MAX_COLUMN: usize = 256;
-
-/// Aligns the columns of tables. Neighboring lines with tabs are the rows of a table, and the tabs separate their cells.
-fn align_tables(text: &str) -> String {
-    let lines: Vec<&str> = text.lines().collect();
-    let mut aligned = String::new();
-    for table in lines.chunk_by(|a, b| a.contains('\t') && b.contains('\t')) {
-        let mut widths: Vec<usize> = Vec::new();
-        for row in table {
-            for (column, cell) in row.split('\t').enumerate() {
-                let width = width(cell).min(MAX_COLUMN);
-                match widths.get_mut(column) {
-                    Some(widest) => *widest = width.max(*widest),
-                    None => widths.push(width),
-                }
-            }
-        }
-        for row in table {
-            let cells = row.split('\t').zip(&widths);
-            let cells: Vec<String> = cells
-                .map(|(cell, widest)| {
-                    cell.to_owned() + &" ".repeat(widest.saturating_sub(width(cell)))
-                })
-                .collect();
-            aligned.push_str(cells.join("  ").trim_end());
-            aligned.push('\n');
-        }
-    }
-    aligned
-}
-
-/// Returns the number of columns that a cell takes in a terminal. A color begins with an escape character and ends with `m`.
-fn width(cell: &str) -> usize {
-    let mut parts = cell.split('\x1b');
-    let first = parts.next().unwrap_or_default();
-    let colored = parts.filter_map(|part| part.split_once('m'));
-    let texts = colored.map(|(_, text)| text);
-    texts.chain([first]).map(UnicodeWidthStr::width).sum()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn a_very_long_cell_does_not_widen_the_other_rows() {
-        let aligned = align_tables(&format!("a\tb\n{}\tc", "x".repeat(70_000)));
-        assert_eq!(aligned.lines().next().unwrap().len(), MAX_COLUMN + 3);
-    }
-
-    #[test]
-    fn wide_characters_take_two_columns() {
-        let aligned = align_tables("網絡\tx\nabcde\ty");
-        assert_eq!(
-            aligned.lines().collect::<Vec<_>>(),
-            ["網絡   x", "abcde  y"]
-        );
-    }
 
     #[test]
     fn colors_do_not_move_columns_and_data_has_none() {

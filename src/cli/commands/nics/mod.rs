@@ -7,7 +7,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::{collections::BTreeSet, io::stdout, process::ExitCode};
+use std::{collections::BTreeSet, process::ExitCode};
 
 use anyhow::Result;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -17,16 +17,14 @@ use self::report::{ListedState, NicReport, NodeGroups};
 use crate::{
     api::SriovNetworkNodeState,
     cli::{
-        output::{self, ColorArgs, ReportFormat},
+        output::ReportArgs,
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
-            live::Snapshot,
             node::NodeFilterArgs,
             part::Part,
-            reader::{FactReader, required},
+            reader::FactReader,
         },
     },
-    process,
 };
 
 /// List the NICs of the nodes, with their links, their VFs and the policies that use them.
@@ -43,35 +41,28 @@ use crate::{
 pub(crate) struct NicsCommand {
     #[command(flatten)]
     filter: NodeFilterArgs,
-    /// Format of the list.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
 
 impl NicsCommand {
     pub(crate) fn run(&self) -> ExitCode {
-        output::exit_code(self.list())
-    }
-
-    /// Prints the list. Returns true if it is complete.
-    fn list(&self) -> Result<bool> {
-        let report = async { Box::pin(read(&self.cluster.connect().await?, &self.filter)).await };
-        let report = process::runtime()?.block_on(report)?;
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, &report, text)?;
-        Ok(report.not_read.is_empty())
+        let report = async {
+            Box::pin(read(
+                &self.cluster.connect_to_installation().await?,
+                &self.filter,
+            ))
+            .await
+        };
+        self.report.run(report, |report| report.not_read.is_empty())
     }
 }
 
 async fn read(cluster: &ConnectedCluster, filter: &NodeFilterArgs) -> Result<NicReport> {
-    let (reader, snapshot) = (FactReader::new(cluster), Snapshot::read(cluster, &[]).await);
-    let supported = reader
-        .one::<ConfigMap>(&snapshot, Part::SupportedNics)
-        .await;
+    let reader = FactReader::new(cluster);
+    let supported = reader.one::<ConfigMap>(Part::SupportedNics).await;
     let supported = supported.map(|map| map.and_then(|map| map.data).unwrap_or_default());
     let mut groups = NodeGroups::new(supported.read());
     let mut nodes = BTreeSet::new();
@@ -81,17 +72,21 @@ async fn read(cluster: &ConnectedCluster, filter: &NodeFilterArgs) -> Result<Nic
         "metadata.name",
     );
     let (listed_states, listed_nodes) = tokio::join!(
-        reader.for_each_named(&states, |node, state: ListedState| groups.add(node, &state)),
+        reader.scan(
+            &states,
+            |_| true,
+            |object, state: ListedState| groups.add(&object.key.name, &state)
+        ),
         reader.for_each(&all_nodes, |node: PartialObjectMeta| nodes
             .extend(node.metadata.name)),
     );
-    required(listed_states)?;
+    listed_states.required()?;
     if listed_nodes.read().is_some() {
         filter.check_names(|node| nodes.contains(node))?;
         // The state of a deleted node stays for some time.
         groups.set_nodes(&nodes);
     } else if filter.selector.is_some() {
-        required(listed_nodes)?;
+        listed_nodes.required()?;
     }
     Ok(groups.report(|node| filter.has_name(node), reader.unreadable()))
 }

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use minijinja::Error;
+use minijinja::Environment;
 use serde::{Deserialize, Serialize};
 
 use super::models;
@@ -16,7 +16,7 @@ use crate::{
     },
     base::text::non_empty,
     cli::{
-        output,
+        output::Report,
         snapshot::node::{ALLOW_NIC, LinkState, NicStatus, links},
     },
     rules::model::supported_nics::NicIds,
@@ -212,14 +212,16 @@ impl NodeGroups {
     }
 }
 
-impl NicReport {
-    pub(super) fn text(&self, colors: bool) -> Result<String, Error> {
-        let mut environment = output::templates(colors)?;
+impl Report for NicReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
+    }
+
+    fn prepare(&self, environment: &mut Environment<'static>) {
         environment.add_global("allow", ALLOW_NIC);
         environment.add_filter("speed", |mbps: i32| match mbps {
             ..1000 => format!("{mbps} Mb/s"),
             _ => format!("{} Gb/s", f64::from(mbps) / 1000.0),
         });
-        output::render(&environment, include_str!("report.txt"), self)
     }
 }

@@ -6,7 +6,10 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::k8s::fake_api::FakeApi;
+use crate::{
+    cli::{output::Report, snapshot::installation::ensure_installed},
+    k8s::fake_api::FakeApi,
+};
 
 const STATES: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";
 
@@ -52,7 +55,7 @@ async fn list(api: &FakeApi, nodes: &[&str]) -> Result<NicReport> {
 /// Fails unless the text contains each of these texts, with any distance between the words.
 #[track_caller]
 fn shows(report: &NicReport, expected: &[&str]) {
-    let text = report.text(false).unwrap();
+    let text = report.wide_text(false).unwrap();
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     for expected in expected {
         assert!(words.contains(expected), "{expected:?} is not in\n{text}");
@@ -142,7 +145,9 @@ async fn a_missing_permission_or_crd_is_named() {
     );
     assert!(json!(report)["groups"][0]["nics"][0]["supported"].is_null());
     api.set_unknown("sriovnetwork.openshift.io", true);
-    let error = list(&api, &[]).await.unwrap_err().to_string();
+    list(&api, &[]).await.unwrap_err();
+    let cluster = ConnectedCluster::fake(&api);
+    let error = ensure_installed(&cluster).await.unwrap_err().to_string();
     assert!(error.contains("install the operator"), "{error}");
 }
 
@@ -160,4 +165,43 @@ fn each_nic_of_the_chart_has_a_model_name() {
         let name = models::name(&ids[..4], &ids[5..9], &[].into());
         assert!(name.is_some_and(|name| name.contains(' ')), "{key}");
     }
+}
+
+#[tokio::test]
+async fn a_mixed_fleet_fits_one_screen() {
+    let intel = recorded("09-second-policy");
+    let nic = json!({"name": "enp59s0f0np0", "pciAddress": "0000:3b:00.0", "vendor": "15b3", "deviceID": "101d", "totalvfs": 8, "linkSpeed": "100000 Mb/s"});
+    let kinds = [
+        ("intel", intel),
+        ("mlx", json!({"spec": {}, "status": {"interfaces": [nic]}})),
+        (
+            "storage",
+            json!({"spec": {}, "status": {"syncStatus": "Succeeded"}}),
+        ),
+    ];
+    let names: Vec<String> = (0..30)
+        .map(|it| format!("{}-{}", kinds[it % 3].0, it / 3))
+        .collect();
+    let nodes = names.iter().zip(kinds.iter().cycle());
+    let mut nodes: Vec<(&str, Value)> = nodes
+        .map(|(name, kind)| (&**name, kind.1.clone()))
+        .collect();
+    nodes.push(("cp-0", Value::Null));
+    let report = list(&cluster(&nodes), &[]).await.unwrap();
+    let expected = "\
+10 nodes: intel-0, intel-1, intel-2, and 7 more
+  NIC     MODEL        LINK    VFS  POLICIES
+  enp1s0  Intel 82576  1 Gb/s  4/7  example (0-1), second (2-3)
+  enp2s0  Intel 82576  down    0/7  -
+
+10 nodes: mlx-0, mlx-1, mlx-2, and 7 more
+  NIC           MODEL                 LINK      VFS  POLICIES
+  enp59s0f0np0  NVIDIA ConnectX-6 Dx  100 Gb/s  0/8  -
+  enp59s0f0np0 is not in the list of supported NICs.
+
+10 nodes without a supported NIC: storage-0, storage-1, storage-2, and 7 more
+1 node without a config daemon: cp-0
+For PCI addresses, and for help with a missing NIC, add --output wide.
+";
+    assert_eq!(report.narrow_text().unwrap(), expected);
 }

@@ -15,7 +15,6 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::snapshot::{
         client::ConnectedCluster,
-        live::api_groups,
         operator_settings::{OPERATOR_VARIABLE, is_operator},
         readable::Readable,
         reader::FactReader,
@@ -88,15 +87,15 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
         missing_permissions,
     ) = tokio::join!(
         call("read", "the version", cluster.client.apiserver_version()),
-        api_groups(cluster),
+        reader.api_groups(),
         reader.for_each(&all_nodes, |node: PartialObjectMeta| add_node(
             &mut nodes, &node
         )),
         reader.for_each(&all_daemon_sets, |found: DaemonSet| daemon_sets.add(&found)),
-        reader.for_each_containing(
+        reader.scan(
             &all_deployments,
-            &[OPERATOR_VARIABLE],
-            |found: Deployment| {
+            |it| it.text.contains(OPERATOR_VARIABLE),
+            |_, found: Deployment| {
                 operators.extend(FoundOperator::new(&found));
             }
         ),

@@ -13,17 +13,9 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::{io::stdout, process::ExitCode};
+use std::process::ExitCode;
 
-use anyhow::Result;
-
-use crate::{
-    cli::{
-        output::{self, ColorArgs, ReportFormat},
-        snapshot::client::ClusterArgs,
-    },
-    process,
-};
+use crate::cli::{output::ReportArgs, snapshot::client::ClusterArgs};
 
 /// Check if the cluster is ready for the operator, and show how to fix it.
 ///
@@ -38,26 +30,22 @@ use crate::{
   sriov-operator preflight
   sriov-operator preflight --namespace sriov --output json")]
 pub(crate) struct PreflightCommand {
-    /// Format of the report.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
 
 impl PreflightCommand {
     pub(crate) fn run(&self) -> ExitCode {
-        output::exit_code(self.check())
-    }
-
-    /// Prints the report. Returns true if the cluster is ready.
-    fn check(&self) -> Result<bool> {
-        let facts = async { Box::pin(facts::read(&self.cluster.connect().await?)).await };
-        let report = checks::run(&process::runtime()?.block_on(facts)?);
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, &report, text)?;
-        Ok(report.ready)
+        let report = async {
+            // A check reports an operator in another namespace.
+            let cluster = self
+                .cluster
+                .connect_to(self.cluster.namespace.as_deref())
+                .await?;
+            Ok(checks::run(&Box::pin(facts::read(&cluster)).await?))
+        };
+        self.report.run(report, |report| report.ready)
     }
 }

@@ -90,7 +90,7 @@ pub(super) async fn find_missing(
             }
         });
     let missing = join_all(reviews).await.into_iter();
-    Readable::with_right(
+    Readable::with_permission(
         "create selfsubjectaccessreviews",
         missing.filter_map(Result::transpose).collect(),
     )

@@ -1,9 +1,9 @@
 //! The results of the checks.
 
-use minijinja::Error;
+use minijinja::Environment;
 use serde::Serialize;
 
-use crate::cli::{output, snapshot::readable::Readable};
+use crate::cli::{output::Report, snapshot::readable::Readable};
 
 #[derive(Debug, Serialize)]
 pub(super) struct PreflightReport {
@@ -65,12 +65,14 @@ impl Finding {
     }
 }
 
-impl PreflightReport {
-    pub(super) fn text(&self, colors: bool) -> Result<String, Error> {
-        let mut environment = output::templates(colors)?;
+impl Report for PreflightReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
+    }
+
+    fn prepare(&self, environment: &mut Environment<'static>) {
         environment.add_filter("pad", |text: String, width: usize| {
             format!("{text:<width$}")
         });
-        output::render(&environment, include_str!("report.txt"), self)
     }
 }

@@ -11,7 +11,10 @@ use super::{
     report::CheckResult::{self, Failed, Passed, Unknown, Warning},
 };
 use crate::{
-    cli::snapshot::{input, readable::Readable},
+    cli::{
+        output::Report,
+        snapshot::{input, readable::Readable},
+    },
     rules::model::Nodes,
 };
 
@@ -104,8 +107,8 @@ fn the_version_and_the_nodes_are_checked() {
     finds("nodes", Warning, "0 of 0 nodes", |it| {
         it.nodes = Readable::Read(Nodes::default());
     });
-    finds("nodes", Unknown, "no right to list nodes", |it| {
-        it.nodes = Readable::from_failure("you have no right to list nodes");
+    finds("nodes", Unknown, "no permission to list nodes", |it| {
+        it.nodes = Readable::from_failure("you have no permission to list nodes");
     });
 }
 

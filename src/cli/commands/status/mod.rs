@@ -11,7 +11,7 @@ use anyhow::Result;
 use crate::{
     cli::{
         output::{
-            self, ColorArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
+            self, ReportArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
         },
         reports::status::{StatusReport, StatusVerdict},
         snapshot::{
@@ -33,7 +33,8 @@ const UNREADABLE: u8 = 2;
 /// Show the status of the installation, its problems and how to fix them.
 ///
 /// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read the main objects. The command reads
-/// the cluster with your permissions and changes nothing. It names the parts that you may not read.
+/// the cluster with your permissions and changes nothing. It names the parts that you may not read. --output wide shows all nodes,
+/// policies, networks and certificates.
 ///
 /// The exit code is 0 if the command can read the cluster, even if there are problems, and 1 otherwise. With --exit-code or --wait, it
 /// is 1 for Unhealthy or after the time limit, and 2 for Unknown or if the command cannot read the cluster.
@@ -43,9 +44,8 @@ const UNREADABLE: u8 = 2;
   sriov-operator status --output json
   sriov-operator status --wait --timeout 5m")]
 pub(crate) struct StatusCommand {
-    /// Format of the status.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: StatusFormat,
+    #[command(flatten)]
+    report: ReportArgs,
     /// Print the status again after each change, until you interrupt the command.
     #[arg(short, long, conflicts_with_all = ["wait", "exit_code"])]
     watch: bool,
@@ -59,25 +59,9 @@ pub(crate) struct StatusCommand {
     #[arg(long)]
     exit_code: bool,
     #[command(flatten)]
-    color: ColorArgs,
-    #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
     secrets: SecretNames,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
-enum StatusFormat {
-    /// Text for people.
-    #[default]
-    #[value(alias = "table")]
-    Text,
-    /// Text with all nodes and networks, and with the PCI addresses and policies of each node.
-    Wide,
-    /// JSON.
-    Json,
-    /// YAML.
-    Yaml,
 }
 
 impl StatusCommand {
@@ -122,9 +106,10 @@ impl StatusCommand {
         let mut was_healthy = false;
         loop {
             let report = StatusReport::read(cluster, &self.secrets).await;
-            let lacks_right = report.verdict == StatusVerdict::Unknown && !report.has_failed_read();
+            let lacks_permission =
+                report.verdict == StatusVerdict::Unknown && !report.has_failed_read;
             let is_healthy = report.verdict == StatusVerdict::Healthy;
-            if is_healthy && was_healthy || lacks_right {
+            if is_healthy && was_healthy || lacks_permission {
                 return report;
             }
             was_healthy = is_healthy;
@@ -146,21 +131,14 @@ impl StatusCommand {
 
     /// Prints a report. Returns false if the reader has exited.
     fn print(&self, report: &StatusReport) -> Result<bool> {
-        let mut out = stdout().lock();
-        let format = match self.output {
-            StatusFormat::Json if self.watch => ReportFormat::JsonLine,
-            StatusFormat::Json => ReportFormat::Json,
-            StatusFormat::Yaml => ReportFormat::Yaml,
-            StatusFormat::Text | StatusFormat::Wide => ReportFormat::Text,
-        };
-        let clears = self.watch && out.is_terminal();
-        output::report(&mut out, format, report, || {
-            let clear = if clears { "\x1b[H\x1b[2J" } else { "" };
-            let screen = match self.output {
-                StatusFormat::Wide => report.wide_screen(self.color.is_enabled()),
-                _ => report.screen(self.color.is_enabled()),
-            };
-            Ok(format!("{clear}{}", screen?))
-        })
+        let mut args = self.report;
+        match args.output {
+            ReportFormat::Json if self.watch => args.output = ReportFormat::JsonLine,
+            ReportFormat::Text | ReportFormat::Wide if self.watch && stdout().is_terminal() => {
+                output::print(&mut stdout(), "\x1b[H\x1b[2J")?;
+            }
+            _ => {}
+        }
+        args.print(report)
     }
 }

@@ -9,7 +9,10 @@ use crate::{
         claims::{ClaimedVfs, read_vfs},
         reader::FactReader,
     },
-    k8s::{collection::Collection, object::ObjectKey},
+    k8s::{
+        collection::Collection,
+        object::{ObjectKey, RawObject},
+    },
     rules::{model::pod_claims::ClaimSource, node::resources::resources_by_address},
 };
 
@@ -29,20 +32,24 @@ pub(super) async fn add_claimed_vfs(
             .filter_map(|source| key(&pod.namespace, source))
     });
     let wanted: BTreeSet<ObjectKey> = wanted.collect();
-    let vfs = match read_vfs(&reader.cluster.client, &wanted).await {
-        Ok(vfs) if vfs.is_empty() => return,
-        Ok(vfs) => vfs,
-        Err(error) => return reader.record(format!("the VFs of ResourceClaims: {error}")),
+    let vfs = read_vfs(reader, &wanted).await;
+    let Some(vfs) = vfs.read().filter(|vfs| !vfs.is_empty()) else {
+        return;
     };
     let nodes: BTreeSet<&str> = vfs.values().flatten().map(|vf| vf.node.as_str()).collect();
     let mut resources = VfResourceNames::new();
-    let add = |node: &str, state: SriovNetworkNodeState| {
-        if let Some(status) = state.status.as_ref().filter(|_| nodes.contains(node)) {
-            resources.insert(node.to_owned(), resources_by_address(&state.spec, status));
+    let add = |object: &RawObject, state: SriovNetworkNodeState| {
+        if let Some(status) = &state.status {
+            resources.insert(
+                object.key.name.to_string(),
+                resources_by_address(&state.spec, status),
+            );
         }
     };
-    reader.for_each_named(states, add).await;
-    count(&vfs, &resources, prefix, pods);
+    reader
+        .scan(states, |it| nodes.contains(&*it.key.name), add)
+        .await;
+    count(vfs, &resources, prefix, pods);
 }
 
 /// A VF that pods share counts for the first of them. The other pods are listed without a VF.

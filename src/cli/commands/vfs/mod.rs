@@ -7,7 +7,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::{collections::BTreeMap, io::stdout, process::ExitCode};
+use std::{collections::BTreeMap, process::ExitCode};
 
 use anyhow::Result;
 use k8s_openapi::api::core::v1::Pod;
@@ -17,16 +17,15 @@ use self::report::{VfReport, VfTally};
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cli::{
-        output::{self, ColorArgs, ReportFormat},
+        output::ReportArgs,
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             node::NodeFilterArgs,
             operator_settings,
-            reader::{FactReader, required},
+            reader::FactReader,
         },
     },
-    k8s::collection::Collection,
-    process,
+    k8s::{collection::Collection, object::RawObject},
     rules::model::{NodeSummary, pod_fields::PodFields, vf_use::HOLDING_PODS},
     settings::{DEFAULT_RESOURCE_PREFIX, GivenSettings},
 };
@@ -36,7 +35,8 @@ const POD_PAGE: u32 = 500;
 
 /// List the capacity and the use of VFs, and their pods, for each node and resource.
 ///
-/// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it has finished.
+/// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it has finished. The total of free VFs
+/// leaves out NotReady and cordoned nodes.
 ///
 /// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a permission, and 2 if the command
 /// cannot read the nodes or the node states.
@@ -48,11 +48,8 @@ const POD_PAGE: u32 = 500;
 pub(crate) struct VfsCommand {
     #[command(flatten)]
     query: VfQuery,
-    /// Format of the list.
-    #[arg(short, long, value_enum, default_value_t)]
-    output: ReportFormat,
     #[command(flatten)]
-    color: ColorArgs,
+    report: ReportArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
 }
@@ -78,16 +75,14 @@ struct WantedState {
 
 impl VfsCommand {
     pub(crate) fn run(&self) -> ExitCode {
-        output::exit_code(self.list())
-    }
-
-    /// Prints the list. Returns true if it is complete.
-    fn list(&self) -> Result<bool> {
-        let report = async { Box::pin(self.query.read(&self.cluster.connect().await?)).await };
-        let report = process::runtime()?.block_on(report)?;
-        let text = || Ok(report.text(self.color.is_enabled())?);
-        output::report(&mut stdout().lock(), self.output, &report, text)?;
-        Ok(report.not_read.is_empty())
+        let report = async {
+            Box::pin(
+                self.query
+                    .read(&self.cluster.connect_to_installation().await?),
+            )
+            .await
+        };
+        self.report.run(report, |report| report.not_read.is_empty())
     }
 }
 
@@ -104,25 +99,33 @@ impl VfQuery {
         );
         let policies = cluster.collection::<SriovNetworkNodePolicy>();
         let (all_pods, mention) = (self.pods(), format!("\"{prefix}"));
-        let mentions = [mention.as_str(), "\"resourceClaimName\""];
+        let has_device = |pod: &RawObject| {
+            pod.text.contains(&mention) || pod.text.contains("\"resourceClaimName\"")
+        };
         let (listed_nodes, listed_states, _, listed_pods) = tokio::join!(
-            reader.for_each_named(&all_nodes, |name, node: NodeSummary| {
-                if filter.has_name(name) {
-                    nodes.insert(name.to_owned(), node);
+            reader.scan(
+                &all_nodes,
+                |it| filter.has_name(&it.key.name),
+                |it, node: NodeSummary| {
+                    nodes.insert(it.key.name.to_string(), node);
                 }
-            }),
-            reader.for_each_named(&states, |name, state: WantedState| {
-                wanted.insert(name.to_owned(), report::wanted_vfs(&state.spec));
-            }),
+            ),
+            reader.scan(
+                &states,
+                |_| true,
+                |it, state: WantedState| {
+                    wanted.insert(it.key.name.to_string(), report::wanted_vfs(&state.spec));
+                }
+            ),
             reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {
                 defined.extend(policy.spec.map(|spec| spec.resource_name));
             }),
-            reader.for_each_containing(&all_pods, &mentions, |pod: PodFields| {
+            reader.scan(&all_pods, has_device, |_, pod: PodFields| {
                 pods.extend(report::HoldingPod::new(&pod));
             }),
         );
-        required(listed_states)?;
-        required(listed_nodes)?;
+        listed_states.required()?;
+        listed_nodes.required()?;
         filter.check_names(|node| nodes.contains_key(node))?;
         pods.retain(|pod| nodes.contains_key(&pod.node));
         claims::add_claimed_vfs(&reader, &states, &prefix, &mut pods).await;

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::text::{ShortList, quote},
-    cli::output,
+    cli::output::Report,
     rules::model::{
         NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_range::VfRange,
         vf_use::DeviceCounts,
@@ -176,7 +176,12 @@ impl VfTally {
             };
             let sum = sums.entry(name).or_insert_with(|| empty(name));
             sum.nodes += 1;
-            sum.counts.add(counts);
+            // No new pod gets a VF of a node that is down or cordoned.
+            let is_open = !summary.is_down && !summary.is_cordoned();
+            sum.counts.add(VfCounts {
+                free: if is_open { counts.free } else { zero },
+                ..counts
+            });
             nodes.push(NodeResource {
                 node: node.to_owned(),
                 resource: sum.resource.clone(),
@@ -251,12 +256,8 @@ impl VfCounts {
     }
 }
 
-impl VfReport {
-    pub(super) fn text(&self, colors: bool) -> Result<String, minijinja::Error> {
-        output::render(
-            &output::templates(colors)?,
-            include_str!("report.txt"),
-            self,
-        )
+impl Report for VfReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
     }
 }

@@ -4,7 +4,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::k8s::fake_api::FakeApi;
+use crate::{cli::output::Report, k8s::fake_api::FakeApi};
 
 const OWN: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov";
 
@@ -88,7 +88,7 @@ async fn each_node_and_resource_has_its_numbers_and_pods() {
             "a openshift.io/second 2 0 2 Ready -",
             "b openshift.io/example 0 1 0 NotReady, cordoned, 2 wanted app/kept",
             "b openshift.io/second 0 0 0 NotReady, cordoned, 2 wanted -",
-            "A node offers another number of VFs than its policies want. If no rollout is running:",
+            "A node does not offer the wanted number of VFs. If no rollout is running:",
             "-> kubectl sriov explain node/b",
         ]
     );
@@ -121,4 +121,20 @@ async fn without_the_pods_the_use_is_unknown() {
     api.fail("/v1/nodes", Some(StatusCode::FORBIDDEN));
     let error = list(&api, &[], None).await.unwrap_err().to_string();
     assert!(error.ends_with("to list nodes"), "{error}");
+}
+
+#[tokio::test]
+async fn a_large_fleet_fits_one_screen_and_closed_nodes_have_no_free_vfs() {
+    let api = cluster();
+    for number in 0..40 {
+        let status = json!({"allocatable": {"openshift.io/idle": "4"}});
+        let spec = json!({"unschedulable": number < 2});
+        api.put(
+            "/api/v1/nodes",
+            json!({"metadata": {"name": format!("n{number}")}, "spec": spec, "status": status}),
+        );
+    }
+    let lines = list(&api, &[], Some("idle")).await.unwrap();
+    assert_eq!(lines[1], "openshift.io/idle 40 160 0 152");
+    assert_eq!(lines[13], "and 30 more rows, which --output wide shows");
 }

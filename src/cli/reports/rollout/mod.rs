@@ -23,7 +23,13 @@ use crate::{
         node_policy::DEFAULT_POLICY_NAME,
     },
     base::text::{MAX_LINE, shorten},
-    cli::snapshot::judged_node::{NodeContext, ReadNode},
+    cli::{
+        output::Report,
+        snapshot::{
+            installation::STOPPED,
+            judged_node::{NodeContext, ReadNode},
+        },
+    },
     rules::{
         model::{NodeSummary, pool::Pool},
         rollout::{
@@ -74,6 +80,12 @@ pub(crate) struct RolloutReport {
     pools: Vec<Pool>,
 }
 
+impl Report for RolloutReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
+    }
+}
+
 impl ObjectProgress {
     pub(crate) fn line(&self) -> String {
         format!("{}: {}", self.object, self.message)
@@ -99,6 +111,26 @@ impl RolloutReport {
     /// Returns the objects that give the rollout its state.
     pub(crate) fn deciding(&self) -> impl Iterator<Item = &ObjectProgress> {
         self.objects.iter().filter(|it| it.state == self.state)
+    }
+
+    /// Returns the objects of [`Self::deciding`], without the pools that wait for the same reason as a policy.
+    pub(crate) fn without_repeats(&self) -> impl Iterator<Item = &ObjectProgress> {
+        self.deciding().filter(|it| {
+            let is_same = |other: &ObjectProgress| {
+                other.object.starts_with("policy/") && other.reason == it.reason
+            };
+            !(it.object.starts_with("pool/") && self.deciding().any(is_same))
+        })
+    }
+
+    /// Adds the cause to a rollout that waits for an operator.
+    pub(crate) fn add_stopped_operator(&mut self) {
+        self.add(
+            "operator".to_owned(),
+            RolloutPhase::Waiting,
+            "NotReconciled",
+            STOPPED,
+        );
     }
 
     fn add(&mut self, object: String, state: RolloutPhase, reason: &str, message: &str) {

@@ -1,10 +1,10 @@
 //! Finds the admission policies of the chart that the cluster lacks. The Operator Lifecycle Manager does not install them.
 
-use kube::{Client, ResourceExt, api::PartialObjectMeta};
+use kube::{ResourceExt, api::PartialObjectMeta};
 
 use crate::{
-    cli::snapshot::lists::list,
-    k8s::{call::CallError, collection::Collection},
+    cli::snapshot::{readable::Readable, reader::FactReader},
+    k8s::collection::Collection,
 };
 
 const GROUP_PATH: &str = "/apis/admissionregistration.k8s.io/v1";
@@ -23,16 +23,20 @@ const NAMES: [&str; 10] = [
 ];
 
 /// Returns the names of the policies that are missing, or that have no effect because their binding is missing.
-pub(super) async fn find_missing(client: &Client) -> Result<Vec<&'static str>, CallError> {
+pub(super) async fn find_missing(reader: &FactReader<'_>) -> Readable<Vec<&'static str>> {
     let read = async |plural: &str| {
         let all = Collection::new(format!("{GROUP_PATH}/{plural}")).metadata_only();
-        list::<PartialObjectMeta>(client, &all).await
+        reader.list::<PartialObjectMeta>(&all).await
     };
-    let (policies, bindings) = tokio::try_join!(
+    let (policies, bindings) = tokio::join!(
         read("validatingadmissionpolicies"),
         read("validatingadmissionpolicybindings"),
-    )?;
+    );
     let has = |all: &[PartialObjectMeta], name: &str| all.iter().any(|it| it.name_any() == name);
-    let is_missing = |name: &&str| !has(&policies, name) || !has(&bindings, name);
-    Ok(NAMES.into_iter().filter(is_missing).collect())
+    policies.and_then(|policies| {
+        bindings.map(|bindings| {
+            let is_missing = |name: &&str| !has(&policies, name) || !has(&bindings, name);
+            NAMES.into_iter().filter(is_missing).collect()
+        })
+    })
 }

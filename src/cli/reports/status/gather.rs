@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use futures::{FutureExt, future::join_all};
+use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
@@ -31,11 +31,10 @@ use crate::{
         daemon_log::DaemonLog,
         held_nodes::{self, HeldGroup, HoldsByNode},
         judged_node::{NodeContext, ReadNode},
-        lists::list,
-        live::Snapshot,
         node::{NamedNode, NodesByName},
         part::Part,
         readable::Readable,
+        reader::FactReader,
     },
     k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
     rules::{network::NetworkKind, render::CONFIG_DAEMON},
@@ -82,23 +81,70 @@ pub(crate) struct StatusObjects {
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
 }
 
+/// The name of a part, and the result of reading it.
+type NamedPart = (&'static str, Readable<()>);
+
+impl StatusObjects {
+    /// Returns the parts without which an installation cannot be called healthy.
+    pub(super) fn main_parts(&self) -> Vec<NamedPart> {
+        let mut parts = vec![
+            named("the config", &self.config),
+            named("the policies", &self.policies),
+            named("the node states", &self.node_states),
+            named("the nodes", &self.nodes),
+            named("the pools", &self.pools),
+            named("the leader", &self.lease),
+            named("the operator", &self.deployments),
+            named("the components", &self.daemon_sets),
+            named("the pods", &self.pods),
+            named("the Services", &self.services),
+        ];
+        parts.extend(self.networks.values().map(|it| named("the networks", it)));
+        parts.extend(
+            self.configurations
+                .values()
+                .map(|it| named("the webhooks", it)),
+        );
+        parts
+    }
+
+    /// Returns the parts whose problems also show in a condition, or that only add advice.
+    pub(super) fn other_parts(&self) -> Vec<NamedPart> {
+        let mut parts = vec![
+            named("the NetworkPolicies", &self.network_policies),
+            named("the admission policies", &self.missing_admission_policies),
+            named("the NetworkAttachmentDefinitions", &self.nads),
+            named("the held nodes", &self.held_nodes),
+        ];
+        parts.extend(
+            self.secrets
+                .values()
+                .map(|it| named("the certificates", it)),
+        );
+        parts
+    }
+}
+
+fn named<T>(name: &'static str, part: &Readable<T>) -> NamedPart {
+    (name, part.as_ref().map(drop).or_absent())
+}
+
 /// Reads all objects that the report needs.
 pub(crate) async fn gather(
     cluster: &ConnectedCluster,
     secret_names: &SecretNames,
 ) -> StatusObjects {
-    let client = &cluster.client;
+    let reader = &FactReader::new(cluster);
     let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
-    let secrets = secrets.map(async |name| (name.to_owned(), cluster.get(name).await.into()));
+    let secrets = secrets.map(async |name| (name.to_owned(), reader.get_own(name).await));
     let configurations = WebhookConfiguration::ALL.map(async |configuration| {
-        let live = Readable::from(cluster.webhook_configuration(configuration).await);
-        let live = live.map(|live| live.and_then(|live| serde_json::to_value(live).ok()));
-        (configuration, live)
+        let all = Collection::new(configuration.kind().path(""));
+        (configuration, reader.get(&all, configuration.name()).await)
     });
     let networks = NetworkKind::ALL.map(async |kind| {
         let path = format!("/apis/{API_VERSION}/{}", kind.plural());
         let all = Collection::new(path).in_small_pages();
-        (kind, list(client, &all).await.into())
+        (kind, reader.list(&all).await)
     });
     let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
@@ -109,7 +155,7 @@ pub(crate) async fn gather(
     ]
     .concat();
     let (
-        snapshot,
+        kept,
         lease,
         daemon_sets,
         deployments,
@@ -124,43 +170,43 @@ pub(crate) async fn gather(
         machine_pools,
         machine_configs,
     ) = tokio::join!(
-        Snapshot::read(cluster, &parts),
-        cluster.get(LEASE_NAME).map(Readable::from),
-        cluster.list().map(Readable::from),
-        cluster.list().map(Readable::from),
-        cluster.list().map(Readable::from),
-        cluster.list().map(Readable::from),
-        cluster.list().map(Readable::from),
+        FactReader::keeping(cluster, &parts),
+        reader.get_own(LEASE_NAME),
+        reader.list_own(),
+        reader.list_own(),
+        reader.list_own(),
+        reader.list_own(),
+        reader.list_own(),
         join_all(secrets),
         join_all(configurations),
-        admission_policies::find_missing(client).map(Readable::from),
+        admission_policies::find_missing(reader),
         join_all(networks),
-        list(client, &nads).map(Readable::from),
-        list(client, &pools).map(Readable::from),
-        list(client, &machine_configs).map(Readable::from),
+        reader.list(&nads),
+        reader.list(&pools),
+        reader.list(&machine_configs),
     );
-    let node_states = Readable::from(snapshot.all(Part::NodeStates).await);
-    let nodes = Readable::from(snapshot.all::<NamedNode>(Part::Nodes).await);
+    let node_states = kept.all(Part::NodeStates).await;
+    let nodes = kept.all::<NamedNode>(Part::Nodes).await;
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
     let now = time::now();
     let judged = judge(&node_states, &nodes, now);
-    let held_nodes = read_holds(&snapshot, &judged, &nodes).await;
+    let held_nodes = read_holds(&kept, &judged, &nodes).await;
     StatusObjects {
         now,
         daemon_logs: read_logs(cluster, &judged, &pods).await,
         nodes,
-        replica_nodes: replicas::read_nodes(client, &deployments, &pods).await,
+        replica_nodes: replicas::read_nodes(reader, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
         secret_names: secret_names.clone(),
-        config: snapshot.one(Part::Config).await.into(),
+        config: kept.one(Part::Config).await,
         lease,
         daemon_sets,
         deployments,
         pods,
         network_policies,
         services,
-        policies: snapshot.all(Part::POLICIES).await.into(),
-        pools: snapshot.all(Part::POOLS).await.into(),
+        policies: kept.all(Part::POLICIES).await,
+        pools: kept.all(Part::POOLS).await,
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
@@ -195,7 +241,7 @@ fn judge(
 
 /// Returns the holds in the conditions. Decides only about the nodes that have no conditions.
 async fn read_holds(
-    snapshot: &Snapshot<'_>,
+    reader: &FactReader<'_>,
     judged: &BTreeMap<String, ReadNode>,
     nodes: &Readable<NodesByName>,
 ) -> anyhow::Result<Vec<HeldGroup>> {
@@ -208,7 +254,7 @@ async fn read_holds(
     });
     let mut decided = HoldsByNode::new();
     if !are_all_shown {
-        decided = held_nodes::read(snapshot).await?;
+        decided = held_nodes::read(reader).await?;
         decided.retain(|name, _| !is_shown(name));
     }
     let shown = judged

@@ -54,7 +54,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
 }
 
 /// Returns false if the cluster has no CRDs, no workload and no webhook of the operator.
-fn is_installed(report: &StatusReport) -> bool {
+pub(super) fn is_installed(report: &StatusReport) -> bool {
     let (mut components, mut webhooks) = (report.components.iter(), report.webhooks.iter());
     !report.config.is_unknown_kind()
         || components.any(|component| component.workload != Readable::Read(None))
@@ -81,7 +81,7 @@ impl Problems<'_> {
         // A compromised node can hide its pods with a time that cannot be decoded.
         if let Some(failure) = self.report.mirror_pods.failure() {
             self.add(
-                format!("failed to list the pods: {failure}"),
+                failure,
                 format!(
                     "if a pod is malformed, find out if its node is compromised: {} get pods -o wide",
                     self.kubectl
@@ -371,7 +371,7 @@ impl Problems<'_> {
         if let Some(missing) = missing.filter(|missing| !missing.is_empty()) {
             self.add(
                 format!(
-                    "users and nodes have more rights than intended, because these ValidatingAdmissionPolicies or their bindings are missing: {}",
+                    "users and nodes have more permissions than intended, because these ValidatingAdmissionPolicies or their bindings are missing: {}",
                     missing.join(", ")
                 ),
                 "upgrade the Helm release, or apply the manifests again. With the Operator Lifecycle Manager, follow docs/install/openshift.md",
@@ -380,19 +380,15 @@ impl Problems<'_> {
     }
 
     fn check_networks(&mut self) {
-        for (objects, failure) in [
-            ("networks", self.report.networks.failure()),
-            (
-                "NetworkAttachmentDefinitions",
-                self.report.nad_list.failure(),
-            ),
-        ] {
-            if let Some(failure) = failure {
-                self.add(
-                    format!("failed to list the {objects}: {failure}"),
-                    "read the log of the API server. The operator needs the same list",
-                );
-            }
+        let failures = [
+            self.report.networks.failure(),
+            self.report.nad_list.failure(),
+        ];
+        for failure in failures.into_iter().flatten() {
+            self.add(
+                failure,
+                "read the log of the API server. The operator needs the same list",
+            );
         }
         let networks = self.report.networks.read().into_iter().flatten();
         for network in networks.filter(|network| network.ready == "False") {
@@ -432,10 +428,7 @@ impl Problems<'_> {
 
     fn check_nodes(&mut self) {
         if let Some(failure) = self.report.offered_resources.failure() {
-            self.add(
-                format!("failed to list the nodes: {failure}"),
-                "kubectl get nodes",
-            );
+            self.add(failure, "kubectl get nodes");
         }
         if let Some(nodes) = self.report.nodes.read() {
             for (what, remedy) in nodes

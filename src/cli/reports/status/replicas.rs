@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use k8s_openapi::api::{apps::v1::Deployment, core::v1::Pod};
-use kube::{Client, ResourceExt};
+use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    cli::snapshot::{lists::list, operator_settings::is_operator, readable::Readable},
+    cli::snapshot::{operator_settings::is_operator, readable::Readable, reader::FactReader},
     k8s::{collection::Collection, pod::has_labels},
 };
 
@@ -71,7 +71,7 @@ struct ListedNodeMetadata {
 
 /// Returns the labels of the nodes that have a replica. Leaves out the nodes that cannot be read.
 pub(super) async fn read_nodes(
-    client: &Client,
+    reader: &FactReader<'_>,
     deployments: &Readable<Vec<Deployment>>,
     pods: &Readable<Vec<Pod>>,
 ) -> NodeLabels {
@@ -82,7 +82,12 @@ pub(super) async fn read_nodes(
     let names: BTreeSet<&str> = replicas.map(|(_, node)| node).collect();
     let nodes = names.into_iter().map(async |name| {
         let one = Collection::new("/api/v1/nodes").with_field("metadata.name", name);
-        let node: ListedNode = list(client, &one.metadata_only()).await.ok()?.pop()?;
+        let node: ListedNode = reader
+            .list(&one.metadata_only())
+            .await
+            .required()
+            .ok()?
+            .pop()?;
         Some((name.to_owned(), node.metadata.labels))
     });
     join_all(nodes).await.into_iter().flatten().collect()

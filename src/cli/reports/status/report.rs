@@ -73,6 +73,11 @@ pub(crate) struct StatusReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) machine_config_pools: Option<Readable<Vec<MachinePoolStatus>>>,
     pub(crate) problems: Vec<StatusProblem>,
+    /// The reason for each part that could not be read.
+    pub(crate) not_checked: Vec<String>,
+    /// True if a request has failed, so that another attempt can succeed.
+    #[serde(skip)]
+    pub(crate) has_failed_read: bool,
 }
 
 /// The overall result.
@@ -82,7 +87,7 @@ pub(crate) enum StatusVerdict {
     /// There is no problem, but a rollout has not ended.
     Progressing,
     Unhealthy,
-    /// No problem shows, but the config, the policies, the nodes or their states cannot be read.
+    /// No problem shows, but a main part cannot be read.
     Unknown,
 }
 
@@ -99,6 +104,10 @@ impl StatusReport {
         let config = gathered.config.as_ref();
         let lease = gathered.lease.as_ref();
         let pods = gathered.pods.as_ref();
+        let parts = [gathered.main_parts(), gathered.other_parts()].concat();
+        let reasons = parts
+            .iter()
+            .filter_map(|(_, part)| part.reason().map(str::to_owned));
         Self {
             verdict: StatusVerdict::Unknown,
             summary: String::new(),
@@ -133,14 +142,9 @@ impl StatusReport {
             }),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
+            not_checked: reasons.collect::<BTreeSet<_>>().into_iter().collect(),
+            has_failed_read: parts.iter().any(|(_, part)| part.failure().is_some()),
         }
-    }
-
-    /// Returns true if a request for a main part has failed, so that another attempt can succeed.
-    pub(crate) fn has_failed_read(&self) -> bool {
-        let failure = self.config.failure().or(self.policies.failure());
-        let nodes = self.nodes.failure().or(self.offered_resources.failure());
-        failure.or(nodes).is_some()
     }
 
     /// Returns the nodes whose config daemon has failed or has not finished.

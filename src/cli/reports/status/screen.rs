@@ -1,27 +1,23 @@
-//! Prints the report as one screen, with the template `screen.txt`.
+//! Prints the report: one screen with `summary.txt`, or everything with `screen.txt`.
+
+use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
-use minijinja::{Error, Value};
+use minijinja::{Environment, Error, Value, value::Serde};
 
-use super::report::StatusReport;
-use crate::cli::output;
+use super::{nodes::NodeStatus, problems::is_installed, report::StatusReport};
+use crate::{cli::output::Report, rules::rollout::status::NodePhase};
 
-/// The most nodes and networks that the screen shows.
-const SHOWN: u32 = 30;
-
-impl StatusReport {
-    /// Returns the screen.
-    pub(crate) fn screen(&self, colors: bool) -> Result<String, Error> {
-        self.render(colors, false)
+impl Report for StatusReport {
+    fn template(is_wide: bool) -> &'static str {
+        if is_wide {
+            include_str!("screen.txt")
+        } else {
+            include_str!("summary.txt")
+        }
     }
 
-    /// Returns the screen with all nodes and networks, and with more columns.
-    pub(crate) fn wide_screen(&self, colors: bool) -> Result<String, Error> {
-        self.render(colors, true)
-    }
-
-    fn render(&self, colors: bool, is_wide: bool) -> Result<String, Error> {
-        let mut environment = output::templates(colors)?;
+    fn prepare(&self, environment: &mut Environment<'static>) {
         let now = self.observed_at;
         environment.add_filter("label", |text: String| format!("{text:<10}"));
         environment.add_filter("number", |number: usize| format!("{number:>2}"));
@@ -29,9 +25,19 @@ impl StatusReport {
         environment.add_filter("distance", move |at: String| distance(&at, now));
         environment.add_filter("left", move |until: String| left(&until, now));
         environment.add_filter("unsettled_first", unsettled_first);
-        environment.add_global("shown", if is_wide { u32::MAX } else { SHOWN });
-        environment.add_global("wide", is_wide);
-        output::render(&environment, include_str!("screen.txt"), self)
+        environment.add_global("installed", is_installed(self));
+        let (mut phases, mut unfinished) =
+            (BTreeMap::<&str, usize>::new(), Vec::<&NodeStatus>::new());
+        for node in self.nodes.read().into_iter().flat_map(|it| &it.states) {
+            let phase = node.phase.as_ref().map_or("Unknown", |phase| phase.name);
+            *phases.entry(phase).or_default() += 1;
+            if phase != NodePhase::Ready.name() || node.drain.is_some() {
+                unfinished.push(node);
+            }
+        }
+        unfinished.sort_by_key(|node| (node.sync_status != "Failed", node.drain.is_none()));
+        environment.add_global("phases", Value::from(Serde(&phases)));
+        environment.add_global("unfinished", Value::from(Serde(&unfinished)));
     }
 }
 

@@ -25,14 +25,7 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
             return (StatusVerdict::Unhealthy, summary);
         }
     }
-    // Most problems show in one of these parts.
-    let parts = [
-        ("the config", gathered.config.as_ref().map(drop)),
-        ("the policies", gathered.policies.as_ref().map(drop)),
-        ("the node states", gathered.node_states.as_ref().map(drop)),
-        ("the nodes", gathered.nodes.as_ref().map(drop)),
-    ];
-    for (name, part) in parts {
+    for (name, part) in gathered.main_parts() {
         if let Readable::Unreadable { unreadable, .. } = part {
             let summary = format!("failed to check {name}: {unreadable}");
             return (StatusVerdict::Unknown, short(&summary));

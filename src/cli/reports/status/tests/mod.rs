@@ -16,7 +16,10 @@ use crate::{
         published::WebhookConfiguration,
         testing::{HOUR, ca, now, serving_certificate},
     },
-    cli::snapshot::readable::{Readable, UnreadableCause},
+    cli::{
+        output::Report,
+        snapshot::readable::{Readable, UnreadableCause},
+    },
     rules::{model::NodeSummary, network::NetworkKind},
     settings::SecretNames,
 };
@@ -25,6 +28,7 @@ mod nodes;
 mod problems;
 mod recordings;
 mod screen;
+mod summary;
 mod verdict;
 
 fn object<T: DeserializeOwned>(value: Value) -> T {
@@ -33,7 +37,7 @@ fn object<T: DeserializeOwned>(value: Value) -> T {
 
 fn denied<T>() -> Readable<T> {
     Readable::Unreadable {
-        unreadable: "you have no right to read it".to_owned(),
+        unreadable: "you have no permission to read it".to_owned(),
         cause: UnreadableCause::Forbidden,
     }
 }

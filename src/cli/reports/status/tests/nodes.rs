@@ -30,7 +30,7 @@ fn nodes_have_wanted_and_reported_vfs_and_drains() {
         })),
     ]);
     let report = StatusReport::new(&world);
-    let shown = report.screen(false).unwrap();
+    let shown = report.wide_text(false).unwrap();
     let lines: Vec<&str> = shown.lines().collect();
     let head = lines
         .iter()
@@ -64,7 +64,7 @@ fn long_states_of_a_node_are_shortened() {
         "metadata": {"name": "a", "annotations": {"sriovnetwork.openshift.io/desired-state": long}},
         "status": {"syncStatus": long, "lastSyncError": long},
     }))]);
-    let shown = StatusReport::new(&world).screen(false).unwrap();
+    let shown = StatusReport::new(&world).wide_text(false).unwrap();
     assert!(shown.len() < 10_000, "{} bytes", shown.len());
 }
 
@@ -88,7 +88,7 @@ fn networks_have_their_nads_and_problems() {
         "annotations": {"sriovnetwork.openshift.io/owner-ref": "SriovNetwork.sriovnetwork.openshift.io/sriov/good"},
     }}))]);
     let report = StatusReport::new(&world);
-    let shown = report.screen(false).unwrap();
+    let shown = report.wide_text(false).unwrap();
     for line in [
         "SriovNetwork sriov/good     fast      a/good         True",
         "SriovNetwork sriov/waiting  fast      none in b      False: namespace b does not exist",
@@ -158,7 +158,7 @@ fn a_policy_that_is_not_ready_is_a_problem_unless_it_progresses_or_is_held() {
                 .iter()
                 .all(|problem| problem.what.ends_with("a is not ready: no VF"))
         );
-        let shown = report.screen(false).unwrap();
+        let shown = report.wide_text(false).unwrap();
         assert!(shown.contains("zone=a  False"), "{shown}");
     }
 }
@@ -175,9 +175,9 @@ fn a_node_shows_how_many_vfs_it_offers() {
     };
     let mut world = world();
     (world.nodes, world.node_states) = (offering("fast"), state("0-1"));
-    let shown = StatusReport::new(&world).screen(false).unwrap();
+    let shown = StatusReport::new(&world).wide_text(false).unwrap();
     assert!(
-        shown.contains("  fast 2\n") && shown.contains("No problems"),
+        shown.contains("  fast 2  ") && shown.contains("No problems"),
         "{shown}"
     );
     one_problem(&["bm-0 (offers 2 of 4 VFs of fast)"], |world| {
@@ -202,7 +202,7 @@ fn on_openshift_the_machine_config_pools_are_shown() {
     world.machine_configs = Readable::Read(vec![object(
         json!({"metadata": {"name": "00-other-ovs-hw-offload"}}),
     )]);
-    let shown = StatusReport::new(&world).screen(false).unwrap();
+    let shown = StatusReport::new(&world).wide_text(false).unwrap();
     for line in [
         "workers            by the operator, for a drain  no",
         "admins             by others                     no",
@@ -258,7 +258,7 @@ fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
     one_problem(&said, |world| {
         world.daemon_logs = [("bm-0".to_owned(), log(errors))].into();
     });
-    let unreadable = "you have no right to get pods/log in namespace sriov".to_owned();
+    let unreadable = "you have no permission to get pods/log in namespace sriov".to_owned();
     let said = [&*unreadable.clone(), "explain node/bm-0"];
     one_problem(&said, |world| {
         let cause = UnreadableCause::Forbidden;

@@ -265,9 +265,10 @@ fn an_upgrade_whose_new_pod_cannot_start() {
 #[test]
 fn a_list_of_all_namespaces_that_fails() {
     one_problem(&["failed to list the networks: broken"], |world| {
-        world
-            .networks
-            .insert(NetworkKind::Ib, Readable::from_failure("broken"));
+        world.networks.insert(
+            NetworkKind::Ib,
+            Readable::from_failure("failed to list the networks: broken"),
+        );
     });
     for networks in [vec![], vec![network("new", "", &json!([]))]] {
         one_problem(&["NetworkAttachmentDefinitions: broken"], |world| {
@@ -275,7 +276,8 @@ fn a_list_of_all_namespaces_that_fails() {
                 .networks
                 .insert(NetworkKind::Sriov, Readable::Read(networks));
             world.nodes = offering("fast");
-            world.nads = Readable::from_failure("broken");
+            world.nads =
+                Readable::from_failure("failed to list the NetworkAttachmentDefinitions: broken");
         });
     }
     for nads in [denied(), unknown_kind()] {
@@ -345,7 +347,7 @@ fn mirror_pods() {
         with_mirror_pod,
     );
     one_problem(&["failed to list the pods: malformed object m"], |world| {
-        world.pods = Readable::from_failure("malformed object m");
+        world.pods = Readable::from_failure("failed to list the pods: malformed object m");
     });
     let beside_the_control_plane = problems(|world| {
         with_mirror_pod(world);

@@ -3,10 +3,10 @@
 use super::*;
 
 #[test]
-fn an_installation_that_is_well_has_no_problems_and_one_screen() {
+fn an_installation_that_is_well_has_no_problems() {
     let report = StatusReport::new(&world());
     assert_eq!(report.problems, []);
-    let screen = report.screen(false).unwrap();
+    let screen = report.wide_text(false).unwrap();
     for line in [
         "SR-IOV operator in namespace sriov, 2027-01-15T08:00:00Z",
         "Config     SriovOperatorConfig default, generation 3, log level 0",
@@ -47,7 +47,7 @@ fn a_pause_and_unfinished_nodes_are_shown_although_they_are_no_problems() {
     config.metadata.annotations = Some([paused].into());
     let state = json!({"metadata": {"name": "slow"}, "status": {"syncStatus": "InProgress"}});
     world.node_states = Readable::Read(vec![serde_json::from_value(state).unwrap()]);
-    let screen = StatusReport::new(&world).screen(false).unwrap();
+    let screen = StatusReport::new(&world).wide_text(false).unwrap();
     for text in ["Rollout    paused", "No problems", "explain node/slow"] {
         assert!(screen.contains(text), "{text:?} is not in\n{screen}");
     }
@@ -56,7 +56,7 @@ fn a_pause_and_unfinished_nodes_are_shown_although_they_are_no_problems() {
 #[test]
 fn colors_change_no_text() {
     let report = StatusReport::new(&world());
-    let mut colored = report.screen(true).unwrap();
+    let mut colored = report.wide_text(true).unwrap();
     assert!(
         colored.contains("\u{1b}[32mTrue\u{1b}[0m since"),
         "{colored}"
@@ -64,7 +64,7 @@ fn colors_change_no_text() {
     for code in ["\u{1b}[32m", "\u{1b}[31m", "\u{1b}[33m", "\u{1b}[0m"] {
         colored = colored.replace(code, "");
     }
-    assert_eq!(colored, report.screen(false).unwrap());
+    assert_eq!(colored, report.wide_text(false).unwrap());
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn an_open_webhook_port_is_shown_with_the_value_that_closes_it() {
     world.network_policies = Readable::Read(Vec::new());
     let report = StatusReport::new(&world);
     assert_eq!(report.problems, []);
-    let screen = report.screen(false).unwrap();
+    let screen = report.wide_text(false).unwrap();
     assert!(screen.contains("networkPolicy.webhookClients"), "{screen}");
     let json = serde_json::to_value(&report).unwrap();
     assert_eq!(json["webhookAccess"], "everyone");
@@ -95,7 +95,7 @@ fn replicas_that_can_run_on_every_node_are_shown_with_the_value_that_limits_them
         let mut deployments = json!(world.deployments.read());
         deployments[0]["spec"]["template"]["spec"] = pod.clone();
         world.deployments = Readable::Read(object(deployments));
-        let screen = StatusReport::new(&world).screen(false).unwrap();
+        let screen = StatusReport::new(&world).wide_text(false).unwrap();
         let has_advice = screen.contains("set operator.nodeSelector");
         assert_eq!(has_advice, is_shown, "{pod}");
     }
@@ -130,15 +130,15 @@ fn unreadable_parts_are_shown_and_are_no_problem() {
     }
     let report = StatusReport::new(&world);
     assert_eq!(report.problems, []);
-    let screen = report.screen(false).unwrap();
+    let screen = report.wide_text(false).unwrap();
     assert!(
-        screen.matches("you have no right to read it").count() > 10,
+        screen.matches("you have no permission to read it").count() > 10,
         "{screen}"
     );
     let json = serde_json::to_value(&report).unwrap();
     assert_eq!(
         json["policies"]["unreadable"],
-        "you have no right to read it"
+        "you have no permission to read it"
     );
 }
 
@@ -146,7 +146,7 @@ fn unreadable_parts_are_shown_and_are_no_problem() {
 fn the_report_contains_no_private_key() {
     let world = world();
     let report = StatusReport::new(&world);
-    let text = report.screen(false).unwrap() + &serde_json::to_string(&report).unwrap();
+    let text = report.wide_text(false).unwrap() + &serde_json::to_string(&report).unwrap();
     assert!(!text.contains("PRIVATE"), "{text}");
 }
 
@@ -164,7 +164,7 @@ fn a_later_look_at_the_same_is_same() {
 #[test]
 fn text_of_the_cluster_is_escaped() {
     let mut world = world();
-    let quiet = StatusReport::new(&world).screen(false).unwrap();
+    let quiet = StatusReport::new(&world).wide_text(false).unwrap();
     world.node_states = Readable::Read(vec![object(json!({
         "metadata": {"name": "a"},
         "spec": {"interfaces": [{"name": "ens1\u{1b}[2J", "pciAddress": "0000:18:00.0", "numVfs": 4}]},
@@ -172,11 +172,11 @@ fn text_of_the_cluster_is_escaped() {
     }))]);
     world.config = Readable::Read(Some(object(config(&[condition("Ready", "True", "x\ny")]))));
     let report = StatusReport::new(&world);
-    let shown = report.screen(false).unwrap();
+    let shown = report.wide_text(false).unwrap();
     assert!(!quiet.contains(|c: char| c.is_control() && c != '\n'));
     assert!(!shown.contains(|c: char| c.is_control() && c != '\n'));
     for line in [
-        "a     ens1\\u001b[2J 4:   ens1\\u001b[2J not listed  Fail\\ned  Failing (no current conditions)  -",
+        "a     ens1\\u001b[2J 4:   ens1\\u001b[2J not listed  Fail\\ned  Failing (no current conditions)  -      0000:18:00.0",
         "Ready      True since 2027-01-15T07:00:00Z: x\\ny",
     ] {
         assert!(shown.lines().any(|shown| shown == line), "{line}\n{shown}");
@@ -192,6 +192,6 @@ fn the_screen_names_the_firewall_for_the_host_network() {
     let mut pod = operator_pod();
     pod["spec"]["hostNetwork"] = json!(true);
     world.pods = Readable::Read(vec![object(operator_pod()), object(pod)]);
-    let screen = StatusReport::new(&world).screen(false).unwrap();
+    let screen = StatusReport::new(&world).wide_text(false).unwrap();
     assert!(screen.contains("the firewall of the nodes"), "{screen}");
 }

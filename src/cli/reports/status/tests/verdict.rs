@@ -5,7 +5,7 @@ use super::*;
 #[track_caller]
 fn assert_verdict(world: &StatusObjects, verdict: &str, said: &str) {
     let report = StatusReport::new(world);
-    let screen = report.screen(false).unwrap();
+    let screen = report.text(false).unwrap();
     let first = screen.lines().next().unwrap();
     assert_eq!(first, format!("{verdict}: {}", report.summary));
     assert!(first.contains(said), "{first}");
@@ -18,10 +18,23 @@ fn only_a_finished_installation_that_could_be_read_is_healthy() {
     assert_verdict(&world, "Progressing", "has not reconciled");
     world.policies = Readable::Read(Vec::new());
     assert_verdict(&world, "Healthy", "no problems");
+    world.secrets.insert(CA_SECRET.to_owned(), denied());
+    assert_verdict(&world, "Healthy", "no problems");
+    let report = StatusReport::new(&world);
+    assert!(
+        report
+            .text(false)
+            .unwrap()
+            .contains("Not checked: you have no permission")
+    );
+    world.lease = denied();
+    assert_verdict(&world, "Unknown", "the leader: you have no permission");
+    let wide = StatusReport::new(&world).wide_text(false).unwrap();
+    assert!(!wide.contains("No problems"), "{wide}");
     world.nodes = denied();
-    assert_verdict(&world, "Unknown", "the nodes: you have no right");
+    assert_verdict(&world, "Unknown", "the nodes: you have no permission");
     world.node_states = denied();
-    assert_verdict(&world, "Unknown", "the node states: you have no right");
+    assert_verdict(&world, "Unknown", "the node states: you have no permission");
     world.lease = Readable::Read(None);
     assert_verdict(&world, "Unhealthy", "no replica leads");
     world.config = Readable::Read(None);
@@ -38,10 +51,10 @@ fn the_wide_screen_shows_all_nodes_with_their_policies() {
     world.node_states = Readable::Read((10..50).map(state).collect());
     let report = StatusReport::new(&world);
     let (narrow, wide) = (
-        report.screen(false).unwrap(),
-        report.wide_screen(false).unwrap(),
+        report.text(false).unwrap(),
+        report.wide_text(false).unwrap(),
     );
-    assert!(narrow.contains("and 10 more"), "{narrow}");
+    assert!(narrow.contains("and 35 more"), "{narrow}");
     assert!(!wide.contains(" more, which"), "{wide}");
     assert_eq!(wide.matches("0000:01:00.0   mine\n").count(), 40, "{wide}");
 }

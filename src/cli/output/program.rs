@@ -1,0 +1,67 @@
+//! The name by which the user has called the program. Hints begin with this name, also those that the operator has written.
+
+use std::{env, path::Path};
+
+const NAMES: [&str; 2] = ["sriov-operator", "kubectl sriov"];
+/// The commands that a hint can name.
+const COMMANDS: [&str; 11] = [
+    "check",
+    "cleanup",
+    "crds",
+    "explain",
+    "generate",
+    "nics",
+    "plan",
+    "preflight",
+    "rollout",
+    "status",
+    "vfs",
+];
+
+pub(super) fn name() -> &'static str {
+    let path = env::args_os().next().unwrap_or_default();
+    let is_plugin = Path::new(&path)
+        .file_name()
+        .is_some_and(|name| name == "kubectl-sriov");
+    NAMES[usize::from(is_plugin)]
+}
+
+/// Lets each command in a text begin with `program`.
+pub(super) fn with_name(text: &str, program: &str) -> String {
+    let other = NAMES[usize::from(program == NAMES[0])];
+    let (mut changed, mut end) = (String::new(), 0);
+    for (start, _) in text.match_indices(other) {
+        let (before, after) = (&text[..start], &text[start + other.len()..]);
+        let word = after
+            .strip_prefix(' ')
+            .and_then(|it| it.split(|c: char| !c.is_alphanumeric()).next());
+        // A namespace or a path can also end with the name.
+        let is_value = before.ends_with("-n ")
+            || before.ends_with(|c: char| c.is_alphanumeric() || "-/=".contains(c));
+        if word.is_some_and(|word| COMMANDS.contains(&word)) && !is_value {
+            changed.extend([&text[end..start], program]);
+            end = start + other.len();
+        }
+    }
+    changed + &text[end..]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_commands_get_the_name_of_the_program() {
+        let text = "see: sriov-operator plan, or `kubectl sriov nics`";
+        assert_eq!(
+            with_name(text, NAMES[0]),
+            "see: sriov-operator plan, or `sriov-operator nics`"
+        );
+        assert_eq!(
+            with_name(text, NAMES[1]),
+            "see: kubectl sriov plan, or `kubectl sriov nics`"
+        );
+        let values = "kubectl -n sriov-operator rollout restart; name=sriov-operator status; Lease sriov-operator is held";
+        assert_eq!(with_name(values, NAMES[1]), values);
+    }
+}

@@ -1,0 +1,79 @@
+//! Turns the result of a command into text for people.
+
+use std::io::stdout;
+
+use minijinja::{Environment, Error};
+use serde::Serialize;
+use terminal_size::{Width, terminal_size_of};
+
+use super::text::{render_within, templates};
+
+/// The look of a text for people.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct TextStyle {
+    pub(crate) colors: bool,
+    /// True for all rows and columns. Templates have it as `wide`.
+    pub(crate) is_wide: bool,
+    /// The width into which tables must fit.
+    pub(crate) columns: Option<usize>,
+}
+
+/// The result of a command. Its JSON is also the input of its template.
+pub(crate) trait Report: Serialize + Sized {
+    fn template(is_wide: bool) -> &'static str;
+
+    /// Adds the filters and the variables that only this template needs.
+    fn prepare(&self, _environment: &mut Environment<'static>) {}
+
+    /// Returns the text for people.
+    fn render(&self, style: TextStyle) -> Result<String, Error> {
+        let mut environment = templates(style.colors)?;
+        environment.add_global("wide", style.is_wide);
+        self.prepare(&mut environment);
+        render_within(
+            &environment,
+            Self::template(style.is_wide),
+            self,
+            style.columns,
+        )
+    }
+
+    /// Returns the default text, as a pipe gets it.
+    #[cfg(test)]
+    fn text(&self, colors: bool) -> Result<String, Error> {
+        self.render(TextStyle {
+            colors,
+            ..TextStyle::default()
+        })
+    }
+
+    #[cfg(test)]
+    fn wide_text(&self, colors: bool) -> Result<String, Error> {
+        self.render(TextStyle {
+            colors,
+            is_wide: true,
+            columns: None,
+        })
+    }
+
+    /// Returns the default text on a terminal of 80 columns.
+    #[cfg(test)]
+    fn narrow_text(&self) -> Result<String, Error> {
+        self.render(TextStyle {
+            columns: Some(80),
+            ..TextStyle::default()
+        })
+    }
+}
+
+impl TextStyle {
+    /// Returns the style for the standard output. A pipe and the wide output get whole rows.
+    pub(super) fn of_stdout(colors: bool, is_wide: bool) -> Self {
+        let columns = terminal_size_of(stdout()).map(|(Width(columns), _)| columns.into());
+        Self {
+            colors,
+            is_wide,
+            columns: if is_wide { None } else { columns },
+        }
+    }
+}
