@@ -28,8 +28,8 @@ pub(crate) async fn rollout(
                 let file = manifests::root().join("tests/demo/more-vfs.yaml");
                 let arguments = ["plan", "-f", &file.display().to_string()];
                 let plan = cli::run(&kubeconfig, &arguments).await?.succeeded()?;
-                let nodes = paragraph(&plan, "EFFECT")?;
-                ensure!(nodes.matches(" drain ").count() == 2, "the plan is {plan}");
+                let nodes = paragraph(&plan, "numVfs")?;
+                ensure!(nodes.starts_with("2 nodes") && nodes.contains(" drain "), "the plan is {plan}");
                 Ok(vec![nodes])
             },
         )
@@ -48,7 +48,11 @@ pub(crate) async fn rollout(
                 let nodes = eventually(PATIENCE, "worker-0 to change first", async || {
                     daemons.turn(admin).await?;
                     let status = cli::run(&kubeconfig, &["status"]).await?.out;
-                    let nodes = paragraph(&status, "WANTED")?;
+                    let nodes = [
+                        paragraph(&status, "Namespace")?,
+                        paragraph(&status, "PHASE")?,
+                    ]
+                    .join("\n\n");
                     let is_first = nodes.contains("InProgress") && nodes.contains("(worker-1)");
                     ensure!(is_first, "the status is {status}");
                     Ok(nodes)

@@ -10,4 +10,5 @@ mod operations;
 mod plan;
 mod reader;
 mod released_fields;
+mod situations;
 mod status;

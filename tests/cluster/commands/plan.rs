@@ -45,7 +45,7 @@ async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
     ensure!(protected[0]["allowedEvictions"] == 0, "{before:#}");
 
     let answer = admin.ask_create(&policy).await?;
-    let expected = "1 node will restart (ConnectX firmware: 8 -> 16 VFs); see: sriov-operator plan";
+    let expected = "1 node will reboot (ConnectX firmware: 8 -> 16 VFs); see: sriov-operator plan";
     ensure!(answer.warnings == [expected], "{:?}", answer.warnings);
     answer.object()?;
 

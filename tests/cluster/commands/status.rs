@@ -64,7 +64,9 @@ async fn the_status_follows_an_installation_until_it_is_ready() -> Result<()> {
     );
 
     let kubeconfig = scene.cluster.admin_kubeconfig();
-    let screen = cli::run(&kubeconfig, &["status"]).await?.succeeded()?;
+    let screen = cli::run(&kubeconfig, &["status", "-o", "wide"])
+        .await?
+        .succeeded()?;
     ensure!(screen.contains("sriov-network-config-daemon"), "{screen}");
     let yaml = cli::run(&kubeconfig, &["status", "-o", "yaml"])
         .await?
@@ -126,7 +128,7 @@ async fn a_user_without_rights_sees_the_missing_rights_and_the_rest() -> Result<
     ensure!(report["config"]["generation"] == 1, "{report}");
     for part in ["leader", "policies", "nodes"] {
         ensure!(
-            report[part]["unreadable"] == "you have no right to read it",
+            text(&report[part], "/unreadable").starts_with("you have no permission to "),
             "{part}: {}",
             report[part]
         );
@@ -158,8 +160,10 @@ async fn a_failed_node_and_a_pod_without_a_virtual_function_are_explained() -> R
         { "apiGroups": ["apps"], "resources": ["daemonsets"], "verbs": read },
     ]);
     let viewer = viewer(&scene, &rules).await?;
-    let missing = format!("you have no right to get pods/log in namespace {NAMESPACE}");
-    let status = cli::run(&viewer, &["status"]).await?.succeeded()?;
+    let missing = format!("you have no permission to get pods/log in namespace {NAMESPACE}");
+    let status = cli::run(&viewer, &["status", "-o", "wide"])
+        .await?
+        .succeeded()?;
     for said in [
         "node worker-0: write: cannot allocate",
         &missing,
@@ -174,7 +178,7 @@ async fn a_failed_node_and_a_pod_without_a_virtual_function_are_explained() -> R
         "pci=realloc",
         "logs daemon-x",
         &missing,
-        "no right to get nodes",
+        "no permission to get nodes",
     ] {
         ensure!(explained.out.contains(said), "{said}: {}", explained.out);
     }

@@ -129,9 +129,13 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     let pause = json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": "true" } } });
     scene.admin().merge(CONFIG, "default", &pause).await?;
     let account = Account::new(&scene.cluster, RELEASE);
-    let screen = cli::run(&account.write_kubeconfig().await?, &["status"]).await?;
+    let screen = cli::run(
+        &account.write_kubeconfig().await?,
+        &["status", "-o", "wide"],
+    )
+    .await?;
     let screen = screen.succeeded()?;
-    ensure!(!screen.contains("no right"), "{screen}");
+    ensure!(!screen.contains("no permission"), "{screen}");
 
     let upgrade = ["upgrade", RELEASE, &chart, "--namespace", NAMESPACE];
     Helm::Four.run(&[&upgrade[..], &in_cluster].concat())?;

@@ -235,7 +235,9 @@ async fn check_shows_the_node_states_before_they_are_created() -> Result<()> {
     let nic = &node["interfaces"][0];
     ensure!(nic["name"] == "ens1f0" && nic["numVfs"] == 4, "{node}");
     ensure!(nic["vfGroups"][0]["policyName"] == "a", "{node}");
-    let screen = cli::run(&kubeconfig, &["status"]).await?.succeeded()?;
+    let screen = cli::run(&kubeconfig, &["status", "-o", "wide"])
+        .await?
+        .succeeded()?;
     ensure!(screen.contains("ens1f0 4: a 0-1"), "{screen}");
     // After the policy is created, it is no change.
     let checked = cli::run(&kubeconfig, &arguments).await?.succeeded()?;

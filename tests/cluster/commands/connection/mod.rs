@@ -150,7 +150,7 @@ async fn the_flags_of_kubectl_replace_parts_of_the_kubeconfig() -> Result<()> {
             "--context b --context=a --cluster a --request-timeout 100 -v 6",
             NO_NODE,
         ),
-        ("--as nobody", "User \"nobody\" cannot"),
+        ("--as nobody", "you have no permission to get nodes"),
         ("--as nobody --as-group system:masters", NO_NODE),
         ("--user stranger", "Unauthorized"),
         (
@@ -190,6 +190,8 @@ async fn an_expired_oidc_token_is_refreshed_once_and_kubectl_keeps_its_login() -
     desk.write(&json!({}), &json!({}))?;
     // The token of a ServiceAccount has the form of an ID token, and the API server accepts it.
     kubectl(&format!("-n {NAMESPACE} create serviceaccount oidc")).await?;
+    // Only this user may look for the node.
+    kubectl(&format!("create clusterrolebinding oidc --clusterrole=cluster-admin --serviceaccount={NAMESPACE}:oidc")).await?;
     let token = kubectl(&format!("-n {NAMESPACE} create token oidc")).await?;
     let pki = desk.scene.cluster.pki();
     let provider = Server::start(Role::Provider(token.trim().to_owned()), Some(pki)).await?;
@@ -204,10 +206,10 @@ async fn an_expired_oidc_token_is_refreshed_once_and_kubectl_keeps_its_login() -
     let name = format!("system:serviceaccount:{NAMESPACE}:oidc");
 
     log_in("first")?;
-    desk.prints("", &[], &name).await?;
+    desk.prints("", &[], NO_NODE).await?;
     ensure!(!provider.take_requests().is_empty());
     ensure!(std::fs::read_to_string(desk.kubeconfig())?.contains("\"second\""));
-    desk.prints("", &[], &name).await?;
+    desk.prints("", &[], NO_NODE).await?;
     let identity = kubectl("auth whoami").await?;
     ensure!(identity.contains(&name), "{identity}");
     ensure!(provider.take_requests().is_empty());

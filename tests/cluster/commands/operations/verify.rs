@@ -89,7 +89,7 @@ async fn a_test_that_does_not_end_leaves_no_pod() -> Result<()> {
     account.grant("tester", &rules, None).await?;
     has_right(admin, "tester", "get", NAD).await?;
     let denied = cli::run(&account.write_kubeconfig().await?, &arguments).await?;
-    let missing = "no right to delete pods in namespace default";
+    let missing = "no permission to delete pods in namespace default";
     ensure!(denied.err.contains(missing), "{denied:?}");
     ensure!(list_pods(admin).await?.is_empty());
     Ok(())
