@@ -95,6 +95,11 @@ impl Certificate {
         self.can_serve_tls
     }
 
+    /// Returns whether the certificate has a version without extensions.
+    pub(crate) fn is_before_version_3(&self) -> bool {
+        parse_x509_certificate(&self.der).is_ok_and(|(_, x509)| x509.version() != X509Version::V3)
+    }
+
     /// Returns whether `signer` is the issuer and its key verifies the signature. Does not check the dates.
     pub fn is_signed_by(&self, signer: &Self) -> bool {
         let (Ok((_, child)), Ok((_, parent))) = (

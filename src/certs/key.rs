@@ -91,9 +91,17 @@ impl CertificateWithKey {
         let signer = aws_lc_rs::sign::any_supported_type(&der).map_err(|_| invalid())?;
         let certified =
             CertifiedKey::new(chain.iter().map(|one| one.der().clone()).collect(), signer);
-        certified
-            .keys_match()
-            .map_err(|_| UnusableCertificate::Mismatch { key, crt })?;
+        certified.keys_match().map_err(|error| {
+            if matches!(error, rustls::Error::InconsistentKeys(_)) {
+                return UnusableCertificate::Mismatch { key, crt };
+            }
+            let reason = if chain.first().is_some_and(Certificate::is_before_version_3) {
+                "the certificate is older than X.509 version 3, so it has no subject alternative names. Issue it with this extension".to_owned()
+            } else {
+                error.to_string()
+            };
+            UnusableCertificate::Invalid { name: crt, reason }
+        })?;
         Ok(Self {
             chain: CertificateChain::new(chain.iter().cloned())?,
             key: private_key.clone(),

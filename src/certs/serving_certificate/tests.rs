@@ -17,6 +17,19 @@ use crate::{
     },
 };
 
+/// The result of `openssl x509 -req` of OpenSSL 3.0 without `-extfile`.
+const VERSION_1: &str = "-----BEGIN CERTIFICATE-----
+MIIBVDCB+wIUFVEip/SSo5+6y3YCw0r+dyEEPr0wCgYIKoZIzj0EAwIwLTErMCkG
+A1UEAwwib3BlcmF0b3Itd2ViaG9vay1zZXJ2aWNlLnNyaW92LnN2YzAeFw0yNjEy
+MjkwNzI3MjdaFw0zNjEyMjYwNzI3MjdaMC0xKzApBgNVBAMMIm9wZXJhdG9yLXdl
+Ymhvb2stc2VydmljZS5zcmlvdi5zdmMwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNC
+AARpx6et8IewI4B2pLF2imlMcDje22dE/GGbMFDnvfQen9laYb+utfovkJVDRJFc
++1eVZSmnDo1IjgZsaUSwZAxnMAoGCCqGSM49BAMCA0gAMEUCIHwyNuokG2NMN1fx
+D76FgoGu7REsXEQ3mNd+yuk8z9qRAiEA5mjy6r43nZfe27w7aDP6CXWF0QdGYRwh
+5DubnlXocRo=
+-----END CERTIFICATE-----
+";
+
 /// A certificate as another tool creates it.
 fn params(name: &str) -> CertificateParams {
     let moment = |at: Timestamp| OffsetDateTime::from_unix_timestamp(at.as_second()).unwrap();
@@ -190,6 +203,11 @@ fn an_incomplete_secret_is_rejected_without_any_text_of_its_key() {
         (&pem, &one_line, "tls.key is not"),
         (&pem, &pem, "tls.key is not"),
         (&pem, &other, "tls.key does not match"),
+        (
+            VERSION_1,
+            &secret,
+            "tls.crt cannot be read: the certificate is older than X.509 version 3",
+        ),
     ] {
         let error = CertificateWithKey::load(crt.as_bytes(), &PrivateKey::new(key)).unwrap_err();
         let text = format!("{error} {error:?}");
