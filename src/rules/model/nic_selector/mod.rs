@@ -18,7 +18,7 @@ use crate::{
 pub const MELLANOX: &str = "15b3";
 /// The most entries of `pfNames` and of `rootDevices`. The time to compare policies grows faster than this number.
 pub const MAX_ENTRIES: usize = 256;
-/// The most virtual functions of a Mellanox NIC. The config daemon can raise `totalvfs` to this number in the firmware.
+/// The number to which a policy can raise `totalvfs` in the firmware of a Mellanox NIC. A NIC can already have more.
 pub const MELLANOX_MAX_VFS: i64 = 128;
 
 /// A physical function of a node: the parts of an item of `status.interfaces` that admission and the controllers need.
@@ -74,7 +74,7 @@ impl Nic {
     /// Returns the highest `numVfs` that a policy may request.
     pub fn max_vfs(&self) -> i64 {
         if &*self.vendor == MELLANOX {
-            MELLANOX_MAX_VFS
+            MELLANOX_MAX_VFS.max(self.total_vfs)
         } else {
             self.total_vfs
         }

@@ -129,4 +129,6 @@ fn a_mellanox_nic_supports_128_virtual_functions() {
     assert_eq!(nic.max_vfs(), 64);
     nic.vendor = MELLANOX.into();
     assert_eq!(nic.max_vfs(), 128);
+    nic.total_vfs = 200;
+    assert_eq!(nic.max_vfs(), 200);
 }

@@ -155,8 +155,8 @@ impl<'a> PfLimits<'a> {
         if self.is_virtual {
             1
         } else if self.can_change_firmware() || (self.is_mellanox && request.is_external) {
-            // The tool that manages a NIC can also change its firmware.
-            MELLANOX_MAX_VFS
+            // The tool that manages a NIC can also change its firmware. The config daemon has no limit of its own.
+            MELLANOX_MAX_VFS.max(self.total_vfs)
         } else {
             self.total_vfs
         }

@@ -96,6 +96,20 @@ fn the_longest_resource_name_depends_on_the_prefix() {
 }
 
 #[test]
+fn a_connectx_nic_gets_as_many_vfs_as_its_firmware_has() {
+    let nic = json!({"name": "ens2f0", "pciAddress": "0000:3b:00.0", "vendor": "15b3", "deviceID": "1017", "totalvfs": 200});
+    for (num_vfs, expected) in [(200, &["ens2f0 200; big 0-199 big"][..]), (201, &[])] {
+        let mut cluster =
+            cluster_with(&[policy("10/big", json!("ens2f0"), num_vfs, "big", json!({}))]);
+        cluster.insert_state(
+            "bm-0",
+            serde_json::from_value(json!({"interfaces": [nic]})).unwrap(),
+        );
+        assert_eq!(summary(&plan_of(&cluster, "bm-0")), expected);
+    }
+}
+
+#[test]
 fn a_policy_beyond_the_limits_of_a_nic_is_not_applied() {
     let external = |field: &str, value: Value| json!({"externallyManaged": true, field: value});
     for (nic, num_vfs, change, says) in [
