@@ -202,14 +202,14 @@ fn limit_silence(mut config: Config) -> Config {
     config
 }
 
-/// Returns an error if the API server is too old. If it does not answer, the process continues.
-pub(crate) async fn check_version(client: &Client) -> Result<()> {
+/// Returns the minor version of the API server, or an error if it is too old. If it does not answer, the process continues.
+pub(crate) async fn check_version(client: &Client) -> Result<Option<u32>> {
     let request = client.apiserver_version();
     let version = match call_within(CONNECT_TIMEOUT, "read", "the version", request).await {
         Ok(version) => version,
         Err(error) => {
             warn!(%error, "continuing without the version of the API server");
-            return Ok(());
+            return Ok(None);
         }
     };
     let number = |text: &str| {
@@ -227,7 +227,7 @@ pub(crate) async fn check_version(client: &Client) -> Result<()> {
             OLDEST.1
         );
     }
-    Ok(())
+    Ok(number(&version.minor))
 }
 
 #[cfg(test)]

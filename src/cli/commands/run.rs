@@ -22,6 +22,7 @@ use crate::{
         serving::{self, AdmissionServer},
         supervisor::ShutdownStage,
     },
+    rules::model::installation::Installation,
     rules::model::platform::ApiServerConfig,
     server::tls::SharedTlsConfig,
     settings::{ClusterType, Settings},
@@ -51,9 +52,12 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     )?);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     let client = process.clients.operator.clone();
-    connect::check_version(&client).await?;
+    let kubernetes_minor = connect::check_version(&client).await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
-    let cluster = process.start_cluster_stores((&settings.components).into());
+    let cluster = process.start_cluster_stores(Installation {
+        kubernetes_minor,
+        ..(&settings.components).into()
+    });
     let serving = AdmissionServer::start(&mut process, &settings.admission)?;
 
     let identity = identity(&settings);

@@ -13,6 +13,8 @@ pub(crate) struct Installation {
     pub(crate) cluster_type: Option<ClusterType>,
     /// False if the operator ignores networks outside its namespace.
     pub(crate) networks_in_all_namespaces: bool,
+    /// The minor version of the API server at the start of the operator. `None` if it is unknown.
+    pub(crate) kubernetes_minor: Option<u32>,
 }
 
 impl Default for Installation {
@@ -21,6 +23,7 @@ impl Default for Installation {
             resource_prefix: DEFAULT_RESOURCE_PREFIX.into(),
             cluster_type: None,
             networks_in_all_namespaces: true,
+            kubernetes_minor: None,
         }
     }
 }
@@ -31,6 +34,7 @@ impl From<&ComponentSettings> for Installation {
             resource_prefix: settings.resource_prefix.as_str().into(),
             cluster_type: Some(settings.cluster_type),
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
+            kubernetes_minor: None,
         }
     }
 }
@@ -45,6 +49,7 @@ impl From<&InstallationSettings> for Installation {
                 .into(),
             cluster_type: settings.cluster_type,
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
+            kubernetes_minor: None,
         }
     }
 }

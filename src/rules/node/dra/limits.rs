@@ -11,6 +11,10 @@ const MAX_DEVICES: u32 = 128;
 /// The longest value of an attribute.
 const MAX_ATTRIBUTE: usize = 64;
 
+/// From this minor version of Kubernetes, the driver ignores the [`ClassSettings`]. The scheduler clears `requests` of a configuration
+/// that applies to all requests, and the driver skips such a configuration.
+pub(crate) const CLASS_IGNORED_FROM: u32 = 37;
+
 /// Returns why the driver cannot offer the VFs of a spec.
 pub(crate) fn find_unserved(
     spec: &SriovNetworkNodeStateSpec,

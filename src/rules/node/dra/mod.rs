@@ -26,7 +26,7 @@ pub(crate) use self::{
         CLASS_PREFIX, HOSTNAME_LABEL, device_attributes, device_class, object_name, resource_policy,
     },
     driver_pod::{DRIVER_DAEMON_SET, driver_daemon_set},
-    limits::{ClassSettings, find_unserved},
+    limits::{CLASS_IGNORED_FROM, ClassSettings, find_unserved},
     objects::{ClaimGap, ClaimObjects},
     selector::DRIVER,
     slice::{PublishedSlice, count_published},

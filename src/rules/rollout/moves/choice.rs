@@ -9,7 +9,7 @@ use crate::{
             allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation},
             pool::Pool,
         },
-        node::dra::{ClassSettings, HOSTNAME_LABEL, find_unserved},
+        node::dra::{CLASS_IGNORED_FROM, ClassSettings, HOSTNAME_LABEL, find_unserved},
         rollout::{
             status::{DaemonReport, DrainPhase},
             stored::NodeStateSummary,
@@ -20,6 +20,9 @@ use crate::{
 /// The problem of a node for which there is no driver. This is a stored value of an annotation, which the commands of other releases
 /// compare. So it must not change.
 pub(crate) const NO_DRIVER: &str = "the DRA driver is not deployed. It needs the chart value dra.enabled, and Kubernetes with the feature DRAExtendedResource; see the Events of the SriovOperatorConfig";
+
+/// The problem of a node whose pods would start without `/dev/vfio` or `/dev/vhost-net`.
+const CLASS_IGNORED: &str = "from Kubernetes 1.37, the DRA driver ignores spec.deviceType vfio-pci and spec.needVhostNet of a policy";
 
 /// The input of [`choose_mode`].
 #[derive(Clone, Copy)]
@@ -90,9 +93,20 @@ fn wanted_mode(input: &ModeInput<'_>) -> Result<(AllocationMode, Option<String>)
         .flatten()
         .flat_map(|nic| nic.vf_groups.iter().flatten());
     for resource in groups.filter_map(|group| group.resource_name.as_deref()) {
-        ClassSettings::of_resource(input.cluster, resource)?;
+        let settings = ClassSettings::of_resource(input.cluster, resource)?;
+        if settings.is_some_and(|it| it != ClassSettings::default()) && ignores_classes(input) {
+            return plugin(Some(CLASS_IGNORED.to_owned()));
+        }
     }
     Ok((AllocationMode::Dra, None))
+}
+
+/// Returns true if the driver ignores the settings of its classes. Without the version of Kubernetes, the last decision stays.
+fn ignores_classes(input: &ModeInput<'_>) -> bool {
+    match input.cluster.installation().kubernetes_minor {
+        Some(minor) => minor >= CLASS_IGNORED_FROM,
+        None => input.node.allocation_problem() == Some(CLASS_IGNORED),
+    }
 }
 
 /// `own` are the pools that select the node.

@@ -10,9 +10,11 @@ use crate::rules::{
     model::{
         Cluster, NodeSummary,
         allocation::{
+            ALLOCATION_PROBLEM,
             AllocationMode::{self, DevicePlugin, Dra},
             DEVICE_ALLOCATION, MoveStep, NodeAllocation,
         },
+        installation::Installation,
         pool::Pool,
     },
     rollout::stored::NodeStateSummary,
@@ -47,6 +49,10 @@ fn choose(current: AllocationMode, change: &Value) -> (AllocationMode, String) {
                 .with_annotations(&BTreeMap::from_iter(mode))
         });
     let mut cluster = Cluster::default();
+    cluster.set_installation(Installation {
+        kubernetes_minor: decode(&input["minor"]),
+        ..Installation::default()
+    });
     for (name, change) in input["policies"].as_object().unwrap() {
         let mut spec = json!({ "resourceName": "fast", "numVfs": 4, "nicSelector": { "pfNames": ["ens1"] }, "nodeSelector": { "rack": name } });
         json_patch::merge(&mut spec, change);
@@ -54,7 +60,7 @@ fn choose(current: AllocationMode, change: &Value) -> (AllocationMode, String) {
         cluster.insert_policy(&decode(&policy)).unwrap();
     }
     let config = json!({ "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig", "metadata": {}, "spec": input["config"] });
-    let metadata = json!({ "labels": input["labels"], "annotations": { DEVICE_ALLOCATION: current.as_str() } });
+    let metadata = json!({ "labels": input["labels"], "annotations": { DEVICE_ALLOCATION: current.as_str(), ALLOCATION_PROBLEM: input["problem"] } });
     let ModeChoice { mode, problem } = choose_mode(&ModeInput {
         name: "one",
         node: &decode(&json!({ "metadata": metadata })),
@@ -150,6 +156,28 @@ fn a_node_that_the_driver_cannot_serve_gets_the_device_plugin() {
     }
     let largest = json!({ "group": { "vfRange": "0-127", "resourceName": "a".repeat(51) } });
     assert_eq!(choose(DevicePlugin, &largest), (Dra, String::new()));
+}
+
+#[test]
+fn from_kubernetes_1_37_the_settings_of_a_class_need_the_device_plugin() {
+    assert_eq!(choose(Dra, &json!({ "minor": 37 })), (Dra, String::new()));
+    for policy in [
+        json!({ "deviceType": "vfio-pci" }),
+        json!({ "needVhostNet": true }),
+    ] {
+        let with = |minor: Option<u32>, problem: Option<&str>| json!({ "policies": { "a": policy }, "minor": minor, "problem": problem });
+        for current in [DevicePlugin, Dra] {
+            let (mode, problem) = choose(current, &with(Some(37), None));
+            assert!(
+                mode == DevicePlugin && problem.contains("1.37"),
+                "{problem}"
+            );
+            assert_eq!(choose(current, &with(Some(36), Some(&problem))).0, Dra);
+            // A command does not know the version, and follows the operator.
+            assert_eq!(choose(current, &with(None, Some(&problem))).0, DevicePlugin);
+            assert_eq!(choose(current, &with(None, None)).0, Dra);
+        }
+    }
 }
 
 #[test]
