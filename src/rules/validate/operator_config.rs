@@ -17,7 +17,10 @@ use crate::{
         field_error::{FieldError, entry_path, label_errors},
         text::{ShortList, quote},
     },
-    rules::model::{ClusterView, daemon_settings::DaemonSettings, node_policy::has_bridge},
+    rules::model::{
+        ClusterView, Node, Nodes, daemon_nodes::default_daemon_nodes,
+        daemon_settings::DaemonSettings, node_policy::has_bridge,
+    },
 };
 
 pub(crate) fn validate(
@@ -36,6 +39,7 @@ pub(crate) fn validate(
     }
     warn_about_nodes(subject, &spec, view, validation);
     warn_about_ignored_fields(&spec, view, validation);
+    warn_about_missing_units(&spec, view, validation);
     let node_selector = spec.config_daemon_node_selector.iter().flatten();
     validation.add_errors(label_errors("spec.configDaemonNodeSelector", node_selector));
     for (name, _) in spec.config_daemon_env_vars.iter().flatten() {
@@ -83,6 +87,40 @@ fn warn_about_ignored_fields(
         validation.add_warning(format!(
             "spec.featureGates: without manageSoftwareBridges, the bridges of these policies have no effect: {}",
             with_bridge.join(", ")
+        ));
+    }
+}
+
+/// Warns about the nodes that do not get the systemd units on OpenShift. A node of the control plane belongs only to the
+/// MachineConfigPool `master`, even if it is a worker too. This is no error, because an administrator can have added the units.
+fn warn_about_missing_units(
+    spec: &SriovOperatorConfigSpec,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    if !(view.cluster.daemon_settings().is_openshift && DaemonSettings::from(spec).uses_systemd) {
+        return;
+    }
+    let nodes = view.cluster.nodes();
+    let selector = spec
+        .config_daemon_node_selector
+        .clone()
+        .filter(|it| !it.is_empty());
+    let selector = selector.unwrap_or_else(|| default_daemon_nodes(nodes, None));
+    let without_units: ShortList = nodes
+        .iter()
+        .filter(|node| {
+            Nodes::CONTROL_PLANE_LABELS
+                .iter()
+                .any(|key| node.label(key).is_some())
+        })
+        .filter(|node| node.has_labels(&selector))
+        .map(Node::name)
+        .collect();
+    if !without_units.is_empty() {
+        validation.add_warning(format!(
+            "spec.configurationMode: use daemon, or copy the MachineConfig sriov-config-service for the role master. Without its systemd units, these control plane nodes reboot in a loop: {}",
+            without_units.join(", ")
         ));
     }
 }

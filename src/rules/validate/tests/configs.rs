@@ -3,9 +3,12 @@
 use serde_json::{Value, json};
 
 use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
-use crate::rules::{
-    model::{Cluster, ReportedState},
-    validate::ResourceKind,
+use crate::{
+    rules::{
+        model::{Cluster, ReportedState, installation::Installation},
+        validate::ResourceKind,
+    },
+    settings::ClusterType,
 };
 
 fn config(spec: Value) -> TestObject {
@@ -172,4 +175,45 @@ fn unknown_feature_gates_cause_a_warning() {
         ],
     );
     assert_eq!(with(json!({"a\nb": true, "c": true})).warnings().len(), 2);
+}
+
+#[test]
+fn the_systemd_mode_warns_about_the_control_plane_of_openshift() {
+    let warns = |cluster_type: ClusterType, roles: &[&str], spec: Value| {
+        let mut cluster = Cluster::default();
+        cluster.set_installation(Installation {
+            cluster_type: Some(cluster_type),
+            ..Installation::default()
+        });
+        let roles: Vec<String> = roles
+            .iter()
+            .map(|it| format!("node-role.kubernetes.io/{it}"))
+            .collect();
+        let linux = ("kubernetes.io/os", "linux");
+        cluster.insert_node(
+            "a",
+            roles.iter().map(|role| (role.as_str(), "")).chain([linux]),
+            "",
+        );
+        cluster.insert_node("b", [("node-role.kubernetes.io/worker", ""), linux], "");
+        let validation = config(spec).validation(&cluster, &rules());
+        assert_allowed(&validation, &[]);
+        validation
+            .warnings()
+            .iter()
+            .any(|it| it.ends_with("reboot in a loop: a"))
+    };
+    let systemd = || json!({"configurationMode": "systemd"});
+    let selecting = |key: &str, value: &str| json!({"configurationMode": "systemd", "configDaemonNodeSelector": {key: value}});
+    let (openshift, compact) = (ClusterType::OpenShift, ["master", "worker"]);
+    assert!(warns(openshift, &compact, systemd()));
+    assert!(warns(
+        openshift,
+        &["master"],
+        selecting("kubernetes.io/os", "linux")
+    ));
+    assert!(!warns(openshift, &["master"], systemd()));
+    assert!(!warns(openshift, &compact, selecting("rack", "b")));
+    assert!(!warns(openshift, &compact, json!({})));
+    assert!(!warns(ClusterType::Kubernetes, &compact, systemd()));
 }
