@@ -91,6 +91,8 @@ spec:
       {{- end }}
       deployments:
         - name: {{ $operator.metadata.name }}
+          label:
+            {{- $operator.metadata.labels | toYaml | nindent 12 }}
           spec:
             {{- $operator.spec | toYaml | nindent 12 }}
 {{- /* OLM creates the accounts and the roles that the ClusterServiceVersion names. It sets the namespace of the other objects. */}}

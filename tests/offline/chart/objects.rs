@@ -554,6 +554,9 @@ fn the_olm_bundle_turns_the_networks_of_users_off() -> Result<()> {
         deployments.to_string().contains(&variable.to_string()),
         "{deployments}"
     );
+    // The command `version` finds the operator and its version by these labels.
+    let labels = &chart.get("Deployment", RELEASE)?["metadata"]["labels"];
+    ensure!(deployments[0]["label"] == *labels, "{deployments}");
     Ok(())
 }
 
