@@ -1,12 +1,13 @@
 //! Reads the templates of `--templates-dir`.
 
-use std::{fmt::Display, fs, path::Path};
+use std::{fmt::Display, fs, io::ErrorKind, path::Path};
 
 use crate::rules::render::{Component, RenderError, Renderer};
 
 /// Returns a renderer with the templates `<component>/NNN-name.yaml` of the directory, or with the built-in templates without one.
 ///
-/// A component without a template is an error. Otherwise, the operator would delete everything if the directory is empty.
+/// A missing folder falls back to the built-in one. A directory or a folder without a template is an error, because it shows a wrong
+/// path or an empty volume.
 pub(crate) fn load_renderer(directory: Option<&Path>) -> Result<Renderer, RenderError> {
     let Some(directory) = directory else {
         return Renderer::embedded();
@@ -15,7 +16,11 @@ pub(crate) fn load_renderer(directory: Option<&Path>) -> Result<Renderer, Render
     for component in Component::ALL.map(Component::name) {
         let path = directory.join(component);
         let before = templates.len();
-        for entry in fs::read_dir(&path).map_err(|error| unreadable(&path, &error))? {
+        let entries = match fs::read_dir(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            entries => entries.map_err(|error| unreadable(&path, &error))?,
+        };
+        for entry in entries {
             let file = entry.map_err(|error| unreadable(&path, &error))?.path();
             let Some(name) = file.file_name().and_then(|name| name.to_str()) else {
                 continue;
@@ -32,6 +37,13 @@ pub(crate) fn load_renderer(directory: Option<&Path>) -> Result<Renderer, Render
         if templates.len() == before {
             return Err(unreadable(&path, &"no file named NNN-name.yaml"));
         }
+    }
+    if templates.is_empty() {
+        fs::read_dir(directory).map_err(|error| unreadable(directory, &error))?;
+        return Err(unreadable(
+            directory,
+            &"no file named COMPONENT/NNN-name.yaml",
+        ));
     }
     Renderer::from_texts(templates)
 }

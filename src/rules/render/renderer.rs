@@ -19,6 +19,8 @@ pub struct Renderer {
     environment: Environment<'static>,
     /// The templates by directory, sorted by file name.
     files: BTreeMap<String, Vec<String>>,
+    /// The templates that are not built in.
+    copied: BTreeSet<String>,
     /// The paths of the variables that the templates of each directory read. Empty for the built-in templates.
     copied_variables: BTreeMap<String, BTreeSet<String>>,
 }
@@ -35,38 +37,42 @@ impl Renderer {
         Ok(Self {
             environment,
             files: by_directory(names),
+            copied: BTreeSet::new(),
             copied_variables: BTreeMap::new(),
         })
     }
 
     /// Uses these templates instead of the built-in ones. Each has a name such as `<component>/NNN-name.yaml`, and its text.
+    ///
+    /// A missing directory or file falls back to the built-in one, so that a copy keeps working after a release adds a template. A
+    /// directory without any name of a built-in file is no copy, and replaces the whole built-in directory.
     pub fn from_texts(templates: Vec<(String, String)>) -> Result<Self, RenderError> {
-        let mut environment = environment()?;
-        let mut names = Vec::new();
+        let mut renderer = Self::embedded()?;
         for (name, text) in templates {
-            environment
+            renderer
+                .environment
                 .add_template_owned(name.clone(), text)
                 .map_err(|error| template_error(&name, &error))?;
-            names.push(name);
+            renderer.copied.insert(name);
         }
-        let files = by_directory(names);
-        let variables = |files: &[String]| {
-            let templates = files
+        for (directory, copied) in by_directory(renderer.copied.iter().cloned().collect()) {
+            let variables = copied
                 .iter()
-                .filter_map(|file| environment.get_template(file).ok());
-            templates
+                .filter_map(|file| renderer.environment.get_template(file).ok())
                 .flat_map(|template| template.undeclared_variables(true))
-                .collect()
-        };
-        let copied_variables = files
-            .iter()
-            .map(|(directory, files)| (directory.clone(), variables(files)))
-            .collect();
-        Ok(Self {
-            environment,
-            files,
-            copied_variables,
-        })
+                .collect();
+            renderer
+                .copied_variables
+                .insert(directory.clone(), variables);
+            let files = renderer.files.entry(directory).or_default();
+            if !copied.iter().any(|file| files.contains(file)) {
+                files.clear();
+            }
+            files.extend(copied);
+            files.sort();
+            files.dedup();
+        }
+        Ok(renderer)
     }
 
     /// Returns the paths of the variables that the templates of a component read, unless they are the built-in ones.
@@ -80,7 +86,8 @@ impl Renderer {
         directory: &str,
         input: &impl Serialize,
     ) -> Result<Vec<Value>, RenderError> {
-        let mut rendered = Vec::new();
+        let name = |object: &Value| [object["kind"].clone(), object["metadata"]["name"].clone()];
+        let (mut rendered, mut copied) = (Vec::new(), Vec::new());
         for file in self.files.get(directory).into_iter().flatten() {
             let template = self
                 .environment
@@ -89,9 +96,15 @@ impl Renderer {
             let text = template
                 .render(Variable::from(Serde(input)))
                 .map_err(|error| template_error(file, &error))?;
-            rendered.extend(objects::parse(file, &text)?);
+            let (objects, is_copied) = (objects::parse(file, &text)?, self.copied.contains(file));
+            if is_copied {
+                copied.extend(objects.iter().map(name));
+            }
+            rendered.extend(objects.into_iter().map(|object| (object, is_copied)));
         }
-        Ok(rendered)
+        // A copy can have an object in another file than the built-in templates.
+        rendered.retain(|(object, is_copied)| *is_copied || !copied.contains(&name(object)));
+        Ok(rendered.into_iter().map(|(object, _)| object).collect())
     }
 }
 

@@ -83,3 +83,42 @@ fn an_early_service_leads_to_the_port_of_its_server() {
         assert_eq!(service["spec"]["ports"][0]["targetPort"], port);
     }
 }
+
+/// Returns a directory with these built-in files of the injector, each under the second name and with another timeout.
+fn partial_copy(files: &[(&str, &str)]) -> tempfile::TempDir {
+    let built_in = Path::new(env!("CARGO_MANIFEST_DIR")).join("templates/injector");
+    let directory = tempfile::tempdir().unwrap();
+    let folder = directory.path().join("injector");
+    std::fs::create_dir(&folder).unwrap();
+    for (from, to) in files {
+        let text = std::fs::read_to_string(built_in.join(from)).unwrap();
+        let text = text.replace("{{ settings.injector_webhook.timeout_seconds }}", "29");
+        std::fs::write(folder.join(to), text).unwrap();
+    }
+    directory
+}
+
+#[test]
+fn missing_folders_and_files_fall_back_to_the_built_in_ones() {
+    let (service, webhook) = ("010-service.yaml", "080-mutating.yaml");
+    for files in [
+        &[(webhook, webhook)][..],
+        &[(service, service), (webhook, "090-moved.yaml")],
+    ] {
+        let renderer = load_renderer(Some(partial_copy(files).path())).unwrap();
+        let mut expected = World::new().all();
+        let Ok(DesiredComponent::On(injector)) = &mut expected[1].1 else {
+            panic!("{expected:?}");
+        };
+        injector.objects.last_mut().unwrap()["webhooks"][0]["timeoutSeconds"] = 29.into();
+        assert_eq!(World::new().all_with(&renderer), expected, "{files:?}");
+    }
+}
+
+#[test]
+fn a_directory_without_any_template_is_an_error() {
+    let directory = tempfile::tempdir().unwrap();
+    let error = |path: &Path| load_renderer(Some(path)).err().unwrap().to_string();
+    assert!(error(directory.path()).contains("no file named"));
+    assert!(error(&directory.path().join("missing")).contains("No such file"));
+}
