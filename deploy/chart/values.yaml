@@ -203,8 +203,8 @@ imagePullPolicy: IfNotPresent
 images:
   # -- The operator. Empty: `sriov-operator` with the `appVersion` of the chart, which is the name that `make image` uses.
   operator: ""
-  # -- The config daemon. This is a build of the main branch, because release v1.6.0 has no command `wait-for-config`. With
-  # that release, the chart turns off the feature gate `blockDevicePluginUntilConfigured` in the config that it creates.
+  # -- The config daemon. This is a build of the main branch, because release v1.6.0 has no command `wait-for-config`. If
+  # the tag shows such a version, the chart turns off the feature gate `blockDevicePluginUntilConfigured` in the config that it creates.
   sriovConfigDaemon: ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:249e20012faf17b4f38057f29608bde2b21c5c9a
   # -- The SR-IOV CNI plugin.
   sriovCni: ghcr.io/k8snetworkplumbingwg/sriov-cni:v2.10.0@sha256:0f225c399f080445c70ff6ca5c8439c607f515688a24c7a65b733cf758e76376

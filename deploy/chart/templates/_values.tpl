@@ -139,7 +139,9 @@ a user who sets such a key expects an effect. Takes the context, the known keys,
 {{- $images := $root.Values.images -}}
 {{- range $key, $name := dict "operator" "sriov-network-operator" "webhook" "sriov-network-operator-webhook" "resourcesInjector" "network-resources-injector" -}}
 {{- /* The name alone is not enough, because users can push this operator under any name. */ -}}
-{{- if regexMatch (printf "(^|/)(k8snetworkplumbingwg|mellanox)/%s([:@]|$)" $name) (get $images $key) -}}
+{{- $ofUpstream := printf "(^|/)(k8snetworkplumbingwg|mellanox)/%s([:@]|$)" $name -}}
+{{- $ofNvidia := printf "(^|/)%s:network-operator-v?[0-9][^/]*$" $name -}}
+{{- if regexMatch (print $ofUpstream "|" $ofNvidia) (get $images $key) -}}
 {{- $path := print "images." $key -}}
 {{- $_ := set $root.IgnoredValues $path "this is an image of the upstream operator, so the chart uses its own" -}}
 {{- $_ := set $images $key (get (get (last $).shared $path) "default") -}}
@@ -151,9 +153,30 @@ a user who sets such a key expects an effect. Takes the context, the known keys,
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the config daemon is a release up to 1.6, which does not start a device plugin that waits for it. */}}
+{{/*
+Not empty if the tag of the config daemon shows that it lacks the command wait-for-config, in any repository: a release or a rebuild
+up to 1.6, or NVIDIA's before the first candidate of 26.1. A tag from "git describe" is newer than the release that it names.
+*/}}
 {{- define "sriov-operator.hasOldConfigDaemon" -}}
-{{- regexFind "/sriov-network-operator-config-daemon:v1\\.[0-6]\\.[0-9]+(@|$)" .Values.images.sriovConfigDaemon -}}
+{{- $tag := .Values.images.sriovConfigDaemon | splitList "@" | first | regexFind ":[^:/]+$" | trimPrefix ":" -}}
+{{- $isOld := and (regexMatch "^v?1\\.[0-6]([._-]|$)" $tag) (not (regexMatch "-[1-9][0-9]*-g[0-9a-f]+" $tag)) -}}
+{{- $isOldOfNvidia := regexMatch "^network-operator-v?((1|2[0-5])\\.[0-9]|26\\.1\\.0-beta)" $tag -}}
+{{- if and (or $isOld $isOldOfNvidia) (not (include "sriov-operator.passesGate" .)) -}}true{{- end -}}
+{{- end -}}
+
+{{/*
+Not empty if a pod of the cluster is ready although its init container runs the config daemon. Then the gate stays, because a change
+would replace these pods. A tag can mislead, and most old config daemons exit with 0 after an unknown command.
+*/}}
+{{- define "sriov-operator.passesGate" -}}
+{{- range $name := list "sriov-device-plugin" "sriov-dra-driver" -}}
+{{- $live := lookup "apps/v1" "DaemonSet" $.Release.Namespace $name -}}
+{{- /* The pods of an earlier template stay ready while an update fails. */ -}}
+{{- $earlier := sub (dig "status" "currentNumberScheduled" 0 $live) (dig "status" "updatedNumberScheduled" 0 $live) -}}
+{{- range dig "spec" "template" "spec" "initContainers" list $live -}}
+{{- if and (eq .image $.Values.images.sriovConfigDaemon) (gt (int64 (dig "status" "numberReady" 0 $live)) $earlier) -}}true{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Turns off the switches of the certificates that another value overrules. The order is that of the upstream chart. */}}

@@ -7,3 +7,4 @@ mod objects;
 mod ports;
 pub(crate) mod rights;
 mod upstream_values;
+mod vendors;
