@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod};
 use kube::ResourceExt;
 use serde::Deserialize;
 
@@ -29,6 +29,10 @@ const GRACE: Duration = Duration::from_secs(60);
 const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// The longest reason and message of a pod, in bytes.
 pub(super) const MAX_CAUSE_BYTES: usize = 300;
+/// The init container of the device plugin, which runs the image of the config daemon.
+const GATE_CONTAINER: &str = "sriov-device-plugin-init";
+/// The advice if this container fails.
+const GATE_ADVICE: &str = "The init container fails. If the config daemon lacks the command wait-for-config, turn off the feature gate blockDevicePluginUntilConfigured";
 
 /// Returns the shared cache of the pods of all components.
 pub(super) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
@@ -93,6 +97,8 @@ pub(super) struct PodCause {
     /// The reason, which does not change while the cause lasts.
     reason: String,
     pub(super) message: String,
+    /// True if [`GATE_CONTAINER`] fails.
+    fails_at_gate: bool,
 }
 
 impl PodHealth {
@@ -137,6 +143,7 @@ impl PodHealth {
             cause: PodCause {
                 reason: reason.to_owned(),
                 message: message.clone().unwrap_or_default(),
+                fails_at_gate: containers().any(|it| it.name == GATE_CONTAINER && has_failed(it)),
             },
         })
     }
@@ -178,13 +185,29 @@ fn is_crashing(container: &ContainerStatus) -> bool {
             let ran = started
                 .zip(finished)
                 .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
-            // A reboot of the node ends each container with an error, for which the container runtime knows no reason.
-            let is_reboot = matches!(
-                last.reason.as_deref(),
-                Some("Unknown" | "ContainerStatusUnknown")
-            );
-            last.exit_code != 0 && !is_reboot && ran.is_none_or(|ran| ran < CRASH_LOOP)
+            is_error(last) && ran.is_none_or(|ran| ran < CRASH_LOOP)
         })
+}
+
+/// Returns whether the last run of a container ended with an error, or its command could not start.
+fn has_failed(container: &ContainerStatus) -> bool {
+    let mut states = container.state.iter().chain(&container.last_state);
+    let ended = states.find_map(|state| state.terminated.as_ref());
+    let waiting = container.state.as_ref().and_then(|it| it.waiting.as_ref());
+    ended.is_some_and(is_error)
+        || matches!(
+            waiting.and_then(|waiting| waiting.reason.as_deref()),
+            Some("CrashLoopBackOff" | "CreateContainerError" | "RunContainerError")
+        )
+}
+
+fn is_error(end: &ContainerStateTerminated) -> bool {
+    // A reboot of the node ends each container with an error, for which the container runtime knows no reason.
+    let is_reboot = matches!(
+        end.reason.as_deref(),
+        Some("Unknown" | "ContainerStatusUnknown")
+    );
+    end.exit_code != 0 && !is_reboot
 }
 
 /// The pods of one component that are not ready.
@@ -208,18 +231,23 @@ impl FailingPods {
     }
 
     pub(super) fn text(&self) -> String {
-        let PodCause { reason, message } = &self.cause;
+        let PodCause {
+            reason,
+            message,
+            fails_at_gate,
+        } = &self.cause;
         let cause = if message.is_empty() {
             reason.clone()
         } else {
             format!("{reason}: {}", one_line(message))
         };
-        format!(
-            "{} of {} pods are not ready: {}",
-            self.failing,
-            self.total,
-            shorten(&cause, MAX_CAUSE_BYTES)
-        )
+        let (failing, total, cause) = (self.failing, self.total, shorten(&cause, MAX_CAUSE_BYTES));
+        let text = format!("{failing} of {total} pods are not ready: {cause}");
+        if *fails_at_gate {
+            format!("{text}. {GATE_ADVICE}")
+        } else {
+            text
+        }
     }
 }
 
@@ -393,6 +421,53 @@ mod tests {
         };
         assert!(is_counted(json!({})));
         assert!(!is_counted(json!({WAIT_FOR_CONFIG: "true"})));
+    }
+
+    #[test]
+    fn only_a_failure_of_the_init_container_names_the_feature_gate() {
+        let ended =
+            |code: i32, reason: &str| json!({"terminated": {"exitCode": code, "reason": reason}});
+        let waits = |reason: &str| json!({"waiting": {"reason": reason}});
+        let (runs, none) = (json!({"running": {}}), json!({}));
+        for (name, state, last, is_named) in [
+            (GATE_CONTAINER, ended(1, "Error"), &none, true),
+            (
+                GATE_CONTAINER,
+                waits("CrashLoopBackOff"),
+                &ended(1, "Error"),
+                true,
+            ),
+            (
+                GATE_CONTAINER,
+                runs.clone(),
+                &ended(128, "StartError"),
+                true,
+            ),
+            (GATE_CONTAINER, waits("CreateContainerError"), &none, true),
+            (GATE_CONTAINER, waits("ImagePullBackOff"), &none, false),
+            (GATE_CONTAINER, runs, &ended(255, "Unknown"), false),
+            (
+                GATE_CONTAINER,
+                ended(0, "Completed"),
+                &ended(1, "Error"),
+                false,
+            ),
+            ("sriov-cni", ended(1, "Error"), &none, false),
+        ] {
+            let status = json!({
+                "conditions": [{"type": "Ready", "status": "False", "reason": "ContainersNotReady"}],
+                "initContainerStatuses": [{
+                    "name": name, "image": "x", "imageID": "", "ready": false, "restartCount": 1, "state": state, "lastState": last,
+                }],
+            });
+            let text = text(&[status], false, 1);
+            assert!(text.starts_with("1 of 1 pods"), "{state}: {text}");
+            assert_eq!(
+                text.contains("blockDevicePluginUntilConfigured"),
+                is_named,
+                "{state}"
+            );
+        }
     }
 
     #[test]
