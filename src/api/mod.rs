@@ -60,6 +60,8 @@ pub(crate) const PLUGIN_DRA: &str = "DRA";
 pub const PLUGIN_DISABLED: &str = "Disabled";
 /// The annotation with which the config daemon keeps a device plugin from starting.
 pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
+/// The annotation with which a pod asks for the CPUs that the workload partitioning of OpenShift reserves.
+pub(crate) const RESERVED_CPUS: &str = "target.workload.openshift.io/management";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
 /// The label that the pods of this operator have, and those of the upstream operator lack.

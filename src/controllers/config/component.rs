@@ -125,7 +125,13 @@ impl ComponentDeployer {
             injector_registration: &injector,
             injector_condition: &inject::match_condition(&loaded.control_switches),
         };
-        component.render(renderer, &input, &self.owners(config))
+        let mut desired = component.render(renderer, &input, &self.owners(config))?;
+        if let (DesiredComponent::On(rendered), Some(namespace)) =
+            (&mut desired, self.caches.namespace())
+        {
+            rendered.use_reserved_cpus(&namespace);
+        }
+        Ok(desired)
     }
 
     fn owners(&self, config: &SriovOperatorConfig) -> Owners {

@@ -21,8 +21,10 @@ mod renderer;
 #[cfg(test)]
 mod tests;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use super::model::NamespaceSummary;
+use crate::api::RESERVED_CPUS;
 pub use catalog::{
     CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
     INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
@@ -51,6 +53,25 @@ pub struct RenderedComponent {
     /// The objects to create if they are missing. Afterwards, the operator changes only their metadata.
     pub created_once: Vec<Value>,
     pub warnings: Vec<RenderWarning>,
+}
+
+impl RenderedComponent {
+    /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves, if the operator's namespace allows it. Elsewhere,
+    /// the annotation would replace the pods without an effect.
+    pub(crate) fn use_reserved_cpus(&mut self, namespace: &NamespaceSummary) {
+        if !namespace.allows_reserved_cpus() {
+            return;
+        }
+        let annotations = json!({RESERVED_CPUS: r#"{"effect": "PreferredDuringScheduling"}"#});
+        let patch = json!({"spec": {"template": {"metadata": {"annotations": annotations}}}});
+        for object in self
+            .objects
+            .iter_mut()
+            .filter(|it| it["kind"] == "DaemonSet")
+        {
+            json_patch::merge(object, &patch);
+        }
+    }
 }
 
 impl Component {

@@ -4,4 +4,5 @@ pub(crate) mod basics;
 pub(crate) mod components;
 mod dedicated;
 pub(crate) mod drift;
+mod node_programs;
 mod platforms;

@@ -3,6 +3,7 @@
 pub(crate) mod adoption;
 mod harness;
 mod installation;
+mod lookups;
 pub(crate) mod migration;
 mod placement;
 mod rights;

@@ -40,6 +40,12 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: operator
         openshift.io/required-scc: {{ ternary "hostnetwork-v2" "restricted-v2" .Values.operator.hostNetwork }}
+        {{- if eq .Values.operator.clusterType "openshift" }}
+        {{- $allowed := dig "metadata" "annotations" "workload.openshift.io/allowed" "" (lookup "v1" "Namespace" "" .Release.Namespace) }}
+        {{- if has "management" (splitList "," $allowed) }}
+        target.workload.openshift.io/management: '{"effect": "PreferredDuringScheduling"}'
+        {{- end }}
+        {{- end }}
     spec:
       serviceAccountName: {{ include "sriov-operator.fullname" . }}
       priorityClassName: {{ .Values.operator.priorityClassName | quote }}

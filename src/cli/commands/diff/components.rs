@@ -130,9 +130,13 @@ async fn deployment_steps(
         ),
     };
     let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
+    let namespace = cluster.live("Namespace", "", &cluster.connected.namespace);
+    let namespace = namespace
+        .and_then(|it| serde_json::from_value(it.clone()).ok())
+        .unwrap_or_default();
     let mut steps = Vec::new();
     for (component, desired) in render::all(&renderer, &input, &owners(cluster, config)) {
-        let rendered = match desired {
+        let mut rendered = match desired {
             Ok(DesiredComponent::On(rendered)) => rendered,
             Ok(DesiredComponent::Off) => render::RenderedComponent::default(),
             Err(error) => {
@@ -140,6 +144,7 @@ async fn deployment_steps(
                 continue;
             }
         };
+        rendered.use_reserved_cpus(&namespace);
         let warnings = rendered.warnings.iter();
         report.warnings.extend(warnings.map(ToString::to_string));
         let kept = rendered.objects.iter().chain(&rendered.created_once);

@@ -6,7 +6,7 @@
 use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::{Value, json};
 
-use crate::api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA};
+use crate::api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, RESERVED_CPUS};
 
 pub(crate) const DRIVER_DAEMON_SET: &str = "sriov-dra-driver";
 /// The label that tells the pods of the driver from those of the device plugin.
@@ -56,13 +56,22 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
         "volumes": HOST_PATHS.map(|(name, path)| json!({ "name": name, "hostPath": { "path": path, "type": "DirectoryOrCreate" } })),
     });
     driver.as_object_mut()?.retain(|_, value| !value.is_null());
-    let labels = json!(spec.template.metadata.as_ref()?.labels);
+    let of_plugin = spec.template.metadata.as_ref()?;
+    let mut metadata = json!({ "labels": with(json!(of_plugin.labels), DRIVER_LABEL, "true") });
+    // Other annotations, such as that of `kubectl rollout restart`, are meant only for the device plugin.
+    if let Some(cpus) = of_plugin
+        .annotations
+        .as_ref()
+        .and_then(|it| it.get(RESERVED_CPUS))
+    {
+        metadata["annotations"] = json!({ RESERVED_CPUS: cpus });
+    }
     Some(json!({
         "metadata": { "name": DRIVER_DAEMON_SET },
         "spec": {
             "selector": { "matchLabels": { DRIVER_LABEL: "true" } },
             "updateStrategy": spec.update_strategy,
-            "template": { "metadata": { "labels": with(labels, DRIVER_LABEL, "true") }, "spec": driver },
+            "template": { "metadata": metadata, "spec": driver },
         },
     }))
 }

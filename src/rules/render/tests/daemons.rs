@@ -147,3 +147,37 @@ fn the_tls_profile_of_the_cluster_replaces_the_settings() {
         );
     }
 }
+
+#[test]
+fn pods_ask_for_reserved_cpus_only_if_the_namespace_allows_them() {
+    let world = World::new().openshift();
+    for (allowed, asks) in [
+        (None, false),
+        (Some("other"), false),
+        (Some("management"), true),
+        (Some("other,management"), true),
+    ] {
+        let annotations = allowed.map(|types| json!({"workload.openshift.io/allowed": types}));
+        let namespace = json!({"metadata": {"annotations": annotations}});
+        for component in [Component::ConfigDaemon, Component::DevicePlugin] {
+            let (mut rendered, mut expected) =
+                (world.rendered(component), world.rendered(component));
+            rendered.use_reserved_cpus(&serde_json::from_value(namespace.clone()).unwrap());
+            let daemon_set = expected.objects.last_mut().unwrap();
+            let key = "target.workload.openshift.io/management";
+            if asks {
+                daemon_set["spec"]["template"]["metadata"]["annotations"][key] =
+                    r#"{"effect": "PreferredDuringScheduling"}"#.into();
+            }
+            assert_eq!(rendered, expected, "{component} with {allowed:?}");
+            if component == Component::DevicePlugin {
+                let plugin = serde_json::from_value(rendered.objects.pop().unwrap()).unwrap();
+                let driver = crate::rules::node::dra::driver_daemon_set(&plugin, "driver").unwrap();
+                assert_eq!(
+                    driver["spec"]["template"]["metadata"]["annotations"][key].is_string(),
+                    asks
+                );
+            }
+        }
+    }
+}
