@@ -4,6 +4,7 @@
 // The config.
 pub(crate) const CONFIG_READY: &str = "OperatorConfigReady";
 pub(crate) const CONFIG_SYNC_FAILED: &str = "OperatorConfigSyncFailed";
+pub(crate) const WAITING_FOR_CA_BUNDLE: &str = "WaitingForCABundle";
 pub(crate) const UNSUPPORTED_CONFIGURATION: &str = "UnsupportedConfiguration";
 pub(crate) const AS_EXPECTED: &str = "AsExpected";
 pub(crate) const WARNINGS: &str = "Warnings";

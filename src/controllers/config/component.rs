@@ -157,8 +157,10 @@ impl ComponentDeployer {
         for warning in &rendered.warnings {
             report.add_warning(warning.to_string());
         }
-        if let Some(missing) = &webhook.waiting_for {
-            report.wait_for(component, missing);
+        match &webhook.waiting_for {
+            Some(missing) if webhook.is_settling => report.wait_for_bundle(component, missing),
+            Some(missing) => report.wait_for(component, missing),
+            None => {}
         }
         if let Some(pause) = webhook.requeue_after {
             report.requeue_within(pause);

@@ -14,6 +14,8 @@ pub(crate) enum ConfigReadiness {
     Ready,
     /// The platform does not support the config.
     Unsupported(String),
+    /// Nothing has failed. A webhook changes its backend as soon as every API server knows the new CA bundle.
+    Settling(String),
     /// Something failed, and the operator tries it again.
     Failed(String),
 }
@@ -22,6 +24,8 @@ pub(crate) enum ConfigReadiness {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct KeyReport {
     errors: Vec<String>,
+    /// Those of the errors that are planned waits for a CA bundle.
+    settling: Vec<String>,
     unsupported: Option<String>,
     warnings: Vec<String>,
     conflicts: Vec<String>,
@@ -46,7 +50,26 @@ impl KeyReport {
         self.add_lasting_error(subject, format!("waiting for {missing}"));
     }
 
-    /// Adds an object that another field manager keeps changing. The operator repairs it again after `retry_in`.
+    /// Adds the planned wait until every API server knows a CA bundle.
+    pub(crate) fn wait_for_bundle(&mut self, subject: impl Display, missing: impl Display) {
+        let text = format!("{subject}: waiting for {missing}");
+        push(&mut self.settling, text.clone());
+        push(&mut self.errors, text);
+    }
+
+    /// Like [`Self::add_conflict`], for an object that works in spite of the changes.
+    pub(crate) fn add_harmless_conflict(
+        &mut self,
+        subject: impl Display,
+        text: impl Display,
+        retry_in: Duration,
+    ) {
+        push(&mut self.conflicts, format!("{subject}: {text}"));
+        self.add_warning(format!("{subject}: {text}"));
+        self.requeue_within(retry_in);
+    }
+
+    /// Adds an object that another field manager keeps breaking. The operator repairs it again after `retry_in`.
     pub(crate) fn add_conflict(
         &mut self,
         subject: impl Display,
@@ -78,6 +101,7 @@ impl KeyReport {
     pub(crate) fn merge(&mut self, other: Self) {
         for (into, from) in [
             (&mut self.errors, other.errors),
+            (&mut self.settling, other.settling),
             (&mut self.warnings, other.warnings),
             (&mut self.conflicts, other.conflicts),
         ] {
@@ -114,6 +138,7 @@ impl KeyReport {
             Some(reason) if errors.is_empty() => ConfigReadiness::Unsupported(reason.clone()),
             Some(reason) => ConfigReadiness::Unsupported(format!("{reason}; {errors}")),
             None if errors.is_empty() => ConfigReadiness::Ready,
+            None if self.errors == self.settling => ConfigReadiness::Settling(errors),
             None => ConfigReadiness::Failed(errors),
         }
     }
@@ -199,5 +224,30 @@ mod tests {
         );
         report.add_error("a", "d");
         assert_eq!(report.outcome(), ReconcileOutcome::Retry);
+    }
+
+    #[test]
+    fn a_harmless_conflict_is_only_a_warning() {
+        let (mut report, pause) = (KeyReport::default(), Duration::from_secs(3));
+        report.add_harmless_conflict("a", "x", pause);
+        assert_eq!(report.readiness(), ConfigReadiness::Ready);
+        assert_eq!([report.warnings(), report.conflicts()], [["a: x"]; 2]);
+        assert_eq!(report.outcome(), ReconcileOutcome::RequeueAfter(pause));
+    }
+
+    #[test]
+    fn a_planned_wait_is_no_failure_and_hides_none() {
+        let (mut report, mut other) = (KeyReport::default(), KeyReport::default());
+        other.wait_for_bundle("a", "x");
+        report.merge(other);
+        assert_eq!(
+            report.readiness(),
+            ConfigReadiness::Settling("a: waiting for x".into())
+        );
+        report.wait_for("b", "y");
+        assert_eq!(
+            report.readiness(),
+            ConfigReadiness::Failed("a: waiting for x; b: waiting for y".into())
+        );
     }
 }

@@ -111,6 +111,9 @@ impl ConfigStatusWriter {
         }
         match &readiness {
             ConfigReadiness::Ready => info!("the SriovOperatorConfig is ready"),
+            ConfigReadiness::Settling(message) => {
+                info!(%message, "the SriovOperatorConfig is not ready yet");
+            }
             ConfigReadiness::Unsupported(message) | ConfigReadiness::Failed(message) => {
                 warn!(%message, "the SriovOperatorConfig is not ready");
             }
@@ -155,6 +158,11 @@ fn conditions(
             "True",
             condition_reason::CONFIG_READY,
             "All enabled components are deployed.",
+        ),
+        ConfigReadiness::Settling(message) => (
+            "False",
+            condition_reason::WAITING_FOR_CA_BUNDLE,
+            message.as_str(),
         ),
         ConfigReadiness::Unsupported(message) => (
             "False",

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{
         condition::{DRAINING, NODES_STALLED},
-        condition_reason::DRAIN_BLOCKED,
+        condition_reason::{DRAIN_BLOCKED, WAITING_FOR_CA_BUNDLE},
     },
     cli::snapshot::readable::{Readable, UnreadableCause},
     k8s::pod::CREATING,
@@ -154,7 +154,7 @@ impl Problems<'_> {
                 ),
             );
         }
-        if ready.status != "True" {
+        if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE {
             self.add(
                 format!("the condition Ready is {}: {}", ready.status, ready.message),
                 format!("fix the problem in the message. Events have more details: {kubectl} events --for sriovoperatorconfig/default"),

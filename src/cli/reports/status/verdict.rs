@@ -43,6 +43,9 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
 
 fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
     let mut rollout = RolloutReport::default();
+    if let Some(Some(config)) = gathered.config.read() {
+        rollout.add_config(config);
+    }
     let policies = gathered.policies.read().map_or(&[][..], Vec::as_slice);
     for policy in policies {
         rollout.add_policy(policy);

@@ -236,6 +236,7 @@ impl WebhookPlanner {
             if let Some(rest) = settles_in {
                 plan.requeue_within(rest);
             }
+            plan.is_settling = plan.waiting_for.is_none();
             Some("every API server to know the CA bundle of the new backend".to_owned())
         } else {
             self.missing_backend(webhook, Some(service), plan).await

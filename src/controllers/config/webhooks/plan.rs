@@ -19,6 +19,8 @@ pub(crate) struct WebhookPlan {
     pub(super) step: BackendStep,
     /// The problem of the webhook, for the condition `Ready`.
     pub(crate) waiting_for: Option<String>,
+    /// True if the webhook only waits, as planned, until every API server knows its CA bundle.
+    pub(crate) is_settling: bool,
     /// The delay before the next plan, even if nothing changes.
     pub(crate) requeue_after: Option<Duration>,
     /// A warning if the operator could not call the webhook and registers it anyway.

@@ -245,6 +245,26 @@ async fn an_installation_of_the_upstream_operator_is_adopted_without_a_failed_ca
     scene.was_allowed_everything()
 }
 
+#[tokio::test]
+async fn the_wait_for_the_ca_bundle_has_its_own_reason() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    scene.operator.argument("--rotation-settle-time=60s");
+    let config = scene
+        .admin()
+        .create(&world::config(&both_webhooks()))
+        .await?;
+    let service = format!("{SERVICE_NAME}.{NAMESPACE}.svc");
+    let old = OldWebhook::start(scene.cluster.address(20), "operator-webhook", &service).await?;
+    scene.add(old.pod());
+    create_upstream_objects(scene.admin(), &config, &old.ca).await?;
+    scene.operator.start()?;
+    let said = ["operator-webhook: waiting for every API server"];
+    scene
+        .is_not_ready("WaitingForCABundle", &said)
+        .await
+        .map(drop)
+}
+
 /// Checks that the old webhook continues until the Secret can be replaced, and that the condition explains the solution.
 async fn upstream_webhook_continues(scene: &Scene, left: &[Value]) -> Result<()> {
     scene

@@ -42,6 +42,21 @@ fn only_a_finished_installation_that_could_be_read_is_healthy() {
 }
 
 #[test]
+fn the_reason_decides_if_a_config_that_is_not_ready_is_in_progress() {
+    let mut world = world();
+    world.policies = Readable::Read(Vec::new());
+    for (reason, verdict) in [
+        ("WaitingForCABundle", "Progressing"),
+        ("OperatorConfigSyncFailed", "Unhealthy"),
+    ] {
+        let mut ready = condition("Ready", "False", "waiting for every API server");
+        ready["reason"] = reason.into();
+        world.config = Readable::Read(Some(object(config(&[ready]))));
+        assert_verdict(&world, verdict, "waiting for every API server");
+    }
+}
+
+#[test]
 fn the_wide_screen_shows_all_nodes_with_their_policies() {
     let mut world = world();
     let nics = json!([{"pciAddress": "0000:01:00.0", "vfGroups": [{"policyName": "mine"}]}]);
