@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
+    base::fingerprint::fingerprint,
     k8s::apply::{FieldManagerConflict, Repairs},
     observe::metrics::Metrics,
 };
@@ -28,10 +29,11 @@ pub(crate) struct Drift<K, W> {
     component: &'static str,
     metrics: Arc<Metrics>,
     last_wanted: Mutex<HashMap<K, W>>,
-    repairs: Mutex<Repairs<K>>,
+    /// The repairs of each object, by the fingerprint of the damage.
+    repairs: Mutex<HashMap<K, Repairs<u64>>>,
 }
 
-impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
+impl<K: Clone + Eq + Hash, W: PartialEq> Drift<K, W> {
     pub(crate) fn new(component: &'static str, metrics: &Arc<Metrics>) -> Self {
         Self {
             component,
@@ -47,21 +49,23 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         self.last_wanted.lock().insert(what.clone(), wanted);
     }
 
-    /// Returns the reason to write an object that differs from its desired state.
+    /// Returns the reason to write an object that differs from its desired state. `damage` says which parts differ. Each damage has its
+    /// own pause, so that a contested part delays no other repair.
     ///
     /// # Errors
-    /// Others keep changing the object, and the next repair has to wait.
+    /// Others keep causing this damage, and the next repair has to wait.
     pub(crate) fn find_cause(
         &self,
         what: &K,
         wanted: &W,
+        damage: impl Hash,
     ) -> Result<WriteCause, FieldManagerConflict> {
         if self.last_wanted.lock().get(what) != Some(wanted) {
             return Ok(WriteCause::Wanted);
         }
-        self.repairs
-            .lock()
-            .check_repair(what, Instant::now().into_std())?;
+        if let Some(repairs) = self.repairs.lock().get(what) {
+            repairs.check_repair(&fingerprint(damage), Instant::now().into_std())?;
+        }
         Ok(WriteCause::Drifted)
     }
 
@@ -71,6 +75,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         what: &K,
         wanted: W,
         change: WriteCause,
+        damage: impl Hash,
         manager: Option<String>,
     ) {
         self.last_wanted.lock().insert(what.clone(), wanted);
@@ -78,7 +83,9 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
         if change == WriteCause::Drifted {
             self.repairs
                 .lock()
-                .record_repair(what, manager, Instant::now().into_std());
+                .entry(what.clone())
+                .or_default()
+                .record_repair(&fingerprint(damage), manager, Instant::now().into_std());
             self.metrics.drift_repairs.with([self.component]).inc();
         }
     }
@@ -91,7 +98,7 @@ impl<K: Clone + Eq + Hash + Ord, W: PartialEq> Drift<K, W> {
     /// Forgets an object that the operator no longer writes.
     pub(crate) fn forget(&self, what: &K) {
         self.last_wanted.lock().remove(what);
-        self.repairs.lock().forget(what);
+        self.repairs.lock().remove(what);
     }
 }
 
@@ -102,21 +109,28 @@ mod tests {
     #[test]
     fn a_change_by_others_is_drift_and_repeated_repairs_have_to_wait() {
         let drift: Drift<&str, u8> = Drift::new("networks", &Arc::default());
-        assert_eq!(drift.find_cause(&"a", &1), Ok(WriteCause::Wanted));
-        drift.record_write(&"a", 1, WriteCause::Wanted, None);
+        assert_eq!(drift.find_cause(&"a", &1, "spec"), Ok(WriteCause::Wanted));
+        drift.record_write(&"a", 1, WriteCause::Wanted, "spec", None);
         assert_eq!(
-            drift.find_cause(&"a", &2),
+            drift.find_cause(&"a", &2, "spec"),
             Ok(WriteCause::Wanted),
             "the desired state is new"
         );
         for _ in 0..5 {
-            assert_eq!(drift.find_cause(&"a", &1), Ok(WriteCause::Drifted));
-            drift.record_write(&"a", 1, WriteCause::Drifted, Some("kubectl".into()));
+            assert_eq!(drift.find_cause(&"a", &1, "spec"), Ok(WriteCause::Drifted));
+            drift.record_write(&"a", 1, WriteCause::Drifted, "spec", Some("kubectl".into()));
         }
-        assert_eq!(drift.find_cause(&"a", &1).unwrap_err().manager, "kubectl");
+        assert_eq!(
+            drift.find_cause(&"a", &1, "spec").unwrap_err().manager,
+            "kubectl"
+        );
+        assert_eq!(
+            drift.find_cause(&"a", &1, "deleted"),
+            Ok(WriteCause::Drifted)
+        );
         drift.record_unchanged(&"b", 1);
-        assert_eq!(drift.find_cause(&"b", &1), Ok(WriteCause::Drifted));
+        assert_eq!(drift.find_cause(&"b", &1, "spec"), Ok(WriteCause::Drifted));
         drift.forget(&"a");
-        assert_eq!(drift.find_cause(&"a", &1), Ok(WriteCause::Wanted));
+        assert_eq!(drift.find_cause(&"a", &1, "spec"), Ok(WriteCause::Wanted));
     }
 }

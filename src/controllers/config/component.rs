@@ -180,6 +180,8 @@ impl ComponentDeployer {
                 }
             };
             if webhook.can_apply(&reference) {
+                // The pause can end after the applier has decided to wait, and the repair must not be forgotten.
+                let earlier = self.applier.harmless_conflict(&reference);
                 let applied = if once {
                     self.applier.create_once(&object).await
                 } else {
@@ -189,6 +191,13 @@ impl ComponentDeployer {
                 has_created |= matches!(applied, Ok(ApplyOutcome::Created));
                 has_failed |= !matches!(applied, Ok(_) | Err(Error::UnknownKind(_)));
                 self.record_apply(config, component, &reference, applied, report);
+                if let Some(conflict) = self.applier.harmless_conflict(&reference).or(earlier) {
+                    let text = format!(
+                        "field manager {} keeps changing {reference}, which still works",
+                        conflict.manager
+                    );
+                    report.add_harmless_conflict(component, text, conflict.retry_in);
+                }
             }
             kept.push(reference);
         }

@@ -28,7 +28,7 @@ use crate::{
     base::{finalizers::FinalizerChange, fingerprint::fingerprint, time},
     k8s::{apply::RepairReason, cache::Cached, call::Deletion, events::Events},
     rules::network::{
-        NetworkRef, NetworkSettings, WantedNad,
+        NadDifference, NetworkRef, NetworkSettings, WantedNad,
         plan::{
             LastNamespaceChange, NadWrite, NetworkPlan, NetworkReady, NetworkView, StaleNad, plan,
         },
@@ -252,7 +252,7 @@ impl NetworkController {
     }
 
     /// Creates or changes the `NetworkAttachmentDefinition`. If another field manager keeps changing it, returns the condition
-    /// that says so, and when to repair it.
+    /// of the network, and when to repair it.
     async fn write_nad(
         &self,
         network: &NetworkRef,
@@ -262,13 +262,25 @@ impl NetworkController {
     ) -> Result<Option<(NetworkReady, ReconcileOutcome)>, Error> {
         let (namespace, name) = (&wanted.namespace, &network.name);
         let fingerprint = fingerprint(wanted);
-        let cause = match self.drift.find_cause(network, &fingerprint) {
+        let damage = match write {
+            NadWrite::Create => None,
+            NadWrite::Change(stored) => Some(stored.difference(wanted)),
+        };
+        let cause = match self.drift.find_cause(network, &fingerprint, damage) {
             Ok(cause) => cause,
             Err(conflict) => {
-                let ready = NetworkReady::invalid(format!(
+                let note = format!(
                     "field manager {} keeps changing NetworkAttachmentDefinition {namespace}/{name}",
                     conflict.manager
-                ));
+                );
+                let ready = if damage.is_some_and(NadDifference::is_harmless) {
+                    let about = ResourceRef::of_network(network, &object.uid).for_events();
+                    self.events
+                        .publish_once(&about, Reason::FieldManagerConflict, &note);
+                    NetworkReady::provisioned(namespace)
+                } else {
+                    NetworkReady::invalid(note)
+                };
                 return Ok(Some((
                     ready,
                     ReconcileOutcome::RequeueAfter(conflict.retry_in),
@@ -289,7 +301,7 @@ impl NetworkController {
         };
         self.caches.nads.record_write(&answer);
         self.drift
-            .record_write(network, fingerprint, cause, manager);
+            .record_write(network, fingerprint, cause, damage, manager);
         if cause == WriteCause::Drifted {
             let note = repair.describe(format!("NetworkAttachmentDefinition {namespace}/{name}"));
             info!(%network, note, "repaired an object");

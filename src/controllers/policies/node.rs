@@ -142,7 +142,10 @@ impl PolicyController {
             self.queue.record(RolloutEvent::SpecWritten(name));
             match cause {
                 None => self.drift.record_unchanged(&node, spec_hash),
-                Some(cause) => self.drift.record_write(&node, spec_hash, cause, None),
+                Some(cause) => {
+                    self.drift
+                        .record_write(&node, spec_hash, cause, state.is_some(), None);
+                }
             }
             let repair = state.map_or(RepairReason::Deleted, |_| RepairReason::Changed(None));
             if let Some(state) = written {
@@ -242,7 +245,7 @@ impl PolicyController {
         spec_hash: u64,
     ) -> Result<WriteCause, Duration> {
         self.drift
-            .find_cause(&node.into(), &spec_hash)
+            .find_cause(&node.into(), &spec_hash, state.is_some())
             .map_err(|conflict| {
                 let FieldManagerConflict { retry_in, .. } = conflict;
                 if let Some(state) = state {

@@ -261,7 +261,7 @@ impl PoolController {
                 retry_in: None,
             }));
         }
-        let cause = match self.drift.find_cause(machine_pool, &()) {
+        let cause = match self.drift.find_cause(machine_pool, &(), live.is_some()) {
             Ok(cause) => cause,
             Err(FieldManagerConflict { retry_in, .. }) => {
                 return Ok(Err(OffloadProblem {
@@ -275,7 +275,8 @@ impl PoolController {
         if let Some(openshift) = openshift {
             openshift.machine_configs.record_write(&applied);
         }
-        self.drift.record_write(machine_pool, (), cause, None);
+        self.drift
+            .record_write(machine_pool, (), cause, live.is_some(), None);
         info!(machine_config = name, ?cause, "enabled hardware offload");
         let repair = live.map_or(RepairReason::Deleted, |_| RepairReason::Changed(None));
         Ok(Ok((cause == WriteCause::Drifted).then_some(repair)))

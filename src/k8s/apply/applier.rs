@@ -11,10 +11,10 @@ use tracing::{debug, info};
 use super::{
     Error, FieldManagerConflict, ObjectRef, Repairs,
     calls::ApplierCalls,
+    copies::{Mark, adoption_with_copies},
+    damage::Damage,
     known::{KnownObject, KnownObjects},
-    ownership::{
-        AdoptedFields, Installation, ObjectOwner, adoption, full_adoption, last_other_manager,
-    },
+    ownership::{AdoptedFields, Installation, ObjectOwner, full_adoption, last_other_manager},
 };
 use crate::k8s::{
     cache::Subscription,
@@ -25,7 +25,7 @@ use crate::k8s::{
 /// The result of an apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ApplyOutcome {
-    /// The object was as rendered, so nothing was sent.
+    /// Nothing was sent, because the object was as rendered or the repair of a harmless change has to wait.
     Unchanged,
     /// The object was created.
     Created,
@@ -57,12 +57,21 @@ impl RepairReason {
     }
 }
 
+/// The reason to write an object.
+#[derive(Clone, Copy)]
+enum Write {
+    /// The operator has not applied this rendering yet.
+    Rendering,
+    Repair(Damage),
+}
+
 /// Applies and deletes objects in the cluster and in the operator's namespace.
 pub struct Applier {
     calls: ApplierCalls,
     installation: Mutex<Installation>,
     known: Arc<KnownObjects>,
-    repairs: Mutex<Repairs<ObjectRef>>,
+    /// Each change of an object has its own pause, so that a contested field delays no other repair.
+    repairs: Mutex<BTreeMap<ObjectRef, Repairs<Damage>>>,
     _deployed: Vec<Subscription>,
     /// The subscriptions to objects of others that have the names of the operator's objects.
     of_others: Mutex<BTreeMap<ObjectRef, Subscription>>,
@@ -131,7 +140,7 @@ impl Applier {
     /// # Errors
     /// - [`Error::OfOthers`] and [`Error::OtherInstallation`]: the object belongs to others
     /// - [`Error::UnknownKind`]: the API server does not know the kind
-    /// - [`Error::Conflict`]: another field manager keeps changing the object
+    /// - [`Error::Conflict`]: another field manager keeps breaking the object
     /// - [`Error::Malformed`] and [`Error::Unsupported`]: the template is wrong
     /// - [`Error::Call`]: the API server denied a request
     pub async fn apply(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
@@ -147,8 +156,8 @@ impl Applier {
         let object = ObjectRef::of(rendering)?;
         let mut applied = ApplyOutcome::Unchanged;
         // Somebody can change the object before the answer arrives. The next apply is a repair, and repairs are limited.
-        while !self.known.is_current(&object, rendering) {
-            applied = self.apply_once(&object, rendering, version).await?;
+        while let Some(write) = self.next_write(&object, rendering)? {
+            applied = self.apply_once(&object, rendering, version, write).await?;
         }
         Ok(applied)
     }
@@ -158,15 +167,12 @@ impl Applier {
         object: &ObjectRef,
         rendering: &Value,
         version: Option<&str>,
+        write: Write,
     ) -> Result<ApplyOutcome, Error> {
-        let is_repair = self.prepare_write(object, rendering)?;
         let live = self.get(object).await?;
         if let Some(live) = &live {
-            self.require_owner(object, live)?;
-            if let Some(patch) = adoption(&live.metadata, AdoptedFields::OfUpstream) {
-                info!(%object, "adopting the fields of the upstream operator");
-                self.calls.adopt(object, patch).await?;
-            }
+            self.adopt(object, live, rendering, AdoptedFields::OfUpstream)
+                .await?;
         }
         let mut guarded = rendering.clone();
         if let Some(version) = version {
@@ -189,7 +195,7 @@ impl Applier {
             }
             (answer, _) => answer?,
         };
-        Ok(self.record_apply(object, rendering, &answer, live.as_ref(), is_repair))
+        Ok(self.record_apply(object, rendering, &answer, live.as_ref(), write))
     }
 
     /// Creates an object if it does not exist. Later, this only applies the metadata, because the rest belongs to the users. An
@@ -197,16 +203,21 @@ impl Applier {
     pub async fn create_once(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
         let object = ObjectRef::of(rendering)?;
         let metadata = metadata_of(rendering);
-        let mut applied = ApplyOutcome::Unchanged;
-        while !self.known.is_current(&object, &metadata) {
-            applied = match self.create_or_apply(&object, rendering, &metadata).await {
-                Err(Error::OfOthers(_) | Error::OtherInstallation { .. }) => {
-                    return Ok(ApplyOutcome::Unchanged);
-                }
-                applied => applied?,
-            };
+        let applied = async {
+            let mut applied = ApplyOutcome::Unchanged;
+            while let Some(write) = self.next_write(&object, &metadata)? {
+                applied = self
+                    .create_or_apply(&object, rendering, &metadata, write)
+                    .await?;
+            }
+            Ok(applied)
+        };
+        match applied.await {
+            Err(Error::OfOthers(_) | Error::OtherInstallation { .. }) => {
+                Ok(ApplyOutcome::Unchanged)
+            }
+            applied => applied,
         }
-        Ok(applied)
     }
 
     async fn create_or_apply(
@@ -214,11 +225,12 @@ impl Applier {
         object: &ObjectRef,
         rendering: &Value,
         metadata: &Value,
+        write: Write,
     ) -> Result<ApplyOutcome, Error> {
-        let is_repair = self.prepare_write(object, metadata)?;
         let live = self.get(object).await?;
         if let Some(live) = &live {
-            self.require_owner(object, live)?;
+            self.adopt(object, live, metadata, AdoptedFields::None)
+                .await?;
         } else {
             let mut rendering = rendering.clone();
             // The apply below adds the owners. The field manager of the creation would keep them forever.
@@ -228,32 +240,63 @@ impl Applier {
             self.calls.create(object, &rendering).await?;
         }
         let answer = self.calls.apply(object, metadata).await?;
-        Ok(self.record_apply(object, metadata, &answer, live.as_ref(), is_repair))
+        Ok(self.record_apply(object, metadata, &answer, live.as_ref(), write))
     }
 
-    /// Returns whether a write repairs the object. Fails if the write has to wait or cannot succeed.
-    fn prepare_write(&self, object: &ObjectRef, rendering: &Value) -> Result<bool, Error> {
+    /// Adopts these fields, and those of a restore. Fails if the object belongs to others.
+    async fn adopt(
+        &self,
+        object: &ObjectRef,
+        live: &DynamicObject,
+        rendering: &Value,
+        fields: AdoptedFields,
+    ) -> Result<(), Error> {
+        self.require_owner(object, live)?;
+        if let Some(patch) =
+            adoption_with_copies(&live.metadata, fields, rendering, Mark::MANAGED_BY)
+        {
+            info!(%object, "adopting the fields of the upstream operator or of a restore");
+            self.calls.adopt(object, patch).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the write that an object needs now. Fails if the write cannot succeed, or if the repair of a broken object has to wait.
+    fn next_write(&self, object: &ObjectRef, rendering: &Value) -> Result<Option<Write>, Error> {
+        if self.known.is_current(object, rendering) {
+            return Ok(None);
+        }
         if self.known.is_unknown_kind(object) {
             return Err(Error::UnknownKind(object.clone()));
         }
         if let Some(KnownObject::OfOthers { owner, .. }) = self.known.get(object) {
-            return require_operator(object, owner).map(|()| false);
+            require_operator(object, owner)?;
         }
-        let is_repair = self.known.has_drifted(object, rendering);
-        if is_repair {
-            let allowed = self
-                .repairs
-                .lock()
-                .check_repair(object, Instant::now().into_std());
-            allowed.map_err(
-                |FieldManagerConflict { manager, retry_in }| Error::Conflict {
-                    object: object.clone(),
-                    manager,
-                    retry_in,
-                },
-            )?;
+        let Some(damage) = self.known.find_damage(object, rendering) else {
+            return Ok(Some(Write::Rendering));
+        };
+        let mut repairs = self.repairs.lock();
+        let repairs = repairs.entry(object.clone()).or_default();
+        match repairs.check_repair(&damage, Instant::now().into_std()) {
+            Ok(()) => Ok(Some(Write::Repair(damage))),
+            Err(_) if damage.is_harmless => Ok(None),
+            Err(FieldManagerConflict { manager, retry_in }) => Err(Error::Conflict {
+                object: object.clone(),
+                manager,
+                retry_in,
+            }),
         }
-        Ok(is_repair)
+    }
+
+    /// Returns the conflict about a harmless change that another field manager keeps making. It lasts for the whole pause after a
+    /// repair, so that it does not end with each repair. The object needs another apply after the pause.
+    pub(crate) fn harmless_conflict(&self, object: &ObjectRef) -> Option<FieldManagerConflict> {
+        let repairs = self.repairs.lock();
+        let paused = repairs.get(object)?.paused(Instant::now().into_std());
+        let harmless = paused.filter(|(damage, _)| damage.is_harmless);
+        harmless
+            .map(|(_, conflict)| conflict)
+            .min_by_key(|conflict| conflict.retry_in)
     }
 
     fn record_apply(
@@ -262,16 +305,17 @@ impl Applier {
         rendering: &Value,
         answer: &DynamicObject,
         live: Option<&DynamicObject>,
-        is_repair: bool,
+        write: Write,
     ) -> ApplyOutcome {
         self.known.record_apply(object, rendering, answer);
-        let applied = match (is_repair, live) {
-            (false, None) => ApplyOutcome::Created,
-            (false, Some(_)) => ApplyOutcome::Applied,
-            (true, _) => {
+        let applied = match (write, live) {
+            (Write::Rendering, None) => ApplyOutcome::Created,
+            (Write::Rendering, Some(_)) => ApplyOutcome::Applied,
+            (Write::Repair(damage), _) => {
                 let manager = live.and_then(|live| last_other_manager(&live.metadata));
                 let mut repairs = self.repairs.lock();
-                repairs.record_repair(object, manager.clone(), Instant::now().into_std());
+                let repairs = repairs.entry(object.clone()).or_default();
+                repairs.record_repair(&damage, manager.clone(), Instant::now().into_std());
                 ApplyOutcome::Repaired(match live {
                     Some(_) => RepairReason::Changed(manager),
                     None => RepairReason::Deleted,

@@ -6,7 +6,7 @@
 //!
 //! The sets of a live object also show how the API server merges its lists: by the key of a `k:` element, by value, or not at all.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeSet};
 
 use serde_json::{Map, Value, json};
 
@@ -26,6 +26,35 @@ pub(crate) fn union(into: &mut Value, from: Option<Value>) {
             union(into.entry(key).or_insert_with(|| json!({})), Some(value));
         }
     }
+}
+
+/// Returns the path of each field in a set, such as `["f:spec", "f:replicas"]`.
+pub(super) fn paths(set: &Value) -> BTreeSet<Vec<&str>> {
+    let mut all = BTreeSet::new();
+    for (name, parts) in set.as_object().into_iter().flatten() {
+        let below = paths(parts);
+        if below.is_empty() {
+            all.insert(vec![name.as_str()]);
+        }
+        for mut path in below {
+            path.insert(0, name.as_str());
+            all.insert(path);
+        }
+    }
+    all
+}
+
+/// Returns the set of the fields with these paths.
+pub(super) fn from_paths(paths: &[Vec<&str>]) -> Value {
+    let mut set = json!({});
+    for path in paths {
+        let field = path
+            .iter()
+            .rev()
+            .fold(json!({}), |parts, name| json!({ *name: parts }));
+        union(&mut set, Some(field));
+    }
+    set
 }
 
 /// An element of a set: one part of an object or of a list.

@@ -11,6 +11,7 @@ use tokio::time::timeout;
 
 use super::{
     ObjectRef,
+    damage::Damage,
     kinds::KindWatch,
     live::{AppliedMetadata, LiveObject},
     ownership::ObjectOwner,
@@ -124,14 +125,25 @@ impl KnownObjects {
         matches!(self.get(object), Some(KnownObject::Applied { rendering: applied, .. }) if applied == *rendering)
     }
 
-    /// Returns whether somebody has changed or deleted an object that the operator had applied as rendered. With another rendering, the
+    /// Returns how somebody has changed or deleted an object that the operator had applied as rendered. With another rendering, the
     /// operator changes the object anyway.
-    pub(super) fn has_drifted(&self, object: &ObjectRef, rendering: &Value) -> bool {
-        let known = self.known.lock().get(object).cloned();
-        known.is_some_and(|known| {
-            matches!(&known, KnownObject::Applied { rendering: applied, .. } if applied == rendering)
-                && !self.is_unchanged(object, &known)
-        })
+    pub(super) fn find_damage(&self, object: &ObjectRef, rendering: &Value) -> Option<Damage> {
+        let known = self.known.lock().get(object).cloned()?;
+        let KnownObject::Applied {
+            rendering: applied,
+            state,
+        } = &known
+        else {
+            return None;
+        };
+        if applied != rendering || self.is_unchanged(object, &known) {
+            return None;
+        }
+        let shown = self
+            .cache(object, &known)?
+            .get(&self.key(object).namespace, &object.name);
+        let shown = shown.as_ref().map(|shown| &shown.body);
+        Some(Damage::find(rendering, state, shown, &self.namespace))
     }
 
     fn is_unchanged(&self, object: &ObjectRef, known: &KnownObject) -> bool {

@@ -12,7 +12,7 @@ use k8s_openapi::{
 };
 use kube::api::DynamicObject;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     Kind,
@@ -44,7 +44,8 @@ enum LiveContent {
     ConfigMap(Box<ConfigMap>),
     DaemonSet(Box<DaemonSet>),
     Service(Box<Service>),
-    WebhookConfiguration(Arc<LiveWebhookConfiguration>),
+    /// A configuration, and its webhooks as JSON.
+    WebhookConfiguration(Arc<LiveWebhookConfiguration>, Value),
 }
 
 impl LiveObject {
@@ -93,7 +94,7 @@ impl LiveObject {
         reflectors.cache_with(collection, |text| Self::decode(kind, text))
     }
 
-    fn decode(kind: &Kind, text: &str) -> Result<Self, String> {
+    pub(super) fn decode(kind: &Kind, text: &str) -> Result<Self, String> {
         #[derive(Deserialize)]
         struct MetadataOnly {
             metadata: ObjectMeta,
@@ -113,7 +114,11 @@ impl LiveObject {
             Kind::SERVICE => from_json(text).ok().map(LiveContent::Service),
             Kind::MUTATING_WEBHOOK_CONFIGURATION | Kind::VALIDATING_WEBHOOK_CONFIGURATION => {
                 let object: DynamicObject = from_json(text)?;
-                Some(LiveContent::WebhookConfiguration(Arc::new(object.into())))
+                let webhooks = object.data["webhooks"].clone();
+                Some(LiveContent::WebhookConfiguration(
+                    Arc::new(object.into()),
+                    webhooks,
+                ))
             }
             _ => None,
         };
@@ -147,8 +152,16 @@ impl LiveObject {
 
     pub fn as_webhook_configuration(&self) -> Option<&Arc<LiveWebhookConfiguration>> {
         match &self.content {
-            Some(LiveContent::WebhookConfiguration(configuration)) => Some(configuration),
+            Some(LiveContent::WebhookConfiguration(configuration, _)) => Some(configuration),
             _ => None,
+        }
+    }
+
+    /// Returns the webhooks of a webhook configuration, or null.
+    pub(super) fn webhooks(&self) -> &Value {
+        match &self.content {
+            Some(LiveContent::WebhookConfiguration(_, webhooks)) => webhooks,
+            _ => &Value::Null,
         }
     }
 }
@@ -160,6 +173,8 @@ pub(super) struct AppliedMetadata {
     /// The fingerprint of the fields and the time of the operator's last apply. The time also changes if another process applies
     /// other values with the same field manager.
     pub(super) entry: Option<u64>,
+    /// The fields of this apply that the operator still owns.
+    pub(super) fields: Value,
     /// The fingerprint of everything that can decide about the owner of the object. The status is not a part of it.
     pub(super) owner: u64,
 }
@@ -175,6 +190,7 @@ impl From<&ObjectMeta> for AppliedMetadata {
         Self {
             uid: metadata.uid.clone(),
             entry: entry.map(|entry| fingerprint(json!([entry.fields_v1, entry.time]))),
+            fields: json!(entry.map(|entry| &entry.fields_v1)),
             owner: fingerprint(json!([
                 metadata.generation,
                 metadata.labels,
@@ -188,8 +204,6 @@ impl From<&ObjectMeta> for AppliedMetadata {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
     use super::*;
 
     type Edit = fn(&mut Value);

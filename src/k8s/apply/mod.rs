@@ -6,10 +6,12 @@
 //! ```
 //!
 //! [`Applier`] sends the requests, `known` compares their results with the caches in `live`, and `ownership` decides which objects the operator can
-//! change. `preview` computes what the applier would change, with read requests only.
+//! change. `damage` tells the changes of others apart, and `copies` adopts the objects from a backup. `preview` computes what the applier would change, with read requests only.
 
 mod applier;
 mod calls;
+mod copies;
+mod damage;
 mod defaults;
 mod error;
 mod field_set;
@@ -27,6 +29,7 @@ mod tests;
 mod webhook_configuration;
 
 pub use applier::{Applier, ApplyOutcome, RepairReason};
+pub(crate) use copies::{Mark, adoption_with_copies};
 pub use error::Error;
 pub(crate) use field_set::union;
 pub use kinds::{Kind, KindWatch};

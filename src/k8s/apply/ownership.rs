@@ -148,7 +148,7 @@ fn has_only_type(entry: &ManagedFieldsEntry) -> bool {
     fields.is_some_and(|fields| fields.keys().all(|field| field == "f:type"))
 }
 
-fn is_apply(entry: &ManagedFieldsEntry) -> bool {
+pub(super) fn is_apply(entry: &ManagedFieldsEntry) -> bool {
     is_written_by(entry, FIELD_MANAGER) && entry.operation.as_deref() == Some("Apply")
 }
 
@@ -224,9 +224,17 @@ fn adopt(metadata: &ObjectMeta, is_adopted: impl Fn(&ManagedFieldsEntry) -> bool
     adopted.operation = Some("Apply".into());
     adopted.fields_v1 = serde_json::from_value(fields).ok();
     kept.push(adopted);
+    replace_entries(metadata, &kept)
+}
+
+/// Returns the patch that replaces `managedFields`. It fails if the object has changed.
+pub(super) fn replace_entries(
+    metadata: &ObjectMeta,
+    entries: &[ManagedFieldsEntry],
+) -> Option<Patch> {
     let patch = json!([
         {"op": "test", "path": "/metadata/resourceVersion", "value": metadata.resource_version.as_ref()?},
-        {"op": "replace", "path": "/metadata/managedFields", "value": kept},
+        {"op": "replace", "path": "/metadata/managedFields", "value": entries},
     ]);
     serde_json::from_value(patch).ok()
 }

@@ -1,4 +1,4 @@
-//! Limits the repairs of objects that another field manager keeps changing. Pure.
+//! Limits the repairs of a change that another field manager keeps making. Pure.
 
 use std::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 /// After this time without a repair, the count begins again.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 
-/// The repairs of each object. `K` is the name of an object.
+/// The repairs of each subject. `K` names an object, or one change of an object.
 #[derive(Debug)]
 pub struct Repairs<K>(BTreeMap<K, RepairHistory>);
 
@@ -65,8 +65,17 @@ impl<K: Clone + Ord> Repairs<K> {
         })
     }
 
+    /// Returns the subjects whose next repair has to wait.
+    pub(crate) fn paused(&self, now: Instant) -> impl Iterator<Item = (&K, FieldManagerConflict)> {
+        self.0
+            .keys()
+            .filter_map(move |key| Some((key, self.check_repair(key, now).err()?)))
+    }
+
     /// Counts a successful repair. `manager` is the field manager that had changed the object, if it is known.
     pub fn record_repair(&mut self, object: &K, manager: Option<String>, now: Instant) {
+        self.0
+            .retain(|_, repaired| now.duration_since(repaired.last) <= FORGOTTEN_AFTER);
         let repaired = self
             .0
             .entry(object.clone())
@@ -75,9 +84,6 @@ impl<K: Clone + Ord> Repairs<K> {
                 last: now,
                 manager: None,
             });
-        if now.duration_since(repaired.last) > FORGOTTEN_AFTER {
-            repaired.count = 0;
-        }
         repaired.manager = manager.or(repaired.manager.take());
         repaired.count += 1;
         repaired.last = now;
@@ -109,6 +115,8 @@ mod tests {
         };
         assert_eq!(repairs.check_repair(&1, start), conflict(FIRST_PAUSE));
         assert_eq!(repairs.check_repair(&2, start), Ok(()));
+        assert!(repairs.paused(start).map(|(key, _)| key).eq([&1]));
+        assert_eq!(repairs.paused(start + FIRST_PAUSE).count(), 0);
         let later = start + FIRST_PAUSE;
         assert_eq!(repairs.check_repair(&1, later), Ok(()));
         repairs.record_repair(&1, None, later);

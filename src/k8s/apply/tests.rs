@@ -71,6 +71,10 @@ impl Scene {
         self.known.is_current(&self.service, rendering)
     }
 
+    fn has_drifted(&self, rendering: &Value) -> bool {
+        self.known.find_damage(&self.service, rendering).is_some()
+    }
+
     /// Returns whether a change was reported, after all events have arrived.
     async fn has_changed(&self) -> bool {
         sleep(Duration::from_secs(5)).await;
@@ -107,9 +111,9 @@ async fn an_applied_object_is_current_until_others_change_it() {
         change(&scene);
         assert!(scene.has_changed().await);
         assert!(!scene.is_current(&rendering));
-        assert!(scene.known.has_drifted(&scene.service, &rendering));
+        assert!(scene.has_drifted(&rendering));
         assert!(
-            !scene.known.has_drifted(&scene.service, &other),
+            !scene.has_drifted(&other),
             "the operator changes the object anyway"
         );
         scene.apply(&rendering);
@@ -129,7 +133,7 @@ async fn a_change_that_arrives_before_the_answer_to_an_apply_is_not_lost() {
         .known
         .record_apply(&scene.service, &rendering, &answer);
     assert!(!scene.is_current(&rendering));
-    assert!(scene.known.has_drifted(&scene.service, &rendering));
+    assert!(scene.has_drifted(&rendering));
 }
 
 #[tokio::test(start_paused = true)]

@@ -22,8 +22,8 @@ pub use nad::{
     check_spec, config_fingerprint,
 };
 pub use passed_metadata::PassedMetadata;
-pub(crate) use stored_nad::NadOwner;
 pub use stored_nad::StoredNad;
+pub(crate) use stored_nad::{NadDifference, NadOwner};
 
 use crate::api::GROUP;
 

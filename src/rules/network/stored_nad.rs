@@ -89,6 +89,22 @@ pub(crate) enum NadOwner {
     User,
 }
 
+/// The parts of a `NetworkAttachmentDefinition` that are not as wanted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct NadDifference {
+    config: bool,
+    resource: bool,
+    /// The labels and annotations of the network, or the proof of the owner.
+    metadata: bool,
+}
+
+impl NadDifference {
+    /// Returns whether pods get the wanted configuration and resource.
+    pub(crate) fn is_harmless(self) -> bool {
+        !self.config && !self.resource
+    }
+}
+
 impl StoredNad {
     /// Decodes a `NetworkAttachmentDefinition`. `resource_keys` are the annotations that name resources for the injector.
     pub(crate) fn decode(text: &str, resource_keys: &[String]) -> Result<Self, String> {
@@ -202,6 +218,16 @@ impl StoredNad {
 
     /// Returns whether the fields that the operator owns are as wanted. Users can add other fields.
     pub(crate) fn is_as_wanted(&self, wanted: &WantedNad) -> bool {
+        self.difference(wanted) == NadDifference::default()
+    }
+
+    /// Returns whether the object names the network and has the wanted content, as after a restore. Then nobody loses anything if the
+    /// operator adopts it.
+    pub(crate) fn is_copy_of(&self, wanted: &WantedNad) -> bool {
+        self.marked_network() == Some(&wanted.network) && self.difference(wanted).is_harmless()
+    }
+
+    pub(crate) fn difference(&self, wanted: &WantedNad) -> NadDifference {
         let has_resource = match (&wanted.resource, self.resource) {
             (Some(wanted), ResourceName::Named { name, .. }) => {
                 name == fingerprint(wanted.as_str())
@@ -211,20 +237,24 @@ impl StoredNad {
             (None, ResourceName::Missing) => true,
             (Some(_), ResourceName::Missing) | (_, ResourceName::OnlyPrefix) => false,
         };
-        has_resource
-            && self.config == Some(config_fingerprint(&wanted.config))
-            && self.marked_network() == Some(&wanted.network)
+        let has_metadata = self.marked_network() == Some(&wanted.network)
             && self.metadata == fingerprint(&wanted.metadata)
             && wanted
                 .owner_uid
                 .as_ref()
-                .is_none_or(|uid| self.is_owned_by(&wanted.network, uid))
+                .is_none_or(|uid| self.is_owned_by(&wanted.network, uid));
+        NadDifference {
+            config: self.config != Some(config_fingerprint(&wanted.config)),
+            resource: !has_resource,
+            metadata: !has_metadata,
+        }
     }
 
     /// Returns whether the operator has to adopt fields first, so that an apply can remove them.
     pub(crate) fn has_fields_to_adopt(&self, wanted: &WantedNad) -> bool {
         match self.unapplied {
-            UnappliedFields::None => false,
+            // A restore has written all fields.
+            UnappliedFields::None => !self.is_of_operator,
             UnappliedFields::Basic => wanted.resource.is_none(),
             UnappliedFields::Any => true,
         }

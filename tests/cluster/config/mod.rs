@@ -2,6 +2,7 @@
 
 pub(crate) mod basics;
 pub(crate) mod components;
+mod contests;
 mod dedicated;
 pub(crate) mod drift;
 mod node_programs;

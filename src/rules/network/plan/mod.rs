@@ -76,7 +76,7 @@ pub(crate) struct NetworkPlan {
 }
 
 impl NetworkReady {
-    fn provisioned(namespace: &str) -> Self {
+    pub(crate) fn provisioned(namespace: &str) -> Self {
         Self {
             status: true,
             reason: NETWORK_READY,
