@@ -238,7 +238,10 @@ impl SecretReconciler {
         let mut wanted = object::serving_secret(secret, &self.namespace, input.owner, data);
         match live {
             Some(live) if object::is_as_wanted(live, &wanted, &object::SERVING_KEYS) => {}
-            Some(live) if !object::must_be_recreated(live, &wanted) => {
+            Some(live)
+                if !object::must_be_recreated(live, &wanted)
+                    && !object::has_former_owner(live, input.owner) =>
+            {
                 let version = &live.metadata.resource_version;
                 wanted.metadata.resource_version.clone_from(version);
                 self.apply(&wanted, true).await?;

@@ -44,6 +44,12 @@ pub(super) fn is_owned_by(secret: &Secret, owner: &OwnerReference) -> bool {
     is_created(metadata) || is_controlled_by(metadata, &owner.uid)
 }
 
+/// Returns whether a Secret names an earlier config, as after a restore. An apply cannot replace this reference.
+pub(super) fn has_former_owner(secret: &Secret, owner: &OwnerReference) -> bool {
+    let mut owners = secret.metadata.owner_references.iter().flatten();
+    owners.any(|one| one.kind == owner.kind && one.name == owner.name && one.uid != owner.uid)
+}
+
 /// Returns whether a serving Secret contains a complete certificate of another issuer.
 pub(super) fn has_certificate_of_others(secret: &Secret) -> bool {
     CertificateWithKey::from_secret(secret.data.as_ref())

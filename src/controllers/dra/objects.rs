@@ -14,7 +14,7 @@ use crate::{
     caches::Cache,
     controllers::{ControllerContext, ControllerInputs, Error, calls::undecodable},
     k8s::{
-        apply::Kind,
+        apply::{AdoptedFields, Kind, Mark, adoption_with_copies, patch_params},
         call::{CallSlots, found, patch_as_text, with_uid},
         collection::Collection,
     },
@@ -100,10 +100,33 @@ impl DriverObjects {
                 name = name_of(&object),
                 "applying an object of the DRA driver"
             );
-            self.cache
-                .record_written_text(&self.send(&object, false).await?);
+            let mut written = self.send(&object, false).await?;
+            if self.adopt_copy(&object, &written).await? {
+                written = self.send(&object, false).await?;
+            }
+            self.cache.record_written_text(&written);
         }
         Ok(())
+    }
+
+    /// Adopts the fields of a restore, so that the next apply can remove them. Returns false if the `written` object has none.
+    async fn adopt_copy(&self, object: &Value, written: &str) -> Result<bool, Error> {
+        let live: DynamicObject =
+            serde_json::from_str(written).map_err(|error| undecodable(self.kind.kind, error))?;
+        let Some(patch) = adoption_with_copies(
+            &live.metadata,
+            AdoptedFields::None,
+            object,
+            Mark::MANAGED_BY,
+        ) else {
+            return Ok(false);
+        };
+        let (name, params, patch) = (name_of(object), patch_params(), Patch::Json::<()>(patch));
+        let adopted = self.api.patch(name, &params, &patch);
+        self.slots
+            .call("adopt", format!("{} {name}", self.kind.kind), adopted)
+            .await?;
+        Ok(true)
     }
 
     /// Returns the object as the API server would store it.

@@ -14,13 +14,16 @@ use crate::{
         calls::{ResourceRef, network_kind, undecodable},
     },
     k8s::{
-        apply::{AdoptedFields, FIELD_MANAGER, Kind, adoption, patch_params, post_params},
+        apply::{
+            AdoptedFields, FIELD_MANAGER, Kind, Mark, adoption_with_copies, patch_params,
+            post_params,
+        },
         cache::Cached,
         call::{Deletion, call, delete, found, patch_as_text, with_uid},
     },
     rules::network::{
-        LAST_NAMESPACE_ANNOTATION, NetworkRef, StoredNad, WantedNad, plan::StaleNad,
-        stored_network::StoredNetwork,
+        LAST_NAMESPACE_ANNOTATION, NetworkRef, OWNER_ANNOTATION, StoredNad, WantedNad,
+        plan::StaleNad, stored_network::StoredNetwork,
     },
 };
 
@@ -65,7 +68,8 @@ impl NetworkWriter {
         call("apply", &object, api.patch(name, &params, &patch)).await
     }
 
-    /// Adopts the fields that this operator or the upstream operator wrote without server-side apply. Returns the new version.
+    /// Adopts the fields that this operator or the upstream operator wrote without server-side apply, and those of a restore. Returns
+    /// the new version.
     async fn adopt(
         &self,
         api: &Api<DynamicObject>,
@@ -78,7 +82,12 @@ impl NetworkWriter {
         if live.metadata.resource_version.as_deref() != Some(version) {
             return Err(Error::conflict("adopt", object));
         }
-        let Some(patch) = adoption(&live.metadata, AdoptedFields::OfCreation) else {
+        let (fields, mark) = (
+            AdoptedFields::OfCreation,
+            Mark::annotation(OWNER_ANNOTATION),
+        );
+        let Some(patch) = adoption_with_copies(&live.metadata, fields, &wanted.object(), mark)
+        else {
             return Ok(version.to_owned());
         };
         let patch = Patch::Json::<()>(patch);

@@ -347,6 +347,9 @@ impl PolicyController {
                     .publish_once(&about, Reason::InvalidPool, &error);
             }
         }
+        if let Some(owner) = &config.metadata.uid {
+            self.plugin.adopt(owner).await?;
+        }
         Ok(ReconcileOutcome::Done)
     }
 

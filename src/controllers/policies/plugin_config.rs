@@ -22,7 +22,7 @@ use crate::{
     caches::{Cache, Cached},
     controllers::{Error, calls::undecodable},
     k8s::{
-        apply::{LiveObject, patch_params, post_params},
+        apply::{LiveObject, is_controlled_by, patch_params, post_params},
         call::{CallSlots, patch_as_text, with_uid},
     },
     rules::{
@@ -102,6 +102,18 @@ impl PluginConfig {
         receiver
             .await
             .unwrap_or_else(|_| Err(Error::conflict("write", OBJECT).into()))
+    }
+
+    /// Makes the config with this uid the owner of the `ConfigMap`. After a restore, no key may ever change.
+    pub(crate) async fn adopt(&self, owner: &str) -> Result<(), Error> {
+        let _turn = self.turn.lock().await;
+        let live = self.current();
+        let current = plugin_map_of(live.as_ref());
+        if current.is_some_and(|map| !is_controlled_by(&map.0.metadata, owner)) {
+            self.send(current, &PluginPatch::new(current, &[]), owner)
+                .await?;
+        }
+        Ok(())
     }
 
     /// Deletes the `ConfigMap` if a config owned it.

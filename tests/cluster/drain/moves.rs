@@ -306,3 +306,34 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     ensure!(classes.len() == 1 && text(&classes[0], "/metadata/name") == "gpu");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_restored_class_loses_the_settings_that_no_policy_has() -> Result<()> {
+    if assets::skips_dra()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    set_gate(admin, true).await?;
+    annotate_pool(admin, &json!({ MODE: "dra" })).await?;
+    offer(admin, "one", "0").await?;
+    reaches(admin, "one", ["dra", "Start", "DRA"]).await?;
+    let name = has_objects(admin, DEVICE_CLASS, 1).await?[0]["metadata"]["name"].take();
+    let name = name.as_str().unwrap_or_default();
+    scene.operator.stop().await?;
+    let mut copy = admin.must_get(DEVICE_CLASS, name).await?;
+    let labels = copy["metadata"]["labels"].take();
+    copy["metadata"] = json!({ "name": name, "labels": labels });
+    let parameters = json!({ "driver": "vfio-pci" });
+    copy["spec"]["config"] =
+        json!([{ "opaque": { "driver": "example.com", "parameters": parameters } }]);
+    admin.delete(DEVICE_CLASS, name).await?;
+    admin.create(&copy).await?;
+    scene.operator.start()?;
+    eventually(PATIENCE, "the class", async || {
+        let class = admin.must_get(DEVICE_CLASS, name).await?;
+        ensure!(class["spec"]["config"].is_null(), "{class}");
+        Ok(())
+    })
+    .await
+}

@@ -6,5 +6,6 @@ mod installation;
 mod lookups;
 pub(crate) mod migration;
 mod placement;
+mod restore;
 mod rights;
 pub(crate) mod service_addresses;

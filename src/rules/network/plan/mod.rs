@@ -217,9 +217,19 @@ impl NetworkView<'_> {
                     );
                     (None, NetworkReady::invalid(message))
                 }
+                NadOwner::User if !stored.is_terminating && stored.is_copy_of(&wanted) => (
+                    Some(NadWrite::Change(stored)),
+                    NetworkReady::provisioned(target),
+                ),
                 NadOwner::User => {
+                    let adoption = match stored.marked_network() {
+                        Some(_) => {
+                            ". The operator adopts it if you give both the same configuration and resource"
+                        }
+                        None => "",
+                    };
                     let message = format!(
-                        "NetworkAttachmentDefinition {target}/{name} exists, and the operator did not create it: rename this network or delete the NetworkAttachmentDefinition"
+                        "NetworkAttachmentDefinition {target}/{name} exists, and the operator did not create it: rename this network or delete the NetworkAttachmentDefinition{adoption}"
                     );
                     (None, NetworkReady::invalid(message))
                 }

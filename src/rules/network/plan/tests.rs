@@ -374,10 +374,18 @@ fn a_network_outside_the_operators_namespace_does_not_affect_other_namespaces() 
 #[test]
 fn a_nad_of_a_user_is_neither_changed_nor_deleted() {
     for (namespace, target) in [(NS, "a"), ("a", "")] {
-        // The second NetworkAttachmentDefinition is a copy with the annotation of the original.
-        for mark in [None, Some(network(namespace).to_string())] {
+        // The others are copies with the annotation of the original, which a user has changed.
+        let copied = Some(network(namespace).to_string());
+        let resource =
+            json!({"metadata": {"annotations": {"k8s.v1.cni.cncf.io/resourceName": "a/b"}}});
+        for (mark, change) in [
+            (&None, json!({})),
+            (&copied, json!({"spec": {"config": "{}"}})),
+            (&copied, resource),
+        ] {
             let mut nad = by("kubectl");
             nad["metadata"]["annotations"] = json!({"sriovnetwork.openshift.io/owner-ref": mark});
+            json_patch::merge(&mut nad, &change);
             let world = World::new(&["a"]).nad("a", "d", &nad);
             assert_eq!(world.plan_in(namespace).delete, []);
             let world = world.network(target, &terminating(last("a")));
@@ -395,6 +403,31 @@ fn a_nad_of_a_user_is_neither_changed_nor_deleted() {
             );
         }
     }
+}
+
+#[test]
+fn a_restored_nad_with_the_wanted_content_is_adopted() {
+    for (namespace, target) in [("a", "a"), (NS, "")] {
+        let world = World::new(&["a"]).nad(namespace, "d", &by("velero"));
+        assert_eq!(world.plan().delete, [], "its network can still return");
+        let plan = world
+            .network(target, &json!({"uid": "new", "labels": {"team": "a"}}))
+            .plan();
+        assert_ready(&plan, "NetworkReady", "");
+        let Some(NadWrite::Change(stored)) = &plan.write else {
+            panic!("{plan:?}");
+        };
+        assert!(stored.has_fields_to_adopt(&plan.wanted.unwrap()));
+    }
+    let changed = json!({"resourceName": "r", "vlan": 20});
+    let world = World::new(&["a"]).nad("a", "d", &by("velero"));
+    let plan = world.network_with("a", &json!({}), &changed).plan();
+    assert_eq!(plan.write, None);
+    assert_ready(
+        &plan,
+        "NetworkAttachmentDefinitionInvalid",
+        "The operator adopts it if",
+    );
 }
 
 #[test]
