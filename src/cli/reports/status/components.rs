@@ -1,5 +1,7 @@
 //! The status of the operator and of the components that it deploys.
 
+use std::time::Duration;
+
 use k8s_openapi::{
     api::{
         apps::v1::{DaemonSet, Deployment},
@@ -12,9 +14,10 @@ use serde::Serialize;
 
 use super::{gather::StatusObjects, replicas::MisplacedPod};
 use crate::{
+    base::time::span,
     caches::{has_no_node, node_selector},
     cli::snapshot::{operator_settings::is_operator, readable::Readable},
-    k8s::pod::{has_labels, is_ready, why_not_running},
+    k8s::pod::{CREATING, has_labels, is_ready, why_not_running},
     rules::render::Component,
 };
 
@@ -35,6 +38,9 @@ pub(crate) struct WorkloadStatus {
     pub(crate) ready: i32,
     /// The number of pods that an update has not replaced yet.
     pub(crate) outdated: i32,
+    /// An update replaces the pods, and no pod names a reason why it cannot start.
+    #[serde(skip)]
+    pub(crate) is_updating: bool,
     /// The node selector, if it selects no node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) selects_no_node: Option<String>,
@@ -69,6 +75,9 @@ impl FailingPod {
     }
 }
 
+/// The time in which a DaemonSet usually replaces a pod, with the pull of its image.
+const UPDATE_STEP: Duration = Duration::from_secs(300);
+
 /// Returns whether the config enables a component, or `None` if the config cannot be read.
 pub(crate) fn is_enabled(gathered: &StatusObjects, component: Component) -> Option<bool> {
     let config = gathered.config.read()?.as_ref();
@@ -94,7 +103,7 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<ComponentStatus> {
             enabled: is_enabled(gathered, component),
             workload: daemon_sets.map(|all| {
                 let live = all.iter().find(is_own);
-                live.map(|live| daemon_set(live, &gathered.pods))
+                live.map(|live| daemon_set(live, gathered))
             }),
         }
     });
@@ -111,14 +120,26 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
         desired: replicas.unwrap_or(1),
         ready: status.ready_replicas.unwrap_or_default(),
         outdated: (status.replicas.unwrap_or_default() - updated).max(0),
+        is_updating: false,
         selects_no_node: None,
         failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
         misplaced_pod: MisplacedPod::find(pods, live, &gathered.replica_nodes),
     }
 }
 
-fn daemon_set(live: &DaemonSet, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
+fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
     let status = live.status.clone().unwrap_or_default();
+    let updated = status.updated_number_scheduled.unwrap_or_default();
+    let outdated = (status.current_number_scheduled - updated).max(0);
+    let selector = live.spec.as_ref().map(|spec| &spec.selector);
+    let failing_pod = FailingPod::find(&gathered.pods, selector);
+    let reason = failing_pod.as_ref().and_then(|pod| pod.reason.as_ref());
+    // While old pods are left, each change of the status is a step of the update.
+    let writes = live.metadata.managed_fields.iter().flatten();
+    let steps = writes.filter(|write| write.subresource.is_none() || outdated > 0);
+    let last_step = steps.filter_map(|write| Some(write.time.as_ref()?.0)).max();
+    let is_updating = last_step.is_some_and(|at| span(at, gathered.now) < UPDATE_STEP)
+        && reason.is_none_or(|reason| reason.starts_with(CREATING));
     let labels = node_selector(live).into_iter().flatten();
     let labels: Vec<String> = labels
         .map(|(key, value)| format!("{key}={value}"))
@@ -127,11 +148,10 @@ fn daemon_set(live: &DaemonSet, pods: &Readable<Vec<Pod>>) -> WorkloadStatus {
         name: format!("DaemonSet {}", live.name_any()),
         desired: status.desired_number_scheduled,
         ready: status.number_ready,
-        outdated: (status.current_number_scheduled
-            - status.updated_number_scheduled.unwrap_or_default())
-        .max(0),
+        outdated,
+        is_updating,
         selects_no_node: has_no_node(live).then(|| labels.join(",")),
-        failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
+        failing_pod,
         misplaced_pod: None,
     }
 }

@@ -329,7 +329,10 @@ impl Problems<'_> {
             // The old pods stay ready if a new pod cannot start.
             let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
             let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
-            if component.enabled != Some(false) && (lacks_pods || is_update_waiting) {
+            if component.enabled != Some(false)
+                && !workload.is_updating
+                && (lacks_pods || is_update_waiting)
+            {
                 let mut what = if ready < desired {
                     format!("{name}: {ready} of {desired} pods are ready")
                 } else {

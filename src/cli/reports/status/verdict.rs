@@ -34,8 +34,20 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
     let rollout = find_rollout(gathered);
     let first = rollout.deciding().next().map(|it| short(&it.line()));
     let first = first.unwrap_or_default();
+    let mut workloads = report
+        .components
+        .iter()
+        .filter_map(|it| it.workload.read()?.as_ref());
+    let updating =
+        workloads.find(|it| it.is_updating && (it.ready < it.desired || it.outdated > 0));
     match rollout.state {
-        RolloutPhase::Complete => (StatusVerdict::Healthy, "no problems found".to_owned()),
+        RolloutPhase::Complete => match updating {
+            Some(workload) => (
+                StatusVerdict::Progressing,
+                format!("{} replaces its pods", workload.name),
+            ),
+            None => (StatusVerdict::Healthy, "no problems found".to_owned()),
+        },
         RolloutPhase::Waiting => (StatusVerdict::Progressing, first),
         RolloutPhase::Failed => (StatusVerdict::Unhealthy, first),
     }

@@ -8,7 +8,7 @@ use crate::{
         snapshot::node::is_pod_new,
     },
     k8s::pod::{CREATING, why_not_running},
-    rules::{model::Nodes, render::CONFIG_DAEMON},
+    rules::{model::Nodes, render::CONFIG_DAEMON, rollout::status::NodePhase},
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
@@ -73,7 +73,16 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     }
     facts.pods.read()?;
     let Some(pod) = facts.pod(CONFIG_DAEMON) else {
-        return Some(Explanation::problem(
+        // The node state of a new node can be some seconds older than the pod.
+        let is_new = facts
+            .judged()
+            .is_some_and(|node| node.verdict.phase == NodePhase::Starting && !node.is_quiet());
+        let explain = if is_new {
+            Explanation::information
+        } else {
+            Explanation::problem
+        };
+        return Some(explain(
             "The node has the right labels, but no pod of the config daemon.",
             vec![Evidence::new(&object, "status", "no pod for this node")],
             facts.kubectl(&format!("describe daemonset {CONFIG_DAEMON}")),

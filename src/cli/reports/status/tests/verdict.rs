@@ -73,3 +73,22 @@ fn the_wide_screen_shows_all_nodes_with_their_policies() {
     assert!(!wide.contains(" more, which"), "{wide}");
     assert_eq!(wide.matches("0000:01:00.0   mine\n").count(), 40, "{wide}");
 }
+
+#[test]
+fn a_daemon_set_has_five_minutes_to_replace_a_pod() {
+    let mut world = world();
+    world.policies = Readable::Read(Vec::new());
+    let mut updated: Value = daemon_set("sriov-network-config-daemon");
+    updated["metadata"]["managedFields"] =
+        json!([{"manager": "sriov-operator", "time": world.now}]);
+    updated["status"]["numberReady"] = 2.into();
+    world.daemon_sets = Readable::Read(vec![
+        object(updated.clone()),
+        daemon_set("sriov-device-plugin"),
+    ]);
+    assert_verdict(&world, "Progressing", "replaces its pods");
+    let earlier = crate::base::time::before(world.now, std::time::Duration::from_secs(300));
+    updated["metadata"]["managedFields"][0]["time"] = json!(earlier);
+    world.daemon_sets = Readable::Read(vec![object(updated), daemon_set("sriov-device-plugin")]);
+    assert_verdict(&world, "Unhealthy", "2 of 3 pods");
+}
