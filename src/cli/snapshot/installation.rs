@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
-use k8s_openapi::api::{apps::v1::Deployment, coordination::v1::Lease};
+use k8s_openapi::api::{apps::v1::Deployment, coordination::v1::Lease, core::v1::Pod};
 use kube::api::PartialObjectMeta;
 use serde::de::IgnoredAny;
 
@@ -46,7 +46,10 @@ pub(super) async fn find_namespace(cluster: &ConnectedCluster) -> Result<String>
 /// Fails if the operator is in another namespace than the one that `source` names.
 pub(super) async fn check_namespace(cluster: &ConnectedCluster, source: &str) -> Result<()> {
     let reader = FactReader::new(cluster);
-    if has_config(&reader).await == Readable::Read(true) {
+    let namespace = cluster.namespace.as_str();
+    if has_config(&reader).await == Readable::Read(true)
+        || has_any(&reader, operators(Some(namespace))).await == Readable::Read(true)
+    {
         return Ok(());
     }
     match search(&reader).await.read() {
@@ -91,9 +94,14 @@ pub(crate) async fn ensure_installed(cluster: &ConnectedCluster) -> Result<()> {
 pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> {
     let (reader, namespace) = (FactReader::new(cluster), &cluster.namespace);
     let is_true = |part: Readable<bool>| part == Readable::Read(true);
+    // The Job of the chart also runs after the config and the Deployment are gone.
+    let job =
+        Collection::of::<Pod>(Some(namespace)).with_label(OPERATOR_LABEL, "sriov-operator-cleanup");
     match search(&reader).await {
         // Somebody can have applied a second config to the wrong namespace.
-        Readable::Read(found) if !is_true(has_any(&reader, node_states(namespace)).await) => {
+        Readable::Read(mut found) if !is_true(has_any(&reader, node_states(namespace)).await) => {
+            let running = namespaces(&reader, operators(None).in_small_pages()).await;
+            found.extend(running.read().into_iter().flatten().cloned());
             for other in found.iter().filter(|other| *other != namespace) {
                 if is_true(has_any(&reader, node_states(other)).await) {
                     bail!(
@@ -104,7 +112,8 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
         }
         Readable::Unreadable { unreadable, .. }
             if !is_true(has_config(&reader).await)
-                && !is_true(has_any(&reader, operators(Some(namespace))).await) =>
+                && !is_true(has_any(&reader, operators(Some(namespace))).await)
+                && !is_true(has_any(&reader, job).await) =>
         {
             bail!(
                 "found no operator in namespace {namespace}, and it can be in another one: {unreadable}. Nothing was changed"

@@ -11,7 +11,7 @@ use crate::{
     cli::snapshot::reader::FactReader,
     k8s::{collection::Collection, object::RawObject},
     rules::{
-        model::vf_use::{HOLDING_PODS, requested_devices},
+        model::vf_use::{DeviceCounts, HOLDING_PODS, requested_devices},
         node::{
             config_daemon::failures::SETTLING,
             multus::{Attachment, NETWORK_STATUS, VfFault, find_vf_fault},
@@ -29,10 +29,16 @@ pub(super) fn explain(
     if span(attached_at(pod)?, now) < SETTLING {
         return None;
     }
-    let (attached, requested) = (
-        Attachment::all(pod.annotations().get(NETWORK_STATUS)?),
-        requested_devices(pod),
-    );
+    let attached = Attachment::all(pod.annotations().get(NETWORK_STATUS)?);
+    // The VF of a pod with a claim need not belong to any of its requests.
+    let mut claims = pod
+        .spec
+        .iter()
+        .flat_map(|spec| spec.resource_claims.iter().flatten());
+    let requested = match claims.next() {
+        Some(_) => DeviceCounts::new(),
+        None => requested_devices(pod),
+    };
     let mut addresses = attached.iter().filter_map(Attachment::pci_address);
     let (address, fault) =
         addresses.find_map(|it| Some((it, find_vf_fault(it, &requested, state)?)))?;

@@ -18,6 +18,7 @@ use crate::{
         output::{self, ReportFormat, print_to_stderr},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
+            installation::ensure_owns_nodes,
             reader::FactReader,
         },
     },
@@ -55,6 +56,7 @@ struct PauseReport {
 impl PauseArgs {
     pub(super) async fn set_paused(&self, paused: bool) -> Result<ExitCode> {
         let cluster = self.cluster.connect_to_installation().await?;
+        ensure_owns_nodes(&cluster).await?;
         let (object, changed) = if let Some(name) = &self.pool {
             let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;
             if paused && pool.spec.offload_pool().is_some() {
