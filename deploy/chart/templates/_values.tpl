@@ -174,7 +174,7 @@ would replace these pods. A tag can mislead, and most old config daemons exit wi
 {{- /* The pods of an earlier template stay ready while an update fails. */ -}}
 {{- $earlier := sub (dig "status" "currentNumberScheduled" 0 $live) (dig "status" "updatedNumberScheduled" 0 $live) -}}
 {{- range dig "spec" "template" "spec" "initContainers" list $live -}}
-{{- if and (eq .image $.Values.images.sriovConfigDaemon) (gt (int64 (dig "status" "numberReady" 0 $live)) $earlier) -}}true{{- end -}}
+{{- if and (eq (base .image) (base $.Values.images.sriovConfigDaemon)) (gt (int64 (dig "status" "numberReady" 0 $live)) $earlier) -}}true{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -114,8 +114,11 @@ fn is_adopted(path: &[&str], live: &Value, rendering: &Value) -> bool {
         ["f:metadata", map, key] => part(map, rendered)
             .and_then(|map| part(key, &map))
             .is_some(),
-        // Another issuer can write the bundle, and calls would fail without it.
-        ["f:metadata", ..] | [.., "f:caBundle"] | [] => false,
+        // Another issuer can write the bundle, and calls would fail without it. The removal of the annotation of
+        // `kubectl rollout restart` would restart the pods.
+        ["f:metadata", ..] | [.., "f:caBundle" | "f:kubectl.kubernetes.io/restartedAt"] | [] => {
+            false
+        }
         [field, ..] => field
             .strip_prefix("f:")
             .is_some_and(|name| rendering.get(name).is_some()),

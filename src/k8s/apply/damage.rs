@@ -17,7 +17,7 @@ use super::{
 use crate::base::fingerprint::fingerprint;
 
 /// The fields that platforms adjust, and with whose other values a component still works. If pods fail, their status shows it.
-const ADJUSTABLE: [&str; 11] = [
+const ADJUSTABLE: [&str; 10] = [
     "f:metadata",
     "f:failurePolicy",
     "f:matchPolicy",
@@ -27,7 +27,6 @@ const ADJUSTABLE: [&str; 11] = [
     "f:imagePullSecrets",
     "f:priorityClassName",
     "f:resources",
-    "f:tolerations",
     "f:updateStrategy",
 ];
 

@@ -224,7 +224,9 @@ impl StoredNad {
     /// Returns whether the object names the network and has the wanted content, as after a restore. Then nobody loses anything if the
     /// operator adopts it.
     pub(crate) fn is_copy_of(&self, wanted: &WantedNad) -> bool {
-        self.marked_network() == Some(&wanted.network) && self.difference(wanted).is_harmless()
+        self.controller.is_none()
+            && self.marked_network() == Some(&wanted.network)
+            && self.difference(wanted).is_harmless()
     }
 
     pub(crate) fn difference(&self, wanted: &WantedNad) -> NadDifference {

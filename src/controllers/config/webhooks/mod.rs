@@ -236,7 +236,9 @@ impl WebhookPlanner {
             if let Some(rest) = settles_in {
                 plan.requeue_within(rest);
             }
-            plan.is_settling = plan.waiting_for.is_none();
+            // The bundle of another issuer may never come.
+            let has_end = settles_in.is_some() || matches!(webhook.ca_bundle, CaBundle::Own(_));
+            plan.is_settling = has_end && plan.waiting_for.is_none();
             Some("every API server to know the CA bundle of the new backend".to_owned())
         } else {
             self.missing_backend(webhook, Some(service), plan).await
