@@ -225,7 +225,7 @@ async fn networks_are_ready(admin: &User) -> Result<()> {
 /// Checks that later changes apply, also those that remove a field.
 async fn follows_changes(scene: &mut Scene) -> Result<()> {
     let admin = &scene.admin().clone();
-    scene.is_called().await?;
+    scene.is_validating().await?;
     for (name, namespace) in NETWORKS {
         let change = json!({ "metadata": { "labels": null }, "spec": { "vlan": 20 } });
         admin.merge(NETWORK, name, &change).await?;
