@@ -129,7 +129,12 @@ impl DrainController {
         let resources = self.vf_resources(name, node, state);
         let known = self.evictions.lock().remove(name);
         let known = known.filter(|known| known.resources == resources);
-        known.unwrap_or_else(|| Evictions::start(&self.client, name, resources, &self.queue))
+        known.unwrap_or_else(|| {
+            let mut evictions = Evictions::start(&self.client, name, resources, &self.queue);
+            let earlier = state.drain_started().map(|at| time::span(at, time::now()));
+            evictions.earlier = earlier.unwrap_or_default();
+            evictions
+        })
     }
 
     async fn complete(

@@ -78,6 +78,8 @@ pub(crate) struct Evictions {
     /// True for a claim with a VF, by the uid of the pod and the name of the claim. The devices of a claim stay while its pod runs.
     claims: HashMap<(Box<str>, Box<str>), bool>,
     started: Instant,
+    /// The time that the drain had lasted at `started`, for example under another leader.
+    pub(super) earlier: Duration,
     _watch: AbortOnDropHandle<()>,
 }
 
@@ -127,6 +129,7 @@ impl Evictions {
             daemon_sets: HashMap::new(),
             claims: HashMap::new(),
             started: Instant::now(),
+            earlier: Duration::ZERO,
             _watch: AbortOnDropHandle::new(watch),
         }
     }
@@ -238,7 +241,7 @@ impl Evictions {
 
     fn progress(&self, pods: &[Arc<Cached<DrainedPod>>], is_late: bool) -> EvictionProgress {
         let now = Instant::now();
-        let until_slow = SLOW.saturating_sub(now.duration_since(self.started));
+        let until_slow = SLOW.saturating_sub(self.earlier + now.duration_since(self.started));
         let is_slow = is_late || until_slow.is_zero();
         let mut reasons = ShortList::new(LISTED_PODS);
         let mut again = if is_slow { SLOW } else { until_slow };
