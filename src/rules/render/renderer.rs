@@ -44,7 +44,8 @@ impl Renderer {
 
     /// Uses these templates instead of the built-in ones. Each has a name such as `<component>/NNN-name.yaml`, and its text.
     ///
-    /// A missing directory or file falls back to the built-in one, so that a copy keeps working after a release adds a template.
+    /// A missing directory or file falls back to the built-in one, so that a copy keeps working after a release adds a template. A
+    /// directory without any name of a built-in file is no copy, and replaces the whole built-in directory.
     pub fn from_texts(templates: Vec<(String, String)>) -> Result<Self, RenderError> {
         let mut renderer = Self::embedded()?;
         for (name, text) in templates {
@@ -64,6 +65,9 @@ impl Renderer {
                 .copied_variables
                 .insert(directory.clone(), variables);
             let files = renderer.files.entry(directory).or_default();
+            if !copied.iter().any(|file| files.contains(file)) {
+                files.clear();
+            }
             files.extend(copied);
             files.sort();
             files.dedup();

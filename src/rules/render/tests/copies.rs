@@ -103,7 +103,6 @@ fn missing_folders_and_files_fall_back_to_the_built_in_ones() {
     let (service, webhook) = ("010-service.yaml", "080-mutating.yaml");
     for files in [
         &[(webhook, webhook)][..],
-        &[(webhook, "090-moved.yaml")],
         &[(service, service), (webhook, "090-moved.yaml")],
     ] {
         let renderer = load_renderer(Some(partial_copy(files).path())).unwrap();
