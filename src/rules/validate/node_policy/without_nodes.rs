@@ -15,7 +15,7 @@ use crate::{
     rules::{
         model::{
             Cluster, ClusterView, ParsedPolicy,
-            nic_selector::{MELLANOX, Nic},
+            nic_selector::{MELLANOX, MELLANOX_MAX_VFS, Nic},
         },
         node::config_daemon::limits::{PfLimit, PfLimits, PfRequest},
         validate::Validation,
@@ -80,12 +80,16 @@ pub(super) fn warn_about_waiting<'a>(
 fn check_any_nic(policy: &ParsedPolicy, cluster: &Cluster, validation: &mut Validation) {
     let spec = policy.spec();
     let vendor = non_empty(spec.nic_selector.vendor.as_ref());
-    let largest = Nic {
+    let mut largest = Nic {
         vendor: vendor.unwrap_or_default().into(),
         total_vfs: i64::MAX,
         net_filter: policy.nics().net_filter().cloned().map(Box::new),
         ..Nic::default()
     };
+    if vendor == Some(MELLANOX) {
+        // Only a report can show that the firmware has more.
+        largest.total_vfs = MELLANOX_MAX_VFS;
+    }
     let limits = PfLimits::of_nic(&largest, cluster.daemon_settings());
     let (limit, request) = (PfLimit::NumVfs, PfRequest::from(policy));
     if limits.exceeded(request).any(|exceeded| exceeded == limit) {
