@@ -77,7 +77,8 @@ impl Evidence {
             self.lost_settings.clone_from(&state.details.differences);
         }
         if matches!(report, DaemonReport::Applied | DaemonReport::Differing(_)) {
-            self.has_succeeded |= before.is_in_progress;
+            // A success with other settings is for an earlier spec, or lacks a NIC.
+            self.has_succeeded |= before.is_in_progress && *report == DaemonReport::Applied;
             (self.has_failed, self.attempts) = (false, 0);
         }
         self.has_failed |= report.error().is_some() || self.attempts >= FAILED_ATTEMPTS;

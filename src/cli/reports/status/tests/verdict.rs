@@ -81,7 +81,7 @@ fn a_daemon_set_has_five_minutes_to_replace_a_pod() {
     let mut updated: Value = daemon_set("sriov-network-config-daemon");
     updated["metadata"]["managedFields"] =
         json!([{"manager": "sriov-operator", "time": world.now}]);
-    updated["status"]["numberReady"] = 2.into();
+    updated["status"]["numberReady"] = 1.into();
     world.daemon_sets = Readable::Read(vec![
         object(updated.clone()),
         daemon_set("sriov-device-plugin"),
@@ -90,5 +90,5 @@ fn a_daemon_set_has_five_minutes_to_replace_a_pod() {
     let earlier = crate::base::time::before(world.now, std::time::Duration::from_secs(300));
     updated["metadata"]["managedFields"][0]["time"] = json!(earlier);
     world.daemon_sets = Readable::Read(vec![object(updated), daemon_set("sriov-device-plugin")]);
-    assert_verdict(&world, "Unhealthy", "2 of 3 pods");
+    assert_verdict(&world, "Unhealthy", "1 of 3 pods");
 }
