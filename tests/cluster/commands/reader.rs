@@ -94,12 +94,12 @@ async fn a_reader_gets_the_answers_of_an_administrator() -> Result<()> {
     let status = cli::run(&reader, &["status", "-o=json"]).await?;
     let mut status: Value = serde_json::from_str(&status.succeeded()?)?;
     let certificates = status["certificates"].take().to_string();
-    ensure!(certificates.contains("no right"), "{certificates}");
-    ensure!(!status.to_string().contains("no right"), "{status:#}");
+    ensure!(certificates.contains("no permission"), "{certificates}");
+    ensure!(!status.to_string().contains("no permission"), "{status:#}");
 
     let bundle = directory.path().join("bundle.tar.gz").display().to_string();
     let arguments = ["support-bundle", "--file", &bundle, "-o=json"];
     let summary = cli::run(&reader, &arguments).await?.succeeded()?;
-    ensure!(!summary.contains("no right"), "{summary}");
+    ensure!(!summary.contains("no permission"), "{summary}");
     Ok(())
 }
