@@ -94,12 +94,17 @@ pub(crate) async fn ensure_installed(cluster: &ConnectedCluster) -> Result<()> {
 pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> {
     let (reader, namespace) = (FactReader::new(cluster), &cluster.namespace);
     let is_true = |part: Readable<bool>| part == Readable::Read(true);
-    // The Job of the chart also runs after the config and the Deployment are gone.
+    // The Job of the chart also runs after the config and the Deployment are gone, and may not search other namespaces.
     let job =
         Collection::of::<Pod>(Some(namespace)).with_label(OPERATOR_LABEL, "sriov-operator-cleanup");
+    for sign in [node_states(namespace), operators(Some(namespace)), job] {
+        if is_true(has_any(&reader, sign).await) {
+            return Ok(());
+        }
+    }
     match search(&reader).await {
         // Somebody can have applied a second config to the wrong namespace.
-        Readable::Read(mut found) if !is_true(has_any(&reader, node_states(namespace)).await) => {
+        Readable::Read(mut found) => {
             let running = namespaces(&reader, operators(None).in_small_pages()).await;
             found.extend(running.read().into_iter().flatten().cloned());
             for other in found.iter().filter(|other| *other != namespace) {
@@ -110,16 +115,12 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
                 }
             }
         }
-        Readable::Unreadable { unreadable, .. }
-            if !is_true(has_config(&reader).await)
-                && !is_true(has_any(&reader, operators(Some(namespace))).await)
-                && !is_true(has_any(&reader, job).await) =>
-        {
+        Readable::Unreadable { unreadable, .. } if !is_true(has_config(&reader).await) => {
             bail!(
                 "found no operator in namespace {namespace}, and it can be in another one: {unreadable}. Nothing was changed"
             );
         }
-        _ => {}
+        Readable::Unreadable { .. } => {}
     }
     Ok(())
 }
