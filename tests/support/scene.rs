@@ -151,6 +151,22 @@ impl Scene {
         Ok(operator)
     }
 
+    /// Waits until the Services lead to this replica, and no longer to the first one.
+    pub(crate) async fn is_served_by(&self, replica: &Operator) -> Result<()> {
+        eventually(PATIENCE, "the proxy to know the replicas", async || {
+            ensure!(
+                self.proxy.is_ready(replica.pod().ip),
+                "the replica is not ready"
+            );
+            ensure!(
+                !self.proxy.is_ready(self.operator.pod().ip),
+                "the first replica is ready"
+            );
+            Ok(())
+        })
+        .await
+    }
+
     /// Runs a pod of a deployed DaemonSet behind the Services, and sets the status of the DaemonSet after the pod is ready.
     pub(crate) async fn run_pod_of(&self, name: &str, number: u8) -> Result<Workload> {
         let daemon_set = eventually(PATIENCE, &format!("DaemonSet {name}"), async || {

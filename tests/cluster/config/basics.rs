@@ -468,6 +468,8 @@ async fn a_second_replica_serves_and_becomes_the_leader_after_the_first() -> Res
     second.start()?;
     second.ready().await?;
     scene.operator.stop().await?;
+    // The first replica has no shutdown delay, so it ends before a probe can notice this.
+    scene.is_served_by(&second).await?;
     scene.admin().ask_create(&policy("nics")).await?.object()?;
     scene
         .admin()
