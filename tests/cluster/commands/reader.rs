@@ -95,6 +95,8 @@ async fn a_reader_gets_the_answers_of_an_administrator() -> Result<()> {
     let mut status: Value = serde_json::from_str(&status.succeeded()?)?;
     let certificates = status["certificates"].take().to_string();
     ensure!(certificates.contains("no permission"), "{certificates}");
+    let secrets = format!("you have no permission to get secrets in namespace {NAMESPACE}");
+    ensure!(status["notChecked"].take() == json!([secrets]));
     ensure!(!status.to_string().contains("no permission"), "{status:#}");
 
     let bundle = directory.path().join("bundle.tar.gz").display().to_string();
