@@ -126,7 +126,8 @@ pub(crate) fn decide_again<'a>(
         let settings = pool.map_or(state.config, |pool| &**pool.rollout());
         group.decide(settings, state, lone, &mut decisions);
     }
-    if !decisions.nodes.is_empty() {
+    // A window that closes also holds the drains that have not begun.
+    if !decisions.nodes.is_empty() || state.nodes.iter().any(|node| node.waits_for_drain) {
         decisions.next = decisions.next.into_iter().chain(current.changes_at()).min();
     }
     decisions

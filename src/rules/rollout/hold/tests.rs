@@ -210,6 +210,18 @@ fn a_closed_window_holds_changes_that_need_a_drain() {
 }
 
 #[test]
+fn a_drain_that_waits_is_decided_again_when_the_window_closes() {
+    let waiting = RolloutNode {
+        change: None,
+        waits_for_drain: true,
+        ..changed("a")
+    };
+    let pool = pool(&[(WINDOW, "09:00-11:00")]);
+    let decided = decide_at(&pool, &[waiting], "2026-12-19T10:00:00Z");
+    assert_eq!(decided, json!(["", "", "2026-12-19T11:00:00Z"]));
+}
+
+#[test]
 fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
     let pool = pool(&[(CANARY_NODES, "2"), (CANARY_READY_FOR, "10m")]);
     let working = || CanaryProgress::Working {
