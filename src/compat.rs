@@ -55,7 +55,7 @@ impl NodeStateSummary {
         let node = node.cloned().unwrap_or_default();
         let settings = JudgeSettings {
             timeout: Some(timeout.0),
-            prefix: None,
+            ..JudgeSettings::default()
         };
         let mut history = NodeHistory::recover(&node, self, self.changed_at);
         let verdict = history.judge(&node, self, settings, now);

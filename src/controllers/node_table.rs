@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use super::pod_health::component_pods;
 use crate::{
+    api::SriovOperatorConfig,
     base::time,
     caches::{Cache, CacheChange, Cached, Caches},
     k8s::cache::Subscription,
@@ -68,6 +69,7 @@ pub(super) struct NodeTable {
     prefix: String,
     timeout: Duration,
     nodes: Cache<NodeSummary>,
+    config: Cache<SriovOperatorConfig>,
     rows: Mutex<Rows>,
     readers: Mutex<Vec<Weak<ReaderFunction>>>,
     subscriptions: OnceLock<[Subscription; 3]>,
@@ -126,6 +128,7 @@ impl NodeTable {
             prefix: settings.resource_prefix.clone(),
             timeout: settings.node_progress_timeout,
             nodes: caches.nodes(),
+            config: caches.config(),
             rows: Mutex::default(),
             readers: Mutex::default(),
             subscriptions: OnceLock::new(),
@@ -198,7 +201,7 @@ impl NodeTable {
         let mut rows = self.rows.lock();
         let row = rows.by_name.get_mut(name);
         row.is_some_and(|row| std::mem::take(&mut row.needs_events))
-            && rows.history(name).is_some_and(|it| it.may_reboot())
+            && rows.history(name).is_some_and(|it| it.may_have_rebooted())
     }
 
     /// Records the time and the count of each Event about a reboot.
@@ -255,9 +258,11 @@ impl NodeTable {
             // Without a stored time, the phase begins now. The times of the objects can be old for many harmless reasons.
             None => NodeHistory::recover(&node, state, Some(time::whole_second(now))),
         };
+        let config = self.config.current();
         let settings = JudgeSettings {
             timeout: Some(self.timeout),
             prefix: Some(&self.prefix),
+            skips_drains: config.map(|config| config.spec.disable_drain == Some(true)),
         };
         let verdict = history.judge(&node, state, settings, now);
         let times = NodeTimes {

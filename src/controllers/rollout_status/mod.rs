@@ -247,18 +247,9 @@ impl RolloutStatusController {
         if !self.table.take_needs_events(name) {
             return;
         }
-        let config = self.config.current();
-        let skips_drains = config.is_some_and(|config| config.spec.disable_drain == Some(true));
-        if skips_drains
-            || self
-                .table
-                .get(name)
-                .is_some_and(|it| it.verdict.drain.has_begun())
-        {
-            match self.writer.read_reboot_events(name).await {
-                Ok(events) => self.table.record_reboot_events(name, events),
-                Err(error) => debug!(node = name, %error, "failed to list the reboots of a node"),
-            }
+        match self.writer.read_reboot_events(name).await {
+            Ok(events) => self.table.record_reboot_events(name, events),
+            Err(error) => debug!(node = name, %error, "failed to list the reboots of a node"),
         }
     }
 

@@ -8,7 +8,7 @@ use super::{
     answer::SpecAnswer,
     evidence::Evidence,
     seen::SeenNode,
-    verdict::{NodeVerdict, ShortResource, short_resources},
+    verdict::{NodeVerdict, ShortResource, has_lasted, short_resources},
 };
 use crate::{
     base::time::{span, whole_second},
@@ -29,6 +29,8 @@ pub(crate) struct JudgeSettings<'a> {
     pub(crate) timeout: Option<Duration>,
     /// The prefix of the resources. Without it, any prefix matches.
     pub(crate) prefix: Option<&'a str>,
+    /// The value of `disableDrain`. Without it, only a stored phase shows that the config daemon does not wait for its drain.
+    pub(crate) skips_drains: Option<bool>,
 }
 
 /// The facts about a node that no single version of its objects shows.
@@ -89,6 +91,8 @@ impl NodeHistory {
             Some(stored) if !has_booted => Some(stored),
             _ => since,
         };
+        let is_working = phase.is_some_and(|it| it.is_failure() || it.at_timeout().is_some());
+        let skips_drains = is_working && state.conditions.verdict.has_pending_drain;
         Self {
             // Release 0.1.0 calls a node ready that does not offer its resources. So another first phase is no step.
             phase: phase
@@ -102,21 +106,24 @@ impl NodeHistory {
             most_vfs: count_vfs(state),
             answer: SpecAnswer::recover(state, since),
             evidence: Evidence::recover(phase, state),
-            seen: SeenNode::new(node, state),
+            seen: SeenNode::new(node, state, skips_drains),
         }
     }
 
     /// Records a new pod of the device plugin. Each attempt of the config daemon replaces this pod.
     pub(crate) fn record_plugin_pod(&mut self, created: Timestamp) {
-        let is_working = self.seen.is_in_progress && self.activity == Some(NodePhase::Configuring);
-        if is_working && Some(created) >= self.since {
+        let is_working = matches!(
+            self.activity,
+            Some(NodePhase::Configuring | NodePhase::Moving)
+        );
+        if is_working && self.seen.is_in_progress && Some(created) >= self.since {
             self.evidence.record_attempt();
         }
     }
 
-    /// Returns true if the node can have rebooted for its spec.
-    pub(crate) fn may_reboot(&self) -> bool {
-        self.seen.may_reboot()
+    /// Returns true if the node can be in the middle of several reboots for its spec.
+    pub(crate) fn may_have_rebooted(&self) -> bool {
+        self.seen.may_reboot() && (self.seen.skips_drains || self.seen.is_drained_for_reboot)
     }
 
     /// Records the reboots that nobody has seen, from the time and the count of each Event of the config daemon. An operator on the
@@ -127,7 +134,7 @@ impl NodeHistory {
         node: &NodeSummary,
         state: &NodeStateSummary,
     ) {
-        if self.may_reboot() {
+        if self.seen.may_reboot() {
             let up_since = node.ready_changed_at.filter(|_| !node.is_down);
             let ended = ended_reboots(events, state.times.operator, up_since);
             self.evidence.record_reboots(ended);
@@ -142,7 +149,8 @@ impl NodeHistory {
         settings: JudgeSettings<'_>,
         now: Timestamp,
     ) -> NodeVerdict {
-        let seen = SeenNode::new(node, state);
+        let skips_drains = settings.skips_drains.unwrap_or(self.seen.skips_drains);
+        let seen = SeenNode::new(node, state, skips_drains);
         let before = std::mem::replace(&mut self.seen, seen);
         self.answer.record(&before, &seen, now);
         let report = self.answer.report(state, now);
@@ -171,7 +179,7 @@ impl NodeHistory {
             let missing = short.iter().filter(|it| self.is_missing(it, now));
             verdict.missing = missing.map(|it| it.resource.clone()).collect();
         }
-        let is_settled = self.has_lasted(SETTLING, now);
+        let is_settled = has_lasted(self.since, SETTLING, now);
         verdict.add_findings(node, state, activity, short, is_settled);
         verdict.add_facts(node, state, self.evidence.lost_settings.as_deref());
         verdict
@@ -216,12 +224,14 @@ impl NodeHistory {
         if is_away && !self.is_awaited(state) {
             return NodePhase::Unselected;
         }
-        match phase_of_report(report, self.seen.drain) {
+        match phase_of_report(report, self.seen.awaited_drain()) {
             phase if node.is_down => self.find_outage(phase),
             phase @ (NodePhase::WaitingForDrain | NodePhase::Draining) if !is_away => phase,
             _ if is_away => NodePhase::Away,
+            // A config daemon that needs a reboot waits for the end of the move, and shows nothing until then.
             NodePhase::Configuring
-                if self.seen.allocation.step.is_some() && *report == DaemonReport::Applied =>
+                if self.seen.allocation.step.is_some()
+                    && (!self.seen.has_request || *report == DaemonReport::Applied) =>
             {
                 NodePhase::Moving
             }
@@ -268,7 +278,7 @@ impl NodeHistory {
         let accepts_fewer = match self.activity {
             Some(NodePhase::Ready) => true,
             None if self.phase == Some(NodePhase::DrainLoop) => true,
-            Some(NodePhase::Offering) | None => self.has_lasted(SETTLING, now),
+            Some(NodePhase::Offering) | None => has_lasted(self.since, SETTLING, now),
             Some(_) => false,
         };
         short.offered == 0 || !accepts_fewer
@@ -315,9 +325,5 @@ impl NodeHistory {
         };
         self.phase = Some(phase);
         phase
-    }
-
-    fn has_lasted(&self, time: Duration, now: Timestamp) -> bool {
-        self.since.is_none_or(|since| span(since, now) >= time)
     }
 }

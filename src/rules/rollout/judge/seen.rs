@@ -20,6 +20,8 @@ pub(super) struct SeenNode {
     /// The config daemon requests a drain. A move needs none of its requests.
     pub(super) has_request: bool,
     pub(super) is_drained_for_reboot: bool,
+    /// `disableDrain` is true.
+    pub(super) skips_drains: bool,
     pub(super) allocation: NodeAllocation,
     pub(super) boot: Option<u64>,
     /// The fingerprint and the time of the report.
@@ -28,7 +30,7 @@ pub(super) struct SeenNode {
 }
 
 impl SeenNode {
-    pub(super) fn new(node: &NodeSummary, state: &NodeStateSummary) -> Self {
+    pub(super) fn new(node: &NodeSummary, state: &NodeStateSummary, skips_drains: bool) -> Self {
         let request = state.drain_request(Some(node));
         let drain = DrainPhase::new(request, state.drain_progress());
         Self {
@@ -37,6 +39,7 @@ impl SeenNode {
             drain,
             has_request: has_drain_request(node.daemon_request().or(request)),
             is_drained_for_reboot: drain == DrainPhase::Drained && request == Some(REBOOT_REQUIRED),
+            skips_drains,
             allocation: node.allocation(),
             boot: node.boot,
             report: (state.details.report_id, state.times.report),
@@ -44,9 +47,18 @@ impl SeenNode {
         }
     }
 
+    /// Returns the drain as far as it delays the config daemon. With `disableDrain`, it ignores its own earlier request.
+    pub(super) fn awaited_drain(&self) -> DrainPhase {
+        match self.drain {
+            DrainPhase::Requested if self.skips_drains && self.is_in_progress => DrainPhase::Idle,
+            drain => drain,
+        }
+    }
+
     /// Returns true if the config daemon needs nobody's permission for a reboot.
     pub(super) fn may_reboot(&self) -> bool {
-        self.is_in_progress && (self.drain == DrainPhase::Idle || self.is_drained_for_reboot)
+        self.is_in_progress
+            && (self.awaited_drain() == DrainPhase::Idle || self.is_drained_for_reboot)
     }
 
     pub(super) fn has_new_spec(&self, before: &Self) -> bool {

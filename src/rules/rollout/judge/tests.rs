@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::rules::{
-    drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED},
-    model::NodeSummary,
+    drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED, STATE},
+    model::{NodeSummary, allocation::ALLOCATION_MOVE},
     node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
     rollout::{
         hold::{CANARY_SINCE, CanaryProgress},
@@ -20,6 +20,7 @@ use crate::rules::{
 const SETTINGS: JudgeSettings<'_> = JudgeSettings {
     timeout: Some(Duration::from_secs(1800)),
     prefix: Some("example.com"),
+    skips_drains: None,
 };
 
 /// A node whose history the leader follows. It has finished its first spec an hour before the time 0.
@@ -27,6 +28,7 @@ struct Followed {
     node: Value,
     state: Value,
     history: NodeHistory,
+    settings: JudgeSettings<'static>,
 }
 
 fn at(seconds: i64) -> Timestamp {
@@ -67,6 +69,7 @@ impl Followed {
             node,
             state,
             history,
+            settings: SETTINGS,
         };
         followed.verdict(seconds);
         followed
@@ -82,7 +85,8 @@ impl Followed {
 
     fn verdict(&mut self, seconds: i64) -> NodeVerdict {
         let (node, state) = summaries(&self.node, &self.state);
-        self.history.judge(&node, &state, SETTINGS, at(seconds))
+        self.history
+            .judge(&node, &state, self.settings, at(seconds))
     }
 
     fn phase(&mut self, seconds: i64) -> NodePhase {
@@ -441,6 +445,41 @@ fn an_error_that_is_older_than_the_spec_is_no_failure() {
     assert_eq!(node.degraded(23), None);
     node.change_leader(23, 22);
     assert_eq!(node.degraded(24), None);
-    node.change(100, &failed);
-    assert!(node.degraded(101).is_some());
+    assert_eq!(node.phase(2000), NodePhase::Stalled);
+    node.change_leader(2000, 22);
+    assert_eq!(node.phase(2001), NodePhase::Stalled);
+    node.change(2100, &failed);
+    assert_eq!(node.phase(2101), NodePhase::Failing);
+}
+
+#[test]
+fn with_disable_drain_a_request_that_waits_does_not_stop_the_config_daemon() {
+    use NodePhase::{Configuring, RebootLoop, WaitingForDrain};
+    for (skips_drains, first, last) in [
+        (false, WaitingForDrain, WaitingForDrain),
+        (true, Configuring, RebootLoop),
+    ] {
+        let mut node = Followed::working();
+        node.settings.skips_drains = Some(skips_drains);
+        node.drain(1, REBOOT_REQUIRED, "Idle");
+        assert_eq!(node.phase(2), first);
+        // Like a command, the next history does not know the config.
+        node.change_leader(3, 0);
+        assert_eq!(node.phase(4), first);
+        node.boot(100);
+        node.boot(200);
+        assert_eq!(node.phase(201), last);
+    }
+}
+
+#[test]
+fn a_config_daemon_that_waits_for_the_end_of_a_move_does_not_stall() {
+    let mut node = Followed::working();
+    node.node["metadata"]["annotations"] = json!({ALLOCATION_MOVE: "Start", STATE: "Idle"});
+    node.drain(0, "Idle", "DrainComplete");
+    assert_eq!(node.phase(1800), NodePhase::Moving);
+    node.node["metadata"]["annotations"][ALLOCATION_MOVE] = Value::Null;
+    node.drain(1800, "Idle", "Idle");
+    assert_eq!(node.degraded(3599), None);
+    assert!(node.degraded(3600).is_some());
 }

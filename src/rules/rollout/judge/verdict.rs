@@ -70,6 +70,11 @@ pub(crate) fn short_resources(
     short.collect()
 }
 
+/// A phase with an unknown beginning counts as old.
+pub(super) fn has_lasted(since: Option<Timestamp>, time: Duration, now: Timestamp) -> bool {
+    since.is_none_or(|since| span(since, now) >= time)
+}
+
 impl NodeVerdict {
     /// Returns a verdict without findings.
     pub(crate) fn of_report(
@@ -162,6 +167,9 @@ impl NodeVerdict {
             NodePhase::WaitingForDrain | NodePhase::Draining | NodePhase::Moving => {
                 match node.allocation().move_text() {
                     Some(moving) if self.report == DaemonReport::Applied => moving.into(),
+                    Some(moving) if self.phase == NodePhase::Moving => {
+                        format!("{moving}, and the config daemon has not finished").into()
+                    }
                     _ if state.view().external => {
                         with(", ", Some("which is the job of the external drainer"))
                     }
@@ -211,7 +219,7 @@ impl NodeVerdict {
 
     /// Returns true if the phase has had no step for this time.
     pub(crate) fn has_lasted(&self, time: Duration, now: Timestamp) -> bool {
-        self.since.is_none_or(|since| span(since, now) >= time)
+        has_lasted(self.since, time, now)
     }
 
     /// Returns the readiness of the NICs. Only a policy needs its resource too.

@@ -9,7 +9,9 @@ use super::{ConditionKind, NodePhase, PHASE, STATUS_MANAGER, WantedCondition};
 use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
-        condition_reason::{CONFIGURATION_FAILED, NODE_READY, REBOOT_LOOP, SPEC_NOT_READ},
+        condition_reason::{
+            CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, REBOOT_LOOP, SPEC_NOT_READ,
+        },
     },
     base::fingerprint::fingerprint,
 };
@@ -35,6 +37,8 @@ pub(crate) struct StoredVerdict {
     /// The beginning of the phase. Release 0.1.0 stores none.
     pub(crate) since: Option<Timestamp>,
     pub(crate) is_spec_unread: bool,
+    /// The operator has seen a request for a drain, and that drain has not ended.
+    pub(crate) has_pending_drain: bool,
 }
 
 impl StoredVerdict {
@@ -45,9 +49,10 @@ impl StoredVerdict {
             self.since = condition.last_transition_time.parse().ok();
             return;
         }
-        // Release 0.1.0 has no condition `Phase`, but these reasons show the phases that must last.
         match &*condition.reason {
             SPEC_NOT_READ => self.is_spec_unread = true,
+            DRAIN_PENDING => self.has_pending_drain = true,
+            // Release 0.1.0 has no condition `Phase`, but these reasons show the phases that must last.
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
