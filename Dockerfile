@@ -2,9 +2,7 @@
 #
 #   make image                                                          for this machine
 #   docker buildx build --platform linux/amd64,linux/arm64 .            for both, compiled on this machine's own processor
-#
-# The image does not comply with FIPS, because it contains AWS-LC without its validated module. A compliant image needs another build,
-# with the feature "fips" of aws-lc-rs.
+#   make image FIPS=1                                                   with the FIPS module of AWS-LC, for this machine
 
 # Set these arguments to build from other images, such as those of a mirror.
 ARG RUST_IMAGE=default-rust
@@ -37,6 +35,15 @@ RUN set -eu; \
     fi; \
     cargo install --locked --version "$CARGO_AUDITABLE_VERSION" cargo-auditable
 
+# With 1, the program gets the FIPS module of AWS-LC, whose build needs more tools.
+ARG FIPS=0
+RUN set -eu; \
+    case "$FIPS" in \
+      0) ;; \
+      1) apt-get update; apt-get install -y --no-install-recommends cmake golang-go perl; rm -rf /var/lib/apt/lists/* ;; \
+      *) echo "FIPS is $FIPS: it must be 0 or 1" >&2; exit 1 ;; \
+    esac
+
 COPY Cargo.toml Cargo.lock build.rs ./
 COPY src src
 COPY templates templates
@@ -61,9 +68,10 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     export SOURCE_DATE_EPOCH=0 CARGO_INCREMENTAL=0; \
     export CFLAGS="-ffile-prefix-map=/usr/local/cargo=/cargo -ffile-prefix-map=/src=."; \
     export RUSTFLAGS="--remap-path-prefix=/usr/local/cargo=/cargo --remap-path-prefix=/src=. -C link-arg=-Wl,--build-id=none"; \
-    cargo auditable build --profile dist --locked --bin sriov-operator --target "$target"; \
+    features=; [ "$FIPS" = 0 ] || features=fips; \
+    cargo auditable build --profile dist --locked --bin sriov-operator --target "$target" --features "$features"; \
     install -D -m 0755 "target/$target/dist/sriov-operator" /out/sriov-operator; \
-    deploy/licenses.sh "$target" > /out/THIRD-PARTY-LICENSES
+    deploy/licenses.sh "$target" "$features" > /out/THIRD-PARTY-LICENSES
 
 # The image is cc and not base, because Rust programs need libgcc_s.
 FROM ${BASE_IMAGE}

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Prints the licenses of the libraries in the program, for the image and the released binaries. Equal texts appear once.
 #
-# Usage: licenses.sh [TARGET]: the target of the program (default: this machine)
+# Usage: licenses.sh [TARGET [FEATURES]]: the target of the program (default: this machine), and its Cargo features
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 target=${1:-$(rustc -vV | sed -n 's/^host: //p')}
 sources=${CARGO_HOME:-$HOME/.cargo}/registry/src
-packages=$(cargo tree --locked --edges normal --prefix none --no-dedupe --target "$target" --format '{p}|{l}' | sort -u)
+packages=$(cargo tree --locked --edges normal --prefix none --no-dedupe --target "$target" --features "${2:-}" --format '{p}|{l}' | sort -u)
 texts=$(mktemp -d)
 trap 'rm -rf "$texts"' EXIT
 

@@ -3,6 +3,7 @@
 pub mod field_error;
 pub mod finalizers;
 pub mod fingerprint;
+pub(crate) mod fips;
 pub mod json_scan;
 pub mod names;
 pub mod object;

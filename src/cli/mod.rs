@@ -24,7 +24,7 @@ use self::{
     },
     output::print_error,
 };
-use crate::settings;
+use crate::{base::fips, settings};
 
 /// SR-IOV network operator for Kubernetes and OpenShift.
 #[derive(Debug, Parser)]
@@ -79,6 +79,10 @@ enum AdminCommand {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
+    if let Err(error) = fips::check_mode() {
+        print_error(&error);
+        return ExitCode::FAILURE;
+    }
     let arguments: Vec<OsString> = env::args_os().collect();
     let path = arguments.first().map(Path::new);
     let name = path.and_then(|path| path.file_name()?.to_str());

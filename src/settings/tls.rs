@@ -1,7 +1,8 @@
 //! TLS versions, cipher suites and key exchange groups: their names, and which of them rustls and Go programs support.
 //!
 //! An unknown name in a setting is an error. The server drops known names that rustls does not support, and reports a warning,
-//! because a strict setting must not leave the cluster without admission.
+//! because a strict setting must not leave the cluster without admission. A FIPS build supports only the approved names. It
+//! rejects the others in its own settings, but drops them from the TLS profile of OpenShift, because each built-in profile has some.
 
 use std::fmt;
 
@@ -11,13 +12,16 @@ use rustls::{
 };
 
 use super::values::{List, list};
+use crate::base::fips::IS_FIPS;
 
 /// A TLS version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum TlsVersion {
     #[value(name = "VersionTLS10")]
+    #[cfg_attr(feature = "fips", value(skip))]
     Tls10,
     #[value(name = "VersionTLS11")]
+    #[cfg_attr(feature = "fips", value(skip))]
     Tls11,
     #[value(name = "VersionTLS12")]
     Tls12,
@@ -87,12 +91,26 @@ impl CipherSuite {
             .ok_or("must be the IANA or OpenSSL name of a cipher suite")
     }
 
+    fn from_setting(name: &str) -> Result<Self, &'static str> {
+        let suite = Self::from_name(name)?;
+        if suite.is_forbidden() {
+            return Err("must be a suite with AES-GCM of TLS 1.3 or with ECDHE in FIPS mode");
+        }
+        Ok(suite)
+    }
+
+    fn is_forbidden(self) -> bool {
+        IS_FIPS && self.to_rustls().is_none()
+    }
+
     fn to_rustls(self) -> Option<SupportedCipherSuite> {
         let suites = aws_lc_rs::ALL_CIPHER_SUITES.iter().copied();
-        suites.into_iter().find(|suite| {
-            let name = suite.suite().as_str().unwrap_or_default();
-            name.replacen("TLS13_", "TLS_", 1) == self.0
-        })
+        suites
+            .filter(|suite| !IS_FIPS || suite.fips())
+            .find(|suite| {
+                let name = suite.suite().as_str().unwrap_or_default();
+                name.replacen("TLS13_", "TLS_", 1) == self.0
+            })
     }
 
     /// Returns whether Go programs support the suite and count it as secure. Unlike rustls, Go still offers CBC with SHA-1.
@@ -127,12 +145,31 @@ impl Curve {
             .ok_or_else(|| format!("must be one of {}", CURVES.join(", ")))
     }
 
+    fn from_setting(name: &str) -> Result<Self, String> {
+        let curve = Self::from_name(name)?;
+        if curve.is_forbidden() {
+            let allowed = CURVES.into_iter().filter(|name| !Self(name).is_forbidden());
+            let allowed: Vec<_> = allowed.collect();
+            return Err(format!(
+                "must be one of {} in FIPS mode",
+                allowed.join(", ")
+            ));
+        }
+        Ok(curve)
+    }
+
+    fn is_forbidden(self) -> bool {
+        IS_FIPS && self.to_rustls().is_none()
+    }
+
     fn to_rustls(self) -> Option<&'static dyn SupportedKxGroup> {
         let groups = aws_lc_rs::ALL_KX_GROUPS.iter().copied();
-        groups.into_iter().find(|group| {
-            let name = group.name().as_str().unwrap_or_default();
-            name.eq_ignore_ascii_case(self.0)
-        })
+        groups
+            .filter(|group| !IS_FIPS || group.fips())
+            .find(|group| {
+                let name = group.name().as_str().unwrap_or_default();
+                name.eq_ignore_ascii_case(self.0)
+            })
     }
 }
 
@@ -143,7 +180,7 @@ pub struct TlsOptions {
     /// Cipher suites of the webhook server, by their IANA or OpenSSL names, separated by commas. The operator ignores suites that
     /// are insecure or that rustls does not support, and reports them. If no suite remains, the defaults of rustls apply.
     #[arg(long = "tls-cipher-suites", env = "TLS_CIPHER_SUITES")]
-    #[arg(value_name = "NAMES", default_value = "", value_parser = list(CipherSuite::from_name))]
+    #[arg(value_name = "NAMES", default_value = "", value_parser = list(CipherSuite::from_setting))]
     pub cipher_suites: List<CipherSuite>,
     /// Minimum TLS version of the webhook server. Versions below VersionTLS12 count as VersionTLS12, and the operator reports this.
     #[arg(long = "tls-min-version", env = "TLS_MIN_VERSION")]
@@ -153,7 +190,7 @@ pub struct TlsOptions {
     /// X25519MLKEM768 or SecP256r1MLKEM768. The operator ignores secp521r1 and SecP384r1MLKEM1024, which rustls does not support,
     /// and reports them.
     #[arg(long = "tls-curve-preferences", env = "TLS_CURVE_PREFERENCES")]
-    #[arg(value_name = "NAMES", default_value = "", value_parser = list(Curve::from_name))]
+    #[arg(value_name = "NAMES", default_value = "", value_parser = list(Curve::from_setting))]
     pub curves: List<Curve>,
 }
 
@@ -238,10 +275,12 @@ impl TlsOptions {
         (settings, self.warnings(unsupported))
     }
 
-    /// Returns the arguments that pass all options on to `sriov-operator webhook`.
+    /// Returns the arguments that pass the options on to `sriov-operator webhook`, except those that it would reject.
     pub fn webhook_arguments(&self) -> Vec<String> {
-        let suites: Vec<&str> = self.cipher_suites.iter().map(|suite| suite.0).collect();
-        let curves: Vec<&str> = self.curves.iter().map(|curve| curve.0).collect();
+        let suites = self.cipher_suites.iter().filter(|it| !it.is_forbidden());
+        let suites: Vec<&str> = suites.map(|suite| suite.0).collect();
+        let curves = self.curves.iter().filter(|it| !it.is_forbidden());
+        let curves: Vec<&str> = curves.map(|curve| curve.0).collect();
         let mut arguments = arguments(&suites, self.min_version);
         if !curves.is_empty() {
             arguments.push(format!("--tls-curve-preferences={}", curves.join(",")));
@@ -359,6 +398,26 @@ mod tests {
         let (settings, warnings) = options("AES128-SHA", "", "secp521r1").served();
         assert!(settings.tls12 && settings.cipher_suites.is_empty() && settings.groups.is_empty());
         assert_eq!(warnings.len(), 1);
+    }
+
+    #[test]
+    fn only_the_fips_mode_forbids_known_names() {
+        let chacha = "TLS_CHACHA20_POLY1305_SHA256";
+        assert_eq!(CipherSuite::from_setting(chacha).is_err(), IS_FIPS);
+        assert_eq!(Curve::from_setting("X25519").is_err(), IS_FIPS);
+        assert_eq!(
+            TlsVersion::from_str("VersionTLS11", false).is_err(),
+            IS_FIPS
+        );
+        assert!(CipherSuite::from_setting("TLS_AES_128_GCM_SHA256").is_ok());
+        assert!(Curve::from_setting("secp256r1").is_ok());
+
+        let profile = options(chacha, "", "X25519");
+        let (settings, warnings) = profile.served();
+        assert_eq!(settings.cipher_suites.is_empty(), IS_FIPS);
+        assert_eq!(settings.groups.is_empty(), IS_FIPS);
+        assert_eq!(warnings.len(), usize::from(IS_FIPS));
+        assert_eq!(profile.webhook_arguments().is_empty(), IS_FIPS);
     }
 
     #[test]

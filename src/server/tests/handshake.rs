@@ -65,7 +65,7 @@ async fn the_configured_cipher_suites_and_groups_are_used() {
     let server = start_with_tls(&TlsSettings {
         tls12: true,
         cipher_suites: vec![
-            cipher_suite::TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+            cipher_suite::TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
             cipher_suite::TLS13_AES_128_GCM_SHA256,
         ],
         groups: vec![kx_group::SECP384R1],
@@ -73,7 +73,7 @@ async fn the_configured_cipher_suites_and_groups_are_used() {
     for (version, suite) in [
         (
             &version::TLS12,
-            CipherSuite::TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+            CipherSuite::TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
         ),
         (&version::TLS13, CipherSuite::TLS13_AES_128_GCM_SHA256),
     ] {
@@ -116,7 +116,7 @@ fn hello(config: &ClientConfig) -> Vec<u8> {
 #[tokio::test]
 async fn a_client_that_repeats_a_renegotiation_is_disconnected() {
     let server = start(ServerOptions::default());
-    let suite = aws_lc_rs::cipher_suite::TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256;
+    let suite = aws_lc_rs::cipher_suite::TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256;
     let provider = CryptoProvider {
         cipher_suites: vec![suite],
         ..aws_lc_rs::default_provider()
@@ -134,13 +134,14 @@ async fn a_client_that_repeats_a_renegotiation_is_disconnected() {
     // rustls clients never renegotiate, so that the test encrypts the records with the key of the connection.
     let (mut stream, connection) = client.0.into_inner();
     let secrets = connection.dangerous_extract_secrets().unwrap();
-    let (sequence, ConnectionTrafficSecrets::Chacha20Poly1305 { key, iv }) = secrets.tx else {
+    let (sequence, ConnectionTrafficSecrets::Aes128Gcm { key, iv }) = secrets.tx else {
         panic!("another suite was negotiated");
     };
     let SupportedCipherSuite::Tls12(suite) = suite else {
         panic!("the suite is not for TLS 1.2");
     };
-    let mut encrypter = suite.aead_alg.encrypter(key, iv.as_ref(), &[]);
+    let (salt, explicit) = iv.as_ref().split_at(4);
+    let mut encrypter = suite.aead_alg.encrypter(key, salt, explicit);
     for number in 0..4 {
         let message = OutboundPlainMessage {
             typ: ContentType::Handshake,

@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use crate::{
-    base::text::error_chain,
+    base::{fips::IS_FIPS, text::error_chain},
     cli::{
         output::{self, ReportFormat, print_error},
         reports::version::{ClusterVersions, PLUGIN_VERSION},
@@ -19,7 +19,7 @@ use crate::{
 const COMMIT: Option<&str> = option_env!("SRIOV_OPERATOR_COMMIT");
 
 const TEMPLATE: &str = "\
-Plugin:\t{{ plugin.version }}{{ (\", commit \" ~ plugin.commit) if plugin.commit is defined else \"\" }}
+Plugin:\t{{ plugin.version }}{{ (\", commit \" ~ plugin.commit) if plugin.commit is defined else \"\" }}{{ \", FIPS mode\" if plugin.fips is defined else \"\" }}
 {% if operator is none %}
 Operator:\tnot installed in namespace {{ namespace }}
 {% elif operator.unreadable %}
@@ -64,15 +64,18 @@ struct PluginVersion {
     version: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     commit: Option<&'static str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    fips: bool,
 }
 
 impl VersionReport {
     /// Returns the report about this program. A build outside of a clone has an empty commit.
-    fn new(commit: Option<&'static str>) -> Self {
+    fn new(commit: Option<&'static str>, fips: bool) -> Self {
         Self {
             plugin: PluginVersion {
                 version: PLUGIN_VERSION,
                 commit: commit.filter(|commit| !commit.is_empty()),
+                fips,
             },
             cluster: None,
         }
@@ -95,7 +98,7 @@ impl VersionCommand {
     }
 
     fn print(&self) -> Result<()> {
-        let mut report = VersionReport::new(COMMIT);
+        let mut report = VersionReport::new(COMMIT, IS_FIPS);
         if !self.client {
             report.cluster = Some(process::runtime()?.block_on(Box::pin(self.read())));
         }
@@ -125,8 +128,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_fips_mode_is_printed() {
+        let report = VersionReport::new(None, true);
+        assert!(report.text().unwrap().ends_with(", FIPS mode\n"));
+        assert_eq!(json!(report)["plugin"]["fips"], true);
+    }
+
+    #[test]
     fn the_commit_is_printed_if_the_build_has_one() {
-        let report = VersionReport::new(Some("1d5c0fa3"));
+        let report = VersionReport::new(Some("1d5c0fa3"), false);
         let text = report.text().unwrap();
         assert!(
             text.ends_with(&format!(" {PLUGIN_VERSION}, commit 1d5c0fa3\n")),
@@ -134,7 +144,7 @@ mod tests {
         );
         assert_eq!(json!(report)["plugin"]["commit"], "1d5c0fa3");
         for commit in [None, Some("")] {
-            let report = VersionReport::new(commit);
+            let report = VersionReport::new(commit, false);
             let text = report.text().unwrap();
             assert!(text.ends_with(&format!(" {PLUGIN_VERSION}\n")), "{text:?}");
             assert_eq!(
