@@ -130,10 +130,9 @@ impl DrainController {
         let known = self.evictions.lock().remove(name);
         let known = known.filter(|known| known.resources == resources);
         known.unwrap_or_else(|| {
-            let mut evictions = Evictions::start(&self.client, name, resources, &self.queue);
             let earlier = state.drain_started().map(|at| time::span(at, time::now()));
-            evictions.earlier = earlier.unwrap_or_default();
-            evictions
+            let earlier = earlier.unwrap_or_default();
+            Evictions::start(&self.client, name, resources, earlier, &self.queue)
         })
     }
 

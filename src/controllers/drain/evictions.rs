@@ -79,7 +79,7 @@ pub(crate) struct Evictions {
     claims: HashMap<(Box<str>, Box<str>), bool>,
     started: Instant,
     /// The time that the drain had lasted at `started`, for example under another leader.
-    pub(super) earlier: Duration,
+    earlier: Duration,
     _watch: AbortOnDropHandle<()>,
 }
 
@@ -89,6 +89,7 @@ impl Evictions {
         client: &Client,
         node: &str,
         resources: VfResources,
+        earlier: Duration,
         queue: &Queue<DrainKey>,
     ) -> Self {
         let pods = Collection::new("/api/v1/pods")
@@ -129,7 +130,7 @@ impl Evictions {
             daemon_sets: HashMap::new(),
             claims: HashMap::new(),
             started: Instant::now(),
-            earlier: Duration::ZERO,
+            earlier,
             _watch: AbortOnDropHandle::new(watch),
         }
     }
@@ -486,7 +487,7 @@ mod tests {
         let calls = PodCalls::new(&client, &client, &CallSlots::default());
         let queue = Queue::new(Duration::from_secs(30));
         let resources = VfResources::new("openshift.io", ["fast"]);
-        let evictions = Evictions::start(&client, "a", resources, &queue);
+        let evictions = Evictions::start(&client, "a", resources, Duration::ZERO, &queue);
         sleep(Duration::from_secs(1)).await;
         (calls, evictions)
     }
