@@ -18,6 +18,7 @@ use crate::{
             CURRENT_STATE, DRAINING,
             protocol::{has_drain_request, is_draining_or_drained},
         },
+        model::Cluster,
         node::config_daemon::{ReportedNode, find_unusable_vfs},
     },
 };
@@ -70,8 +71,7 @@ impl DrainController {
         };
         let label = node.labels.get(DEVICE_PLUGIN_LABEL);
         // With `disableDrain`, a config daemon ignores its own earlier request.
-        let config = self.caches.config.current();
-        let skips_drains = config.is_some_and(|config| config.spec.disable_drain == Some(true));
+        let skips_drains = self.cluster.read(Cluster::daemon_settings).disables_drain;
         let waits = self
             .caches
             .states
