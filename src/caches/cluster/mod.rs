@@ -121,7 +121,7 @@ impl ClusterStores {
         };
         if subject.kind != ResourceKind::NodePolicy {
             // For these kinds, policies cause only warnings. A network often follows its policy within milliseconds.
-            let admitted = self.recent.lock().at(Instant::now()).to_vec();
+            let admitted = self.recent.at(Instant::now());
             return Ok(Some(if self.check_filled().is_ok() {
                 compare(&self.cluster.snapshot(), &admitted)
             } else {
@@ -133,7 +133,7 @@ impl ClusterStores {
         }
         let _only_review = self.policy_review.lock();
         // The admitted policies come first, because the watch adds a policy to the cluster before it removes it from them.
-        let admitted = self.recent.lock().at(Instant::now()).to_vec();
+        let admitted = self.recent.at(Instant::now());
         let cluster = self.cluster.snapshot();
         let validation = compare(&cluster, &[]);
         let is_certain = is_listed
@@ -143,9 +143,7 @@ impl ClusterStores {
             return Ok(None);
         }
         if !dry_run && let Some(policy) = validation.admitted() {
-            self.recent
-                .lock()
-                .record(Arc::clone(policy), Instant::now());
+            self.recent.record(Arc::clone(policy), Instant::now());
         }
         Ok(Some(validation))
     }
