@@ -201,9 +201,6 @@ impl DraController {
 
     /// Returns the names of the nodes that have the mode of the driver.
     fn dra_nodes(&self) -> Vec<Box<str>> {
-        self.nodes.read(|nodes| {
-            let own = nodes.iter().filter(|(_, node)| is_dra(node));
-            own.map(|(key, _)| key.name.clone()).collect()
-        })
+        self.nodes.find_names(is_dra)
     }
 }

@@ -120,13 +120,10 @@ impl DrainCaches {
 
     /// Reconciles the nodes that request a drain.
     pub(crate) fn add_requesting(&self) {
-        self.nodes.read(|nodes| {
-            for (key, node) in nodes {
-                if protocol::has_drain_request(node.drain_request()) {
-                    self.queue.add(DrainKey::Node(key.name.clone()));
-                }
-            }
-        });
+        let has_request = |node: &NodeSummary| protocol::has_drain_request(node.drain_request());
+        for node in self.nodes.find_names(has_request) {
+            self.queue.add(DrainKey::Node(node));
+        }
     }
 
     /// Records that the node does not need to drain now, and reconciles the nodes that may drain instead.

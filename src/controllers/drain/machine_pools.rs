@@ -128,13 +128,8 @@ impl MachinePools {
         let Some(openshift) = self.openshift() else {
             return Ok(());
         };
-        let paused: Vec<Box<str>> = openshift.machine_pools.read(|pools| {
-            let paused = pools
-                .iter()
-                .filter(|(_, pool)| pause::can_resume(pool.view(), false));
-            paused.map(|(key, _)| key.name.clone()).collect()
-        });
-        for pool in paused {
+        let is_paused = |pool: &MachinePool| pause::can_resume(pool.view(), false);
+        for pool in openshift.machine_pools.find_names(is_paused) {
             let _turn = self.turn.lock().await;
             let Some(live) = found(self.writer.read_pool(&pool).await)? else {
                 continue;

@@ -73,15 +73,13 @@ impl DrainController {
 
     /// Records the invalid annotations of a pool, and reconciles the nodes that its time limit can affect.
     pub(super) fn reconcile_pool(&self, name: &str) {
-        self.caches.states.read(|states| {
-            for (key, state) in states {
-                if protocol::is_draining_or_drained(state.drain_progress())
-                    || state.drain_given_up().is_some()
-                {
-                    self.queue.add(DrainKey::Node(key.name.clone()));
-                }
-            }
+        let affected = self.caches.states.find_names(|state| {
+            protocol::is_draining_or_drained(state.drain_progress())
+                || state.drain_given_up().is_some()
         });
+        for node in affected {
+            self.queue.add(DrainKey::Node(node));
+        }
         if let Some(pool) = self.caches.pools.get(&self.namespace, name) {
             let errors = pool.drain_timeout.errors.iter();
             let errors: Vec<String> = errors.map(ToString::to_string).collect();

@@ -20,7 +20,7 @@ use crate::{
     },
     rules::{
         drain::protocol::has_drain_request,
-        model::{Cluster, pool::Pool},
+        model::{Cluster, NodeSummary, pool::Pool},
         node::config_daemon::ReportedNode,
         node_state::{hash_spec, placement::DaemonPlacement},
         rollout::{
@@ -156,18 +156,11 @@ impl PolicyController {
     /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can be held.
     fn relevant_nodes(&self, can_hold: bool) -> Vec<Box<str>> {
         let mut names = self.delays.read(RolloutTracker::waiting);
-        self.states.read(|states| {
-            let states = states.iter();
-            let marked = states.filter(|(_, state)| state.written.canary.is_some());
-            names.extend(marked.map(|(key, _)| key.name.clone()));
-        });
+        let is_marked = |state: &NodeStateSummary| state.written.canary.is_some();
+        names.extend(self.states.find_names(is_marked));
         if can_hold {
-            self.nodes.read(|nodes| {
-                let asking = nodes
-                    .iter()
-                    .filter(|(_, node)| has_drain_request(node.drain_request()));
-                names.extend(asking.map(|(key, _)| key.name.clone()));
-            });
+            let has_request = |node: &NodeSummary| has_drain_request(node.drain_request());
+            names.extend(self.nodes.find_names(has_request));
         }
         names.sort_unstable();
         names.dedup();

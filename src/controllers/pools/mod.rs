@@ -155,10 +155,7 @@ impl Controller for PoolController {
         let openshift = openshift.filter(|openshift| !openshift.infrastructure.is_hosted());
         let (mut machine_pools, mut machine_configs) = (None, BTreeMap::new());
         if let Some(openshift) = openshift {
-            let names = openshift
-                .machine_pools
-                .read(|pools| pools.keys().map(|key| key.name.clone()).collect::<Vec<_>>());
-            machine_pools = Some(names);
+            machine_pools = Some(openshift.machine_pools.names());
             machine_configs = self.managed_configs(openshift).await?;
         }
         let plan = plan(&ExistingObjects {

@@ -75,7 +75,15 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Returns the names of all objects.
     pub(crate) fn names(&self) -> Vec<Box<str>> {
-        self.read(|objects| objects.keys().map(|key| key.name.clone()).collect())
+        self.find_names(|_| true)
+    }
+
+    /// Returns the names of the objects that pass a test. Changes of the cache wait for `test`.
+    pub(crate) fn find_names(&self, test: impl Fn(&T) -> bool) -> Vec<Box<str>> {
+        self.read(|objects| {
+            let found = objects.iter().filter(|(_, object)| test(&object.body));
+            found.map(|(key, _)| key.name.clone()).collect()
+        })
     }
 
     /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the cache wait meanwhile.
