@@ -94,17 +94,7 @@ impl NetworkCaches {
 
     /// Returns the networks of all kinds.
     pub(crate) fn all_networks(&self) -> Vec<NetworkRef> {
-        let mut all = Vec::new();
-        for kind in NetworkKind::ALL {
-            self.networks(kind).read(|networks| {
-                all.extend(
-                    networks
-                        .keys()
-                        .map(|key| network(kind, &key.namespace, &key.name)),
-                );
-            });
-        }
-        all
+        find_networks(&self.networks, |_, _| true)
     }
 
     /// The networks of a kind.
@@ -144,15 +134,23 @@ fn named(networks: &[Cache<StoredNetwork>; 3], namespace: &str, name: &str) -> V
 
 /// Returns the networks that are in a namespace, or that name it as their target or their last target.
 fn related_to(networks: &[Cache<StoredNetwork>; 3], namespace: &str) -> Vec<NetworkRef> {
+    find_networks(networks, |key, object| {
+        *key.namespace == *namespace
+            || object.network_namespace() == Some(namespace)
+            || object.last_namespace() == Some(namespace)
+    })
+}
+
+/// Returns the networks of all kinds that pass a test.
+fn find_networks(
+    networks: &[Cache<StoredNetwork>; 3],
+    test: impl Fn(&ObjectKey, &StoredNetwork) -> bool,
+) -> Vec<NetworkRef> {
     let mut found = Vec::new();
     for kind in NetworkKind::ALL {
         of_kind(networks, kind).read(|objects| {
-            let related = objects.iter().filter(|(key, object)| {
-                *key.namespace == *namespace
-                    || object.network_namespace() == Some(namespace)
-                    || object.last_namespace() == Some(namespace)
-            });
-            found.extend(related.map(|(key, _)| network(kind, &key.namespace, &key.name)));
+            let passed = objects.iter().filter(|(key, object)| test(key, object));
+            found.extend(passed.map(|(key, _)| network(kind, &key.namespace, &key.name)));
         });
     }
     found
