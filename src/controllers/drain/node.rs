@@ -4,11 +4,9 @@ use super::{DrainController, moves::can_move};
 use crate::{
     api::event_reason::Reason,
     base::text::quote,
-    caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
         drain::{CordonAction, DrainStep, STATE, find_next_step, protocol},
-        model::NodeSummary,
         rollout::stored::NodeStateSummary,
     },
 };
@@ -24,7 +22,7 @@ impl DrainController {
         let Some(state) = &state else {
             self.stop(name);
             if let DrainStep::End { cordon, .. } = step {
-                self.end_cordon(name, &node, cordon).await?;
+                self.writer.end_cordon(name, &node, cordon).await?;
             }
             return Ok(ReconcileOutcome::Done);
         };
@@ -67,7 +65,7 @@ impl DrainController {
             }
             DrainStep::End { cordon, report } => {
                 self.stop(name);
-                self.end_cordon(name, &node, cordon).await?;
+                self.writer.end_cordon(name, &node, cordon).await?;
                 self.machine_pools.resume().await?;
                 // This is the last write, so that another replica repeats the others if they are missing.
                 if report {
@@ -79,7 +77,9 @@ impl DrainController {
             }
             DrainStep::Forget => {
                 self.stop(name);
-                self.end_cordon(name, &node, CordonAction::Forget).await?;
+                self.writer
+                    .end_cordon(name, &node, CordonAction::Forget)
+                    .await?;
             }
             DrainStep::Unknown(request) => {
                 self.stop(name);
@@ -108,18 +108,5 @@ impl DrainController {
         self.events.unblock(name);
         self.caches.held.lock().remove(name);
         self.caches.release_slot(name);
-    }
-
-    pub(super) async fn end_cordon(
-        &self,
-        name: &str,
-        node: &Cached<NodeSummary>,
-        cordon: CordonAction,
-    ) -> Result<(), Error> {
-        match cordon {
-            CordonAction::Keep => Ok(()),
-            CordonAction::Lift => self.writer.release_cordon(name, node, true).await,
-            CordonAction::Forget => self.writer.release_cordon(name, node, false).await,
-        }
     }
 }

@@ -42,8 +42,8 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
         note: &str,
     ) -> Result<ReconcileOutcome, Error> {
-        self.end_cordon(name, node, protocol::cordon_after_giving_up(node.view()))
-            .await?;
+        let cordon = protocol::cordon_after_giving_up(node.view());
+        self.writer.end_cordon(name, node, cordon).await?;
         // This is the last write, so that another replica repeats the first one if it is missing.
         self.writer.give_up_drain(name, state).await?;
         // Only now, so that the attempt after a conflict does not have to read the pods and their DaemonSets again.

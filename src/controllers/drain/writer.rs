@@ -25,8 +25,9 @@ use crate::{
     },
     rules::{
         drain::{
-            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_COMPLETE,
-            DRAIN_GIVEN_UP, DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE, pause,
+            CORDONED_BY, CURRENT_STATE, CordonAction, DESIRED_STATE, DRAIN_CANCELED,
+            DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE,
+            pause,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -217,16 +218,18 @@ impl DrainWriter {
         self.nodes.patch(name, node, patch).await
     }
 
-    /// Removes the record of the cordon, and also the cordon if `uncordon` is set.
-    pub(crate) async fn release_cordon(
+    /// Applies the action for the cordon of a node at the end of its drain.
+    pub(crate) async fn end_cordon(
         &self,
         name: &str,
         node: &Cached<NodeSummary>,
-        uncordon: bool,
+        action: CordonAction,
     ) -> Result<(), Error> {
         let mut patch = annotate(json!({ CORDONED_BY: null }));
-        if uncordon {
-            patch["spec"] = json!({ "unschedulable": null });
+        match action {
+            CordonAction::Keep => return Ok(()),
+            CordonAction::Lift => patch["spec"] = json!({ "unschedulable": null }),
+            CordonAction::Forget => {}
         }
         self.nodes.patch(name, node, patch).await
     }
