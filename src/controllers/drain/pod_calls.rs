@@ -66,14 +66,14 @@ impl PodCalls {
 
     /// Deletes the pod although a disruption budget may protect it. The pod has its grace period to stop.
     pub(super) async fn delete(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
-        let DrainedPod {
-            namespace, name, ..
-        } = &pod.body;
+        ignore_missing_pod(self.delete_pod(&pod.namespace, &pod.name, &pod.uid).await)
+    }
+
+    async fn delete_pod(&self, namespace: &str, name: &str, uid: &str) -> Result<(), Error> {
         let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
-        let params = with_uid(&pod.uid);
-        let object = format!("Pod {namespace}/{name}");
+        let (params, object) = (with_uid(uid), format!("Pod {namespace}/{name}"));
         let deleted = self.slots.call("delete", object, api.delete(name, &params));
-        ignore_missing_pod(deleted.await)
+        deleted.await.map(drop)
     }
 
     /// Lists the pods of a node at one point in time.
@@ -101,13 +101,8 @@ impl PodCalls {
     /// Deletes a pod of a DaemonSet, which then creates a new pod.
     pub(super) async fn restart(&self, pod: &Pod) -> Result<(), Error> {
         let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
-        let api: Api<Pod> = Api::namespaced(self.client.clone(), &namespace);
-        let params = with_uid(&pod.uid().unwrap_or_default());
-        let object = format!("Pod {namespace}/{name}");
-        let deleted = self
-            .slots
-            .call("delete", object, api.delete(&name, &params));
-        found(deleted.await).map(drop)
+        let uid = pod.uid().unwrap_or_default();
+        found(self.delete_pod(&namespace, &name, &uid).await).map(drop)
     }
 
     /// Removes the annotation for which a pod of the device plugin waits.
