@@ -21,7 +21,6 @@ mod config_status;
 mod draining;
 mod events;
 mod evictions;
-mod history;
 mod key;
 mod machine_pools;
 mod moves;
@@ -44,9 +43,9 @@ use self::{
     caches::{DrainCaches, on_verdict},
     events::DrainEvents,
     evictions::Evictions,
-    history::DrainHistory,
     key::BATCH_DELAY,
     machine_pools::MachinePools,
+    needless::DrainHistory,
     pod_calls::PodCalls,
     stalled::StalledNodeFinder,
     writer::DrainWriter,
