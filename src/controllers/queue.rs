@@ -129,14 +129,12 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     pub(crate) fn done(&self, key: K, outcome: ReconcileOutcome) {
         let mut state = self.0.state.lock();
         let added = state.running.remove(&key).flatten();
+        if outcome != ReconcileOutcome::Retry {
+            state.failures.remove(&key);
+        }
         let pause = match outcome {
-            ReconcileOutcome::Done | ReconcileOutcome::RequeueAfter(_) => {
-                state.failures.remove(&key);
-                match outcome {
-                    ReconcileOutcome::RequeueAfter(pause) => Some(pause),
-                    _ => None,
-                }
-            }
+            ReconcileOutcome::Done => None,
+            ReconcileOutcome::RequeueAfter(pause) => Some(pause),
             ReconcileOutcome::Retry => {
                 let failures = state.failures.entry(key.clone()).or_default();
                 *failures = failures.saturating_add(1);

@@ -148,9 +148,8 @@ impl KeyReport {
         if self.has_to_retry {
             return ReconcileOutcome::Retry;
         }
-        self.requeue_after.map_or(ReconcileOutcome::Done, |pause| {
-            ReconcileOutcome::RequeueAfter(pause.min(LONGEST_REQUEUE))
-        })
+        let pause = self.requeue_after.map(|pause| pause.min(LONGEST_REQUEUE));
+        ReconcileOutcome::Done.requeue_within(pause)
     }
 }
 

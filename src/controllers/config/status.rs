@@ -53,9 +53,7 @@ impl ConfigStatusWriter {
             report.add_lasting_error(component, text);
         }
         self.write(config, &report).await?;
-        Ok(pods
-            .changes_in
-            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+        Ok(ReconcileOutcome::Done.requeue_within(pods.changes_in))
     }
 
     /// Adds the warnings about unreadable objects, the config, the injector and the TLS settings.

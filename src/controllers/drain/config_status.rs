@@ -34,9 +34,7 @@ impl DrainController {
             self.events
                 .record_cause(&node.name, state, Reason::NodeStalled, note);
         }
-        let outcome = stalled
-            .check_in
-            .map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter);
+        let outcome = ReconcileOutcome::Done.requeue_within(stalled.check_in);
         let config = self.caches.config.current();
         let Some(config) = config else {
             return Ok(outcome);

@@ -96,9 +96,7 @@ impl DrainController {
                     None => self.events.unblock(name),
                 }
                 let left = left.filter(|left| !left.is_zero());
-                Ok(ReconcileOutcome::RequeueAfter(
-                    left.map_or(again, |left| again.min(left)),
-                ))
+                Ok(ReconcileOutcome::RequeueAfter(again).requeue_within(left))
             }
         }
     }

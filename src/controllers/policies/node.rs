@@ -173,7 +173,7 @@ impl PolicyController {
         if let Some(before) = moves_from {
             self.begin_move(name, before).await?;
         }
-        Ok(retry_in.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+        Ok(ReconcileOutcome::Done.requeue_within(retry_in))
     }
 
     /// Saves the controller of drains its own write of a new Node. After a failure, the usual write sets the label or reports the error.

@@ -126,8 +126,8 @@ impl PolicyController {
         }
         let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
         let retry = (!are_marked).then_some(MARK_RETRY);
-        let pause = next.into_iter().chain(retry).min();
-        Ok(pause.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+        let outcome = ReconcileOutcome::Done.requeue_within(next);
+        Ok(outcome.requeue_within(retry))
     }
 
     /// Writes the marks of the canaries. Returns false if the API server has denied one, which must not stop other pools.

@@ -187,7 +187,7 @@ impl PoolController {
             self.change_finalizer(pools, name, FinalizerChange::Add)
                 .await?;
         }
-        let mut next_repair: Option<Duration> = None;
+        let mut outcome = ReconcileOutcome::Done;
         let mut problems: BTreeMap<Box<str>, String> = BTreeMap::new();
         for (pool, machine_pool) in plan.missing {
             let text = format!(
@@ -211,7 +211,7 @@ impl PoolController {
                 }
                 Err(OffloadProblem { text, retry_in }) => {
                     problems.extend(naming.map(|(pool, _)| (pool.clone(), text.clone())));
-                    next_repair = next_repair.into_iter().chain(retry_in).min();
+                    outcome = outcome.requeue_within(retry_in);
                 }
             }
         }
@@ -238,7 +238,7 @@ impl PoolController {
             self.events
                 .publish_current(&about, Reason::OffloadBlocked, problem.as_slice());
         }
-        Ok(next_repair.map_or(ReconcileOutcome::Done, ReconcileOutcome::RequeueAfter))
+        Ok(outcome)
     }
 
     /// Applies the MachineConfig of a MachineConfigPool, and returns the repair if the object had drifted. The inner error says why
