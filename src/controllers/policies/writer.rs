@@ -15,7 +15,7 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
     caches::Cached,
-    controllers::{Error, calls::undecodable},
+    controllers::{Error, calls::undecodable, patcher::for_version},
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
@@ -162,9 +162,7 @@ impl NodeWriter {
     ) -> Result<(), Error> {
         info!(node, %until, "keeping the node state although the node does not run the config daemon");
         let annotations = json!({ KEEP_UNTIL: annotation_text(until), AWAY_UNTIL: away_until.map(annotation_text) });
-        let patch = json!({
-            "metadata": { "uid": state.uid, "resourceVersion": state.version.to_string(), "annotations": annotations },
-        });
+        let patch = for_version(state, json!({ "metadata": { "annotations": annotations } }));
         self.patch_state(node, &patch).await.map(drop)
     }
 
