@@ -103,11 +103,8 @@ impl Kind {
     /// Version 1 of a cluster-scoped kind.
     pub const fn in_cluster(group: &'static str, kind: &'static str, plural: &'static str) -> Self {
         Self {
-            group,
-            version: "v1",
-            kind,
-            plural,
             namespaced: false,
+            ..Self::in_namespace(group, kind, plural)
         }
     }
 

@@ -18,7 +18,6 @@ use super::{
 };
 use crate::k8s::{
     cache::{Cache, Subscription},
-    object::ObjectKey,
     reflectors::Reflectors,
 };
 
@@ -141,7 +140,7 @@ impl KnownObjects {
         }
         let shown = self
             .cache(object, &known)?
-            .get(&self.key(object).namespace, &object.name);
+            .get(self.namespace_of(object), &object.name);
         let shown = shown.as_ref().map(|shown| &shown.body);
         Some(Damage::find(rendering, state, shown, &self.namespace))
     }
@@ -150,7 +149,7 @@ impl KnownObjects {
         let Some(cache) = self.cache(object, known) else {
             return true;
         };
-        let shown = cache.get(&self.key(object).namespace, &object.name);
+        let shown = cache.get(self.namespace_of(object), &object.name);
         match (known, shown.as_ref().map(|shown| &shown.metadata)) {
             (KnownObject::Applied { state, .. }, Some(shown)) => {
                 state.uid == shown.uid && state.entry == shown.entry
@@ -212,7 +211,7 @@ impl KnownObjects {
     pub(super) fn record_deletion(&self, object: &ObjectRef, uid: &str) {
         self.record_absent(object);
         if let Some(cache) = self.cache(object, &KnownObject::Absent) {
-            cache.record_deletion(&self.key(object).namespace, &object.name, uid);
+            cache.record_deletion(self.namespace_of(object), &object.name, uid);
         }
     }
 
@@ -267,13 +266,12 @@ impl KnownObjects {
         join_all(kinds).await;
     }
 
-    fn key(&self, object: &ObjectRef) -> ObjectKey {
-        let namespace = if object.kind.namespaced {
+    fn namespace_of(&self, object: &ObjectRef) -> &str {
+        if object.kind.namespaced {
             &self.namespace
         } else {
             ""
-        };
-        ObjectKey::new(namespace, &object.name)
+        }
     }
 }
 
