@@ -54,9 +54,19 @@ impl<T: Send + Sync + 'static> Patcher<T> {
 
     /// Patches whatever version the object has.
     pub(super) async fn patch_any(&self, name: &str, patch: Value) -> Result<(), Error> {
+        self.send("write", name, patch).await
+    }
+
+    /// Sends a patch as it is. An error begins with "failed to" and the verb.
+    pub(super) async fn send(
+        &self,
+        verb: &'static str,
+        name: &str,
+        patch: Value,
+    ) -> Result<(), Error> {
         let (params, patch) = (patch_params(), Patch::Merge(patch));
         let written = patch_as_text(&self.api, name, &params, &patch);
-        let written = self.slots.call("write", self.describe(name), written);
+        let written = self.slots.call(verb, self.describe(name), written);
         self.cache.record_written_text(&written.await?);
         Ok(())
     }

@@ -49,6 +49,8 @@ pub(crate) struct DrainWriter {
     namespace: String,
     nodes: Patcher<NodeSummary>,
     states: Patcher<NodeStateSummary>,
+    /// `None` without OpenShift.
+    machine_pools: Option<Patcher<MachinePool>>,
 }
 
 impl DrainWriter {
@@ -58,9 +60,12 @@ impl DrainWriter {
         caches: &Arc<DrainCaches>,
     ) -> Self {
         let (calls, namespace) = ((&context.client, slots), context.caches.namespace());
+        let openshift = caches.openshift.as_ref();
         Self {
             nodes: Patcher::new(calls, Kind::NODE, "", &caches.nodes),
             states: Patcher::new(calls, NODE_STATE, namespace, &caches.states),
+            machine_pools: openshift
+                .map(|it| Patcher::new(calls, Kind::MACHINE_CONFIG_POOL, "", &it.machine_pools)),
             client: context.client.clone(),
             slots: slots.clone(),
             caches: Arc::clone(caches),
@@ -275,15 +280,14 @@ impl DrainWriter {
         pool: &Cached<MachinePool>,
         pause: bool,
     ) -> Result<(), Error> {
-        let Some(openshift) = &self.caches.openshift else {
+        let Some(pools) = &self.machine_pools else {
             return Ok(());
         };
         let (record, paused) = pause::fields_to_write(pause);
         let mut patch = annotate(json!({ STATE: record }));
         patch["spec"] = json!({ "paused": paused });
-        let (calls, kind) = ((&self.client, &self.slots), Kind::MACHINE_CONFIG_POOL);
-        let pools = Patcher::new(calls, kind, "", &openshift.machine_pools);
-        pools.patch(name, pool, patch).await
+        let verb = if pause { "pause" } else { "resume" };
+        pools.send(verb, name, for_version(pool, patch)).await
     }
 
     async fn patch_state(
