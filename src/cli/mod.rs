@@ -120,7 +120,6 @@ impl AdminCommand {
             Self::Rollout(rollout) => return Ok(rollout.run()),
             Self::Verify(verify) => return Ok(verify.run()),
             Self::SupportBundle(support_bundle) => return Ok(support_bundle.run()),
-            Self::Version(version) => return Ok(version.run()),
             Self::Explain(explain) => return Ok(explain.run()),
             Self::Check(check) => return Ok(check.run()),
             Self::Plan(plan) => return Ok(plan.run()),
@@ -131,6 +130,7 @@ impl AdminCommand {
             Self::Crds(crds) => crds.run()?,
             Self::Completion(completion) => completion.run(Cli::command())?,
             Self::Man(man) => man.run(Cli::command())?,
+            Self::Version(version) => version.run()?,
         }
         Ok(ExitCode::SUCCESS)
     }

@@ -27,7 +27,7 @@ use self::{
 };
 use crate::{
     cli::{
-        output::{self, ColorArgs, print_error},
+        output::{self, ColorArgs},
         snapshot::{
             client::ClusterArgs,
             deletions::DeletionArgs,
@@ -40,11 +40,6 @@ use crate::{
     process,
     settings::GivenSettings,
 };
-
-/// Exit code if the operator would change something.
-const DIFFERENT: u8 = 1;
-/// Exit code if the cluster cannot be compared.
-const FAILED: u8 = 2;
 
 /// Show what the operator would change in the cluster if it started now.
 ///
@@ -91,17 +86,10 @@ pub(crate) struct DiffCommand {
 impl DiffCommand {
     /// Runs the command. Prints an error.
     pub(crate) fn run(&self) -> ExitCode {
-        match self.diff() {
-            Ok(true) => ExitCode::from(DIFFERENT),
-            Ok(false) => ExitCode::SUCCESS,
-            Err(error) => {
-                print_error(&error);
-                ExitCode::from(FAILED)
-            }
-        }
+        output::exit_code(self.diff())
     }
 
-    /// Prints the differences. Returns whether there is one.
+    /// Prints the differences. Returns true if there is none.
     fn diff(&self) -> Result<bool> {
         let documents = self
             .directories
@@ -112,7 +100,7 @@ impl DiffCommand {
         }
         let text = report.print(self.output, self.color.is_enabled())?;
         output::print(&mut stdout().lock(), &text)?;
-        Ok(!report.changes.is_empty())
+        Ok(report.changes.is_empty())
     }
 
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {

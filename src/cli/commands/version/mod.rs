@@ -1,6 +1,6 @@
 //! `sriov-operator version`: the versions of this program, of the operator and of Kubernetes.
 
-use std::{io::stdout, process::ExitCode};
+use std::io::stdout;
 
 use anyhow::Result;
 use serde::Serialize;
@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::{
     base::{fips::IS_FIPS, text::error_chain},
     cli::{
-        output::{self, ReportFormat, print_error},
+        output::{self, ReportFormat},
         reports::version::{ClusterVersions, PLUGIN_VERSION},
         snapshot::{client::ClusterArgs, readable::Readable},
     },
@@ -87,17 +87,7 @@ impl VersionReport {
 }
 
 impl VersionCommand {
-    pub(crate) fn run(&self) -> ExitCode {
-        match self.print() {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(error) => {
-                print_error(&error);
-                ExitCode::FAILURE
-            }
-        }
-    }
-
-    fn print(&self) -> Result<()> {
+    pub(crate) fn run(&self) -> Result<()> {
         let mut report = VersionReport::new(COMMIT, IS_FIPS);
         if !self.client {
             report.cluster = Some(process::runtime()?.block_on(Box::pin(self.read())));
