@@ -55,43 +55,24 @@ impl Schema {
     /// Returns an error for each field that the schema does not allow.
     pub fn errors(&self, object: &Value) -> Vec<FieldError> {
         let mut errors = Vec::new();
-        check(&self.0, object, &mut Path::default(), &mut errors);
+        check(&self.0, object, "", &mut errors);
         errors
     }
 
     /// Returns the paths of unknown fields. kubectl denies them by default, and other clients lose them.
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
         let mut unknown = Vec::new();
-        find_unknown(&self.0, object, &mut Path::default(), &mut unknown);
+        find_unknown(&self.0, object, "", &mut unknown);
         unknown
     }
 }
 
-/// The path of the current field. The last entry is the complete path.
-#[derive(Default)]
-struct Path(Vec<String>);
-
-impl Path {
-    fn inside<R>(&mut self, step: String, walk: impl FnOnce(&mut Self) -> R) -> R {
-        self.0.push(step);
-        let result = walk(self);
-        self.0.pop();
-        result
-    }
-
-    fn field<R>(&mut self, name: &str, walk: impl FnOnce(&mut Self) -> R) -> R {
-        self.inside(self.child(name), walk)
-    }
-
-    fn child(&self, name: &str) -> String {
-        match self.0.last() {
-            Some(parent) => format!("{parent}.{name}"),
-            None => name.to_owned(),
-        }
-    }
-
-    fn text(&self) -> &str {
-        self.0.last().map_or("", String::as_str)
+/// Returns the path of a field. `path` is empty for the object itself.
+pub(super) fn child(path: &str, name: &str) -> String {
+    if path.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{path}.{name}")
     }
 }
 
@@ -137,16 +118,16 @@ fn complete(schema: &Value, value: &mut Value) {
     }
 }
 
-fn check(schema: &Value, value: &Value, at: &mut Path, errors: &mut Vec<FieldError>) {
+fn check(schema: &Value, value: &Value, path: &str, errors: &mut Vec<FieldError>) {
     if let Some(legal) = wrong_type(schema, value) {
         errors.push(FieldError::invalid(
-            at.text(),
+            path,
             value,
             format!("must be of type {legal}"),
         ));
         return;
     }
-    check_scalar(schema, value, at, errors);
+    check_scalar(schema, value, path, errors);
     match value {
         Value::Object(fields) => {
             let required = schema.get("required").and_then(Value::as_array);
@@ -154,23 +135,21 @@ fn check(schema: &Value, value: &Value, at: &mut Path, errors: &mut Vec<FieldErr
                 if !fields.contains_key(name) {
                     let purpose = schema["properties"][name]["description"].as_str();
                     let purpose = purpose.unwrap_or("must be set").trim_end_matches('.');
-                    errors.push(FieldError::required(at.child(name), purpose));
+                    errors.push(FieldError::required(child(path, name), purpose));
                 }
             }
             for (name, value) in fields {
                 if let Some(schema) = properties(schema).and_then(|known| known.get(name)) {
-                    at.field(name, |at| check(schema, value, at, errors));
+                    check(schema, value, &child(path, name), errors);
                 } else if let Some(schema) = values(schema) {
-                    let step = entry_path(at.text(), name);
-                    at.inside(step, |at| check(schema, value, at, errors));
+                    check(schema, value, &entry_path(path, name), errors);
                 }
             }
         }
         Value::Array(items) => {
             if let Some(schema) = schema.get("items") {
                 for (index, item) in items.iter().enumerate() {
-                    let step = format!("{}[{index}]", at.text());
-                    at.inside(step, |at| check(schema, item, at, errors));
+                    check(schema, item, &format!("{path}[{index}]"), errors);
                 }
             }
         }
@@ -202,15 +181,15 @@ fn is_integer(value: &Value) -> bool {
 }
 
 /// Checks allowed values, limits of numbers and lengths of texts.
-fn check_scalar(schema: &Value, value: &Value, at: &Path, errors: &mut Vec<FieldError>) {
+fn check_scalar(schema: &Value, value: &Value, path: &str, errors: &mut Vec<FieldError>) {
     if let Some(legal) = schema.get("enum").and_then(Value::as_array)
         && !legal.contains(value)
     {
         let legal: Vec<&str> = legal.iter().filter_map(Value::as_str).collect();
         let text = value.as_str().unwrap_or_default();
-        errors.push(FieldError::not_supported(at.text(), text, &legal));
+        errors.push(FieldError::not_supported(path, text, &legal));
     }
-    let mut deny = |why: String| errors.push(FieldError::invalid(at.text(), value, why));
+    let mut deny = |why: String| errors.push(FieldError::invalid(path, value, why));
     if let Some(number) = value.as_i64() {
         if let Some(least) = schema.get("minimum").and_then(Value::as_i64)
             && number < least
@@ -240,7 +219,7 @@ fn check_scalar(schema: &Value, value: &Value, at: &Path, errors: &mut Vec<Field
     }
 }
 
-fn find_unknown(schema: &Value, value: &Value, at: &mut Path, unknown: &mut Vec<String>) {
+fn find_unknown(schema: &Value, value: &Value, path: &str, unknown: &mut Vec<String>) {
     match value {
         Value::Object(fields) => {
             // An object without a schema for its fields, such as metadata, accepts all fields.
@@ -248,23 +227,21 @@ fn find_unknown(schema: &Value, value: &Value, at: &mut Path, unknown: &mut Vec<
                 for (name, value) in fields {
                     match known.get(name) {
                         Some(schema) => {
-                            at.field(name, |at| find_unknown(schema, value, at, unknown));
+                            find_unknown(schema, value, &child(path, name), unknown);
                         }
-                        None => unknown.push(at.child(name)),
+                        None => unknown.push(child(path, name)),
                     }
                 }
             } else if let Some(schema) = values(schema) {
                 for (name, value) in fields {
-                    let step = entry_path(at.text(), name);
-                    at.inside(step, |at| find_unknown(schema, value, at, unknown));
+                    find_unknown(schema, value, &entry_path(path, name), unknown);
                 }
             }
         }
         Value::Array(items) => {
             if let Some(schema) = schema.get("items") {
                 for (index, item) in items.iter().enumerate() {
-                    let step = format!("{}[{index}]", at.text());
-                    at.inside(step, |at| find_unknown(schema, item, at, unknown));
+                    find_unknown(schema, item, &format!("{path}[{index}]"), unknown);
                 }
             }
         }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::schema::child;
 use crate::{
     base::{field_error::FieldError, text::quote},
     k8s::apply::{apply_fields, union},
@@ -201,13 +202,5 @@ impl FieldVersions<'_> {
                 conflicts.push(child(path, name));
             }
         }
-    }
-}
-
-fn child(path: &str, name: &str) -> String {
-    if path.is_empty() {
-        name.to_owned()
-    } else {
-        format!("{path}.{name}")
     }
 }
