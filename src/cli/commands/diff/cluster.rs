@@ -28,7 +28,7 @@ type LiveKey = (String, String, String);
 /// Everything that the controllers would read.
 pub(super) struct DiffCluster {
     pub(super) connected: ConnectedCluster,
-    /// The state of the cluster for admission, with the objects of the files.
+    /// The state of the cluster for admission, with the objects of the files and the settings of the operator.
     pub(super) state: ClusterState,
     /// The live DaemonSet of the config daemon.
     pub(super) daemon: Option<DaemonSet>,
@@ -44,7 +44,7 @@ impl DiffCluster {
     /// Reads the cluster, and applies the deletions and the files. Fails if the cluster would deny one of the objects.
     pub(super) async fn read(
         connected: &ConnectedCluster,
-        settings: &Settings,
+        settings: Settings,
         deletions: &DeletionArgs,
         apply: &ApplyArgs,
         documents: &[Document],
@@ -55,7 +55,7 @@ impl DiffCluster {
             daemon: reader.one(Part::ConfigDaemon).await.required()?,
             plugins: reader.one(Part::PluginConfig).await.required()?,
             connected: connected.clone(),
-            state: ClusterState::new(settings.clone()).expecting(documents),
+            state: ClusterState::new(settings).expecting(documents),
             platform: Platform::default(),
             live: BTreeMap::new(),
         };
@@ -70,7 +70,7 @@ impl DiffCluster {
         for reason in reader.unreadable() {
             print_to_stderr(format_args!("warning: {reason}"));
         }
-        if settings.components.cluster_type == ClusterType::OpenShift {
+        if cluster.state.settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(&reader).await?;
         }
         deletions.apply(&mut cluster.state)?;

@@ -25,7 +25,7 @@ use crate::{
             WebhookRegistration, inventory,
         },
     },
-    settings::{CertificateMode, Settings},
+    settings::CertificateMode,
 };
 
 /// The number of objects that are read at the same time.
@@ -41,12 +41,8 @@ enum ObjectAction {
 }
 
 /// Compares the objects of all components with what the config enables.
-pub(super) async fn compare(
-    cluster: &DiffCluster,
-    settings: &Settings,
-    report: &mut DiffReport,
-) -> Result<()> {
-    let config = cluster.config();
+pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
+    let (config, settings) = (cluster.config(), &cluster.state.settings);
     let applier = Applier::new(
         cluster.connected.client.clone(),
         &cluster.connected.namespace,
@@ -62,7 +58,7 @@ pub(super) async fn compare(
                 OPERATOR_CONFIG_FINALIZER,
             ));
         }
-        deployment_steps(cluster, settings, config, report).await?
+        deployment_steps(cluster, config, report).await?
     } else {
         report.warnings.push(format!(
             "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {}, so the operator deploys nothing",
@@ -101,12 +97,12 @@ pub(super) async fn compare(
 /// Returns what the operator does to deploy the components that the config enables.
 async fn deployment_steps(
     cluster: &DiffCluster,
-    settings: &Settings,
     config: &SriovOperatorConfig,
     report: &mut DiffReport,
 ) -> Result<Vec<ObjectAction>> {
+    let settings = &cluster.state.settings;
     let deployed = cluster.daemon.as_ref().and_then(node_selector);
-    let [mutating, validating, injector] = registrations(cluster, settings).await?;
+    let [mutating, validating, injector] = registrations(cluster).await?;
     let config_map = cluster.live(
         "ConfigMap",
         &cluster.connected.namespace,
@@ -182,14 +178,9 @@ fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
 }
 
 /// Returns how the operator registers each webhook after all steps of a migration or a rotation.
-async fn registrations(
-    cluster: &DiffCluster,
-    settings: &Settings,
-) -> Result<[WebhookRegistration; 3]> {
-    let (mode, reader) = (
-        settings.certificate_mode(),
-        FactReader::new(&cluster.connected),
-    );
+async fn registrations(cluster: &DiffCluster) -> Result<[WebhookRegistration; 3]> {
+    let mode = cluster.state.settings.certificate_mode();
+    let reader = FactReader::new(&cluster.connected);
     let mut registrations = <[WebhookRegistration; 3]>::default();
     for (registration, configuration) in registrations.iter_mut().zip(WebhookConfiguration::ALL) {
         let all = Collection::new(configuration.kind().path(""));

@@ -109,17 +109,17 @@ impl DiffCommand {
         let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
         let cluster = Box::pin(DiffCluster::read(
             &connected,
-            &settings,
+            settings,
             &self.deletions,
             &self.apply,
             &documents,
         ))
         .await?;
         let mut report = DiffReport::default();
-        components::compare(&cluster, &settings, &mut report).await?;
+        components::compare(&cluster, &mut report).await?;
         nodes::compare(&cluster, &mut report);
-        networks::compare(&cluster, &settings, &mut report)?;
-        pools::compare(&cluster, &settings, &mut report).await?;
+        networks::compare(&cluster, &mut report)?;
+        pools::compare(&cluster, &mut report).await?;
         Ok(report)
     }
 }

@@ -24,7 +24,6 @@ use crate::{
         },
         validate::ResourceKind,
     },
-    settings::Settings,
 };
 
 const NAD_KIND: &str = "NetworkAttachmentDefinition";
@@ -33,12 +32,9 @@ const NAD_KIND: &str = "NetworkAttachmentDefinition";
 type StoredNads<'a> = BTreeMap<(&'a str, &'a str), Arc<Cached<StoredNad>>>;
 
 /// Compares the objects of all networks with their specs.
-pub(super) fn compare(
-    cluster: &DiffCluster,
-    settings: &Settings,
-    report: &mut DiffReport,
-) -> Result<()> {
-    let network_settings = NetworkSettings::new(settings, &cluster.connected.namespace);
+pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
+    let network_settings =
+        NetworkSettings::new(&cluster.state.settings, &cluster.connected.namespace);
     let mut nads = StoredNads::new();
     let mut marked: BTreeMap<NetworkRef, Vec<String>> = BTreeMap::new();
     for (namespace, name, live) in cluster.all_live(NAD_KIND) {

@@ -22,15 +22,11 @@ use crate::{
         rollout::stored::{StoredPool, to_offload_pool},
         validate::ResourceKind,
     },
-    settings::{ClusterType, Settings},
+    settings::ClusterType,
 };
 
 /// Compares the MachineConfigs with the pools.
-pub(super) async fn compare(
-    cluster: &DiffCluster,
-    settings: &Settings,
-    report: &mut DiffReport,
-) -> Result<()> {
+pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
     let mut pools: BTreeMap<String, (StoredPool, &Value)> = BTreeMap::new();
     for object in cluster.state.all(ResourceKind::PoolConfig) {
         // The operator ignores the pools of other namespaces, which can contain anything.
@@ -42,8 +38,8 @@ pub(super) async fn compare(
             .with_context(|| format!("failed to decode SriovNetworkPoolConfig {name}"))?;
         pools.insert(name.to_owned(), (pool.into(), object));
     }
-    let has_machines =
-        settings.components.cluster_type == ClusterType::OpenShift && !cluster.platform.is_hosted;
+    let is_openshift = cluster.state.settings.components.cluster_type == ClusterType::OpenShift;
+    let has_machines = is_openshift && !cluster.platform.is_hosted;
     let (mut machine_pools, mut live) = (Vec::new(), BTreeMap::new());
     if has_machines {
         machine_pools = list_names(cluster, &Kind::MACHINE_CONFIG_POOL).await?;
