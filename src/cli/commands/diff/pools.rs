@@ -42,8 +42,9 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
     let has_machines = is_openshift && !cluster.platform.is_hosted;
     let (mut machine_pools, mut live) = (Vec::new(), BTreeMap::new());
     if has_machines {
-        machine_pools = list_names(cluster, &Kind::MACHINE_CONFIG_POOL).await?;
-        live = machine_configs(cluster).await?;
+        let reader = FactReader::new(&cluster.connected);
+        machine_pools = list_names(&reader, &Kind::MACHINE_CONFIG_POOL).await?;
+        live = machine_configs(&reader).await?;
     }
     let is_current = |(name, live): (&'_ String, &'_ DynamicObject)| {
         let live = serde_json::to_value(live).unwrap_or_default();
@@ -99,18 +100,12 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
 }
 
 /// Reads only the MachineConfigs for hardware offload, because the others are large.
-async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, DynamicObject>> {
+async fn machine_configs(reader: &FactReader<'_>) -> Result<BTreeMap<String, DynamicObject>> {
     let all = Collection::new(Kind::MACHINE_CONFIG.path(""));
-    let names = list_names(cluster, &Kind::MACHINE_CONFIG)
-        .await?
-        .into_iter();
+    let names = list_names(reader, &Kind::MACHINE_CONFIG).await?.into_iter();
     let mut live = BTreeMap::new();
     for name in names.filter(|name| machine_pool_of(name).is_some()) {
-        if let Some(config) = FactReader::new(&cluster.connected)
-            .get(&all, &name)
-            .await
-            .required()?
-        {
+        if let Some(config) = reader.get(&all, &name).await.required()? {
             live.insert(name, config);
         }
     }
@@ -118,12 +113,9 @@ async fn machine_configs(cluster: &DiffCluster) -> Result<BTreeMap<String, Dynam
 }
 
 /// Returns the names of all objects of a cluster-scoped kind.
-async fn list_names(cluster: &DiffCluster, kind: &Kind) -> Result<Vec<String>> {
+async fn list_names(reader: &FactReader<'_>, kind: &Kind) -> Result<Vec<String>> {
     let all = Collection::new(kind.path("")).metadata_only();
-    let all: Vec<PartialObjectMeta> = FactReader::new(&cluster.connected)
-        .list(&all)
-        .await
-        .required()?;
+    let all: Vec<PartialObjectMeta> = reader.list(&all).await.required()?;
     Ok(all
         .into_iter()
         .filter_map(|object| object.metadata.name)
