@@ -162,6 +162,10 @@ pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr(), "{}", escape_control(&text));
 }
 
+pub(crate) fn print_warning(text: impl std::fmt::Display) {
+    print_to_stderr(format_args!("warning: {text}"));
+}
+
 pub(crate) fn print_error(error: &anyhow::Error) {
     let error = error_chain(error.as_ref());
     print_to_stderr(format_args!("{}: {error}", program::name()));

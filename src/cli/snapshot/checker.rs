@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api,
     base::field_error::FieldError,
-    cli::output::print_to_stderr,
+    cli::output::print_warning,
     rules::{
         inject::{self, Injection, KnownClaims, KnownNads, PodReview},
         model::{ClusterView, ParsedPolicy},
@@ -180,7 +180,7 @@ impl Checker {
                     let CheckedObject {
                         source, kind, name, ..
                     } = object;
-                    print_to_stderr(format_args!("warning: {source}: {kind} {name}: {warning}"));
+                    print_warning(format_args!("{source}: {kind} {name}: {warning}"));
                 }
             }
             return Ok(());
@@ -188,7 +188,7 @@ impl Checker {
         let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
         // An ignored object can be the cause of the denial.
         for ignored in &self.state.ignored {
-            print_to_stderr(format_args!("warning: {ignored}"));
+            print_warning(ignored);
         }
         bail!(
             "{}: the cluster would deny {} {}: {}",
@@ -455,6 +455,6 @@ fn is_reviewed(object: &Value) -> bool {
 
 fn print_warnings(document: &Document) {
     for warning in &document.warnings {
-        print_to_stderr(format_args!("warning: {}: {warning}", document.source));
+        print_warning(format_args!("{}: {warning}", document.source));
     }
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::{input::Document, readable::Readable, reader::FactReader};
 use crate::{
     caches::read_claims,
-    cli::output::print_to_stderr,
+    cli::output::print_warning,
     k8s::{
         claims,
         object::{ObjectKey, RawObject},
@@ -86,9 +86,9 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
         let namespace = Some(pod.metadata.namespace.as_str()).filter(|it| !it.is_empty());
         let (namespace, sources) = (namespace.unwrap_or("default"), pod.claims().own());
         let read = read_claims(client, namespace, &sources, &mut objects).await;
-        errors.extend(read.err().map(|error| format!("warning: {error}")));
+        errors.extend(read.err().map(|error| error.to_string()));
     }
-    errors.into_iter().for_each(print_to_stderr);
+    errors.into_iter().for_each(print_warning);
     objects
 }
 

@@ -10,7 +10,7 @@ use super::{
     reader::FactReader,
 };
 use crate::{
-    cli::output::print_to_stderr,
+    cli::output::print_warning,
     k8s::{
         call::call_within,
         connect::{CONNECT_TIMEOUT, connect_with, is_pod},
@@ -62,9 +62,7 @@ impl ClusterArgs {
         let cluster = self.connect().await?;
         installation::ensure_installed(&cluster).await?;
         if installation::is_stopped(&FactReader::new(&cluster)).await {
-            print_to_stderr(format_args!(
-                "warning: {STOPPED}; see: kubectl sriov status"
-            ));
+            print_warning(format_args!("{STOPPED}; see: kubectl sriov status"));
         }
         Ok(cluster)
     }

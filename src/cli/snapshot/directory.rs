@@ -9,7 +9,7 @@ use super::{
     file::{self, FileLimit},
     input::{Document, add_documents},
 };
-use crate::{api::GROUP, base::text::error_chain, cli::output::print_to_stderr};
+use crate::{api::GROUP, base::text::error_chain, cli::output::print_warning};
 
 /// A file with one of these texts is about SR-IOV, even if it is invalid.
 const OWN_TEXTS: [&str; 3] = [GROUP, "k8s.v1.cni.cncf.io", "kind: Sriov"];
@@ -72,7 +72,7 @@ impl DirectoryArgs {
             bail!("{}", file.reason);
         }
         for file in &input.ignored {
-            print_to_stderr(format_args!("warning: ignoring {}", file.reason));
+            print_warning(format_args!("ignoring {}", file.reason));
         }
         if let Some(path) = paths.first().filter(|_| input.documents.is_empty()) {
             bail!("{} contains no object", path.display());

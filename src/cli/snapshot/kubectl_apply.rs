@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     base::{field_error::FieldError, text::quote},
-    cli::output::print_to_stderr,
+    cli::output::print_warning,
     rules::validate::ResourceKind,
 };
 
@@ -133,8 +133,8 @@ pub(crate) fn warn_about_namespace(cluster: &ConnectedCluster, documents: &[Docu
                 .is_none_or(str::is_empty)
     });
     if let Some(document) = without_namespace.filter(|_| of_context != cluster.namespace) {
-        print_to_stderr(format_args!(
-            "warning: {} has an object without metadata.namespace. This result is for `kubectl apply -n {}`. Without -n, kubectl uses {}",
+        print_warning(format_args!(
+            "{} has an object without metadata.namespace. This result is for `kubectl apply -n {}`. Without -n, kubectl uses {}",
             quote(&document.source),
             cluster.namespace,
             quote(of_context)

@@ -20,7 +20,7 @@ use super::{
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     certs::published::WebhookConfiguration,
-    cli::output::print_to_stderr,
+    cli::output::print_warning,
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
         DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
@@ -49,9 +49,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> R
     // Most users have no permissions in the namespace of the operator.
     let cause = error.downcast_ref().map(|error: &ReadError| error.cause);
     if cause != Some(UnreadableCause::Forbidden) {
-        print_to_stderr(format_args!(
-            "warning: using the default settings: {error:#}"
-        ));
+        print_warning(format_args!("using the default settings: {error:#}"));
     }
     Ok(settings)
 }
@@ -91,8 +89,8 @@ pub(crate) async fn resolve(
     // prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
     if !given.0.iter().any(is_given) && settings.components.templates_dir.take().is_some() {
-        print_to_stderr(
-            "warning: ignoring the templates of the Deployment; diff accepts a local copy with --templates-dir",
+        print_warning(
+            "ignoring the templates of the Deployment; diff accepts a local copy with --templates-dir",
         );
     }
     if settings.components.images == Images::default() {

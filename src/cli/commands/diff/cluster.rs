@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::{
     api::SriovOperatorConfig,
-    cli::output::print_to_stderr,
+    cli::output::print_warning,
     cli::snapshot::{
         checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
         deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, part::Part,
@@ -68,7 +68,7 @@ impl DiffCluster {
             .await
             .required()?;
         for reason in reader.unreadable() {
-            print_to_stderr(format_args!("warning: {reason}"));
+            print_warning(reason);
         }
         if cluster.state.settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(&reader).await?;

@@ -96,7 +96,7 @@ impl DiffCommand {
             .read_all(&[&*self.filename, &self.files].concat())?;
         let report = process::runtime()?.block_on(self.report(documents))?;
         for warning in &report.warnings {
-            output::print_to_stderr(format_args!("warning: {warning}"));
+            output::print_warning(warning);
         }
         let text = report.print(self.output, self.color.is_enabled())?;
         output::print(&mut stdout().lock(), &text)?;

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{hosts::HostNetwork, request::NetworkRequest};
 use crate::{
     cli::{
-        output::print_to_stderr,
+        output::print_warning,
         snapshot::{
             client::ConnectedCluster, cluster_state::ClusterState, live::WHEREABOUTS_GROUP,
             operator_settings, part::Part, readable::Readable, reader::FactReader,
@@ -75,9 +75,7 @@ impl KnownCluster {
         for part in Part::for_kinds(&BTreeSet::from(kinds.map(ResourceKind::as_str))) {
             let mut listed = reader.for_each_of(&[part], |it| known.insert(&it)).await;
             if let (Part::Everywhere(kind), Some(reason)) = (part, listed.reason()) {
-                print_to_stderr(format_args!(
-                    "warning: other networks were not compared: {reason}"
-                ));
+                print_warning(format_args!("other networks were not compared: {reason}"));
                 if request.name.is_some() {
                     continue;
                 }

@@ -28,7 +28,7 @@ use self::{
 };
 use crate::{
     cli::{
-        output::{self, ObjectFormat, print_error, print_to_stderr},
+        output::{self, ObjectFormat, print_error, print_warning},
         snapshot::{client::ClusterArgs, installation::DEFAULT_NAMESPACE, operator_settings},
     },
     process,
@@ -89,7 +89,7 @@ impl GenerateCommand {
             ObjectFormat::Json => output::objects(&mut out, self.output, &draft.objects)?,
         }
         for warning in &draft.warnings {
-            print_to_stderr(format_args!("warning: {warning}"));
+            print_warning(warning);
         }
         Ok(true)
     }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::{
     cli::{
-        output::print_to_stderr,
+        output::print_warning,
         snapshot::{
             claims::{claims_of, drop_pods_without_vfs},
             reader::FactReader,
@@ -85,8 +85,8 @@ impl ListedBudget {
         let selector = Selector::try_from(budget.spec?.selector?).ok();
         let selector = selector.map(|selector| selector.to_string());
         let Some(selector) = selector.filter(|selector| selector.len() <= MAX_SELECTOR) else {
-            print_to_stderr(format!(
-                "warning: ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid or longer than {MAX_SELECTOR} bytes"
+            print_warning(format!(
+                "ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid or longer than {MAX_SELECTOR} bytes"
             ));
             return None;
         };

@@ -111,7 +111,7 @@ impl RenderCommand {
         let (objects, notes) = self.rendered()?;
         output::objects(&mut stdout().lock(), output, &objects)?;
         for warning in &notes.warnings {
-            output::print_to_stderr(format_args!("warning: {warning}"));
+            output::print_warning(warning);
         }
         if !notes.errors.is_empty() {
             bail!("{}", notes.errors.join("; "));

@@ -15,7 +15,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig},
     base::text::escape_control,
     cli::{
-        output::{self, ReportFormat, print_to_stderr},
+        output::{self, ReportFormat, print_warning},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation::ensure_owns_nodes,
@@ -152,9 +152,7 @@ async fn find_paused(cluster: &ConnectedCluster) -> Vec<String> {
         reader.list_own::<SriovNetworkPoolConfig>(),
     );
     for reason in reader.unreadable() {
-        print_to_stderr(format_args!(
-            "warning: other pauses are not shown: {reason}"
-        ));
+        print_warning(format_args!("other pauses are not shown: {reason}"));
     }
     let (config, pools) = (
         config.required().unwrap_or_default(),
