@@ -7,6 +7,7 @@ use anyhow::Result;
 pub(crate) use super::reader::ConnectedCluster;
 use super::{
     installation::{self, STOPPED},
+    part::Part,
     reader::FactReader,
 };
 use crate::{
@@ -51,17 +52,17 @@ impl ClusterArgs {
     /// Connects with the permissions of the user, and looks for the operator. Fails if it is not in the namespace that the user names.
     pub(crate) async fn connect(&self) -> Result<ConnectedCluster> {
         let cluster = self.connect_to(self.namespace.as_deref()).await?;
-        if self.namespace.is_some() {
-            installation::check_namespace(&cluster, self.namespace_source()).await?;
-        }
+        self.check_namespace(&FactReader::new(&cluster)).await?;
         Ok(cluster)
     }
 
     /// Connects like [`Self::connect`], for a command whose result would be wrong without an installation.
     pub(crate) async fn connect_to_installation(&self) -> Result<ConnectedCluster> {
-        let cluster = self.connect().await?;
-        installation::ensure_installed(&cluster).await?;
-        if installation::is_stopped(&FactReader::new(&cluster)).await {
+        let cluster = self.connect_to(self.namespace.as_deref()).await?;
+        let reader = FactReader::keeping(&cluster, &[Part::Config]).await;
+        self.check_namespace(&reader).await?;
+        installation::ensure_installed(&reader).await?;
+        if installation::is_stopped(&reader).await {
             print_warning(format_args!("{STOPPED}; see: kubectl sriov status"));
         }
         Ok(cluster)
@@ -80,6 +81,13 @@ impl ClusterArgs {
             cluster.namespace = installation::find_namespace(&cluster).await?;
         }
         Ok(cluster)
+    }
+
+    async fn check_namespace(&self, reader: &FactReader<'_>) -> Result<()> {
+        if self.namespace.is_some() {
+            installation::check_namespace(reader, self.namespace_source()).await?;
+        }
+        Ok(())
     }
 
     fn paths(&self) -> Vec<PathBuf> {

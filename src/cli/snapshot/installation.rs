@@ -44,16 +44,15 @@ pub(super) async fn find_namespace(cluster: &ConnectedCluster) -> Result<String>
 }
 
 /// Fails if the operator is in another namespace than the one that `source` names.
-pub(super) async fn check_namespace(cluster: &ConnectedCluster, source: &str) -> Result<()> {
-    let reader = FactReader::new(cluster);
-    let namespace = cluster.namespace.as_str();
-    if has_config(&reader).await == Readable::Read(true)
-        || has_any(&reader, operators(Some(namespace))).await == Readable::Read(true)
+pub(super) async fn check_namespace(reader: &FactReader<'_>, source: &str) -> Result<()> {
+    let namespace = reader.cluster.namespace.as_str();
+    if has_config(reader).await == Readable::Read(true)
+        || has_any(reader, operators(Some(namespace))).await == Readable::Read(true)
     {
         return Ok(());
     }
-    match search(&reader).await.read() {
-        Some(found) => check_among(found, &cluster.namespace, source),
+    match search(reader).await.read() {
+        Some(found) => check_among(found, namespace, source),
         None => Ok(()),
     }
 }
@@ -70,18 +69,18 @@ pub(super) fn check_among(found: &BTreeSet<String>, given: &str, source: &str) -
 }
 
 /// Fails if the namespace has no config, no Deployment of the operator and no node state.
-pub(crate) async fn ensure_installed(cluster: &ConnectedCluster) -> Result<()> {
-    let (reader, namespace) = (FactReader::new(cluster), &cluster.namespace);
+pub(crate) async fn ensure_installed(reader: &FactReader<'_>) -> Result<()> {
+    let namespace = &reader.cluster.namespace;
     let is_absent = |part: Readable<bool>| part == Readable::Read(false);
-    let config = has_config(&reader).await;
+    let config = has_config(reader).await;
     if config.is_unknown_kind() {
         bail!(
             "the CRDs of the operator are missing. Run `kubectl sriov preflight`, and install the operator"
         );
     }
     if is_absent(config)
-        && is_absent(has_any(&reader, node_states(namespace)).await)
-        && has_any(&reader, operators(Some(namespace))).await != Readable::Read(true)
+        && is_absent(has_any(reader, node_states(namespace)).await)
+        && has_any(reader, operators(Some(namespace))).await != Readable::Read(true)
     {
         bail!(
             "the operator is not installed in namespace {namespace}. Install it, or choose another --namespace or --context"

@@ -147,7 +147,8 @@ async fn a_missing_permission_or_crd_is_named() {
     api.set_unknown("sriovnetwork.openshift.io", true);
     list(&api, &[]).await.unwrap_err();
     let cluster = ConnectedCluster::fake(&api);
-    let error = ensure_installed(&cluster).await.unwrap_err().to_string();
+    let reader = FactReader::new(&cluster);
+    let error = ensure_installed(&reader).await.unwrap_err().to_string();
     assert!(error.contains("install the operator"), "{error}");
 }
 
