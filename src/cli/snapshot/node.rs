@@ -13,12 +13,13 @@ use crate::{
         SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
         node_state::{Interface, InterfaceStatus},
     },
-    base::{names::check_dns_subdomain, time::span},
+    base::time::span,
     k8s::collection::Collection,
     rules::{
         model::NodeSummary,
         node::config_daemon::{failures::SETTLING, link::nics_without_link},
     },
+    settings::dns_subdomain,
 };
 
 pub(crate) type NodesByName = BTreeMap<String, NodeSummary>;
@@ -86,8 +87,7 @@ impl NodeFilterArgs {
 
 /// Parses `NAME` or `node/NAME`.
 pub(crate) fn node_name(text: &str) -> Result<String, &'static str> {
-    let name = text.strip_prefix("node/").unwrap_or(text);
-    check_dns_subdomain(name).map(|()| name.to_owned())
+    dns_subdomain(text.strip_prefix("node/").unwrap_or(text))
 }
 
 /// The status of a node state with only its NICs and its `syncStatus`, so that an error in a condition hides no NIC.

@@ -7,10 +7,11 @@ use ipnet::IpNet;
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{
-        names::{MAX_LABEL, check_dns_label, check_label_key, check_label_value},
+        names::{MAX_LABEL, check_label_key, check_label_value},
         text::quote,
     },
     cli::snapshot::node::node_name,
+    settings::dns_label,
 };
 
 #[derive(Debug, clap::Args)]
@@ -123,10 +124,6 @@ fn subnet(text: &str) -> Result<IpNet, String> {
         return Err(format!("has host bits; the subnet is {}", subnet.trunc()));
     }
     Ok(subnet)
-}
-
-fn dns_label(text: &str) -> Result<String, &'static str> {
-    check_dns_label(text).map(|()| text.to_owned())
 }
 
 fn name(text: &str) -> Result<String, &'static str> {
