@@ -193,21 +193,16 @@ struct RenderNotes {
 
 /// Returns the registrations with the CA bundles that the settings contain.
 fn registrations(mode: &CertificateMode) -> [WebhookRegistration; 2] {
-    let given = |pem: Option<&str>| WebhookRegistration {
-        ca_bundle: pem
-            .and_then(|pem| Bundle::from_pem(pem.as_bytes()).ok())
-            .map(|bundle| bundle.to_pem()),
-        failure_policy: None,
+    let CertificateMode::Provided(bundles) = mode else {
+        return <[WebhookRegistration; 2]>::default();
     };
-    match mode {
-        CertificateMode::Provided(bundles) => [
-            given(Some(&bundles.operator)),
-            given(Some(&bundles.injector)),
-        ],
-        CertificateMode::SelfSigned | CertificateMode::CertManager | CertificateMode::ServiceCa => {
-            [given(None), given(None)]
+    [&bundles.operator, &bundles.injector].map(|pem| {
+        let bundle = Bundle::from_pem(pem.as_bytes()).ok();
+        WebhookRegistration {
+            ca_bundle: bundle.map(|bundle| bundle.to_pem()),
+            failure_policy: None,
         }
-    }
+    })
 }
 
 #[cfg(test)]
