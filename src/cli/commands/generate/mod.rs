@@ -112,12 +112,8 @@ impl GenerateCommand {
             )?));
         }
         let read = async {
-            Box::pin(KnownCluster::read(
-                &self.cluster.connect_to_installation().await?,
-                &given,
-                &self.request,
-            ))
-            .await
+            let cluster = self.cluster.connect_to_installation().await?;
+            Box::pin(KnownCluster::read(&cluster, &given, &self.request)).await
         };
         process::runtime()?.block_on(read)
     }

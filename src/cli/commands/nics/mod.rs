@@ -50,11 +50,8 @@ pub(crate) struct NicsCommand {
 impl NicsCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
-            Box::pin(read(
-                &self.cluster.connect_to_installation().await?,
-                &self.filter,
-            ))
-            .await
+            let cluster = self.cluster.connect_to_installation().await?;
+            Box::pin(read(&cluster, &self.filter)).await
         };
         self.report.run(report, |report| report.not_read.is_empty())
     }

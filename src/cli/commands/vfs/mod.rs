@@ -76,11 +76,8 @@ struct WantedState {
 impl VfsCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
-            Box::pin(
-                self.query
-                    .read(&self.cluster.connect_to_installation().await?),
-            )
-            .await
+            let cluster = self.cluster.connect_to_installation().await?;
+            Box::pin(self.query.read(&cluster)).await
         };
         self.report.run(report, |report| report.not_read.is_empty())
     }
