@@ -4,15 +4,15 @@ use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
     api::DEVICE_PLUGIN_APP,
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::model::{
-        pod_claims::{MAX_POD_CLAIMS, claim_names},
-        pod_fields::PodFields,
-        vf_use::is_finished,
+    rules::{
+        model::{
+            pod_claims::{MAX_POD_CLAIMS, claim_names},
+            pod_fields::PodFields,
+            vf_use::is_finished,
+        },
+        node::multus::NETWORK_STATUS,
     },
 };
-
-/// The annotation in which Multus lists the networks of a pod, with the devices that the device plugin has assigned.
-const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,6 +88,7 @@ impl DrainedPod {
             .flatten();
         let annotations = metadata.annotations.unwrap_or_default();
         let networks = annotations.get(NETWORK_STATUS);
+        // A search, because a parser would miss the device if another entry of the annotation is malformed.
         let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
         // A needless eviction does less harm than a pod that loses its VF.
         let has_virtual_functions = claims.len() > MAX_POD_CLAIMS
