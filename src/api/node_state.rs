@@ -10,6 +10,7 @@ use super::{
     node_policy::{OvsBridge, OvsInterface},
     resource::custom_resource,
 };
+use crate::base::text::non_empty;
 
 custom_resource!(
     /// The SR-IOV state of the node of the same name.
@@ -29,6 +30,23 @@ pub struct SriovNetworkNodeStateSpec {
     pub interfaces: Option<Vec<Interface>>,
     /// Settings of the whole node.
     pub system: Option<System>,
+}
+
+impl SriovNetworkNodeStateSpec {
+    /// Returns the groups of all physical functions.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &VfGroup> {
+        self.interfaces.iter().flatten().flat_map(Interface::groups)
+    }
+
+    pub(crate) fn ovs_bridges(&self) -> &[OvsBridgeState] {
+        let ovs = self.bridges.as_ref().and_then(|all| all.ovs.as_deref());
+        ovs.unwrap_or_default()
+    }
+
+    /// Returns the RDMA mode, if one is set.
+    pub(crate) fn rdma_mode(&self) -> Option<&str> {
+        non_empty(self.system.as_ref()?.rdma_mode.as_ref())
+    }
 }
 
 /// Observed state of a node.
@@ -106,6 +124,12 @@ pub struct Interface {
     pub pci_address: String,
     /// Groups of virtual functions. Each group belongs to one resource.
     pub vf_groups: Option<Vec<VfGroup>>,
+}
+
+impl Interface {
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &VfGroup> {
+        self.vf_groups.iter().flatten()
+    }
 }
 
 /// A group of virtual functions of one physical function.

@@ -139,12 +139,7 @@ impl<'a> IncompleteReport<'a> {
     }
 
     fn keep_bridges(&self, spec: &mut SriovNetworkNodeStateSpec) {
-        let stored = self
-            .stored
-            .bridges
-            .iter()
-            .flat_map(|all| all.ovs.iter().flatten());
-        for bridge in stored {
+        for bridge in self.stored.ovs_bridges() {
             let mut uplinks = bridge.uplinks.iter().flatten();
             if uplinks.any(|uplink| {
                 self.kept
@@ -158,10 +153,7 @@ impl<'a> IncompleteReport<'a> {
     }
 
     fn has_resource(&self, name: &str) -> bool {
-        let mut groups = self
-            .kept
-            .iter()
-            .flat_map(|it| it.vf_groups.iter().flatten());
+        let mut groups = self.kept.iter().flat_map(Interface::groups);
         groups.any(|group| group.resource_name.as_deref() == Some(name))
     }
 }
@@ -187,7 +179,7 @@ fn has_moved(interface: &Interface, reported: &[Nic]) -> bool {
 /// Returns true if a NIC has another name, and one of its policies no longer selects it.
 fn is_lost_by_rename(interface: &Interface, nic: &Nic, policies: &[&ParsedPolicy]) -> bool {
     let has_group = |policy: &ParsedPolicy| {
-        let mut groups = interface.vf_groups.iter().flatten();
+        let mut groups = interface.groups();
         groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
     };
     non_empty(interface.name.as_ref()).is_some_and(|name| name != &*nic.name)

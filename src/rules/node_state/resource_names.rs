@@ -14,8 +14,7 @@ pub struct ResourceNames(Box<str>);
 
 impl ResourceNames {
     pub(crate) fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
-        let interfaces = spec.interfaces.iter().flatten();
-        let groups = interfaces.flat_map(|interface| interface.vf_groups.iter().flatten());
+        let groups = spec.groups();
         let names = groups.filter_map(|group| group.resource_name.as_deref());
         Self(join(names, usize::MAX))
     }

@@ -22,7 +22,7 @@ pub(super) fn spec_resources(
 ) -> Vec<Resource> {
     let mut resources: Vec<Resource> = Vec::new();
     for interface in spec.interfaces.iter().flatten() {
-        for group in interface.vf_groups.iter().flatten() {
+        for group in interface.groups() {
             let name = group.resource_name.as_deref().unwrap_or_default();
             if check_resource_name(name).is_err() || is_rejected(group) {
                 continue;

@@ -81,8 +81,7 @@ fn nic_difference(pf: &ReportedPf, settings: &Interface) -> Option<String> {
 }
 
 fn rdma_difference(reported: &ReportedNode, spec: &SriovNetworkNodeStateSpec) -> Option<String> {
-    let system = spec.system.as_ref().filter(|_| !reported.is_virtual())?;
-    let new = non_empty(system.rdma_mode.as_ref())?;
+    let new = spec.rdma_mode().filter(|_| !reported.is_virtual())?;
     let old = reported.rdma_mode.as_deref()?;
     (old != new).then(|| format!("rdmaMode: {old} -> {new}"))
 }

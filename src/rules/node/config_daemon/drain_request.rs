@@ -11,7 +11,7 @@ use super::{
     applied::first_difference,
     change::{NodeChange, NodeEffect},
     nics::vf_difference,
-    reported::{ReportedNode, ReportedPf, ReportedVfs, groups},
+    reported::{ReportedNode, ReportedPf, ReportedVfs},
     view::RolloutView,
 };
 use crate::{
@@ -67,10 +67,7 @@ pub(super) fn find_cause(
         settings_before: settings,
         settings,
     });
-    let has_bridges = spec
-        .bridges
-        .iter()
-        .any(|all| all.ovs.iter().flatten().next().is_some());
+    let has_bridges = !spec.ovs_bridges().is_empty();
     let is_complete = found.interfaces == spec.interfaces;
     if has_bridges || !is_complete || changes.iter().any(|it| it.effect >= NodeEffect::Drain) {
         DrainCause::Possible
@@ -90,7 +87,8 @@ pub(crate) fn find_unusable_vfs(
             .pfs
             .iter()
             .find(|pf| *pf.pci_address == *settings.pci_address)?;
-        groups(settings).find_map(|group| find_other_device_type(pf, group))
+        let mut groups = settings.groups();
+        groups.find_map(|group| find_other_device_type(pf, group))
     })
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::reported::{ReportedNode, groups};
+use super::reported::ReportedNode;
 use crate::api::SriovNetworkNodeStateSpec;
 
 /// The number of new pods of the device plugin in one step that shows a failure. With `blockDevicePluginUntilConfigured`, each attempt
@@ -31,13 +31,10 @@ pub(crate) struct RebootCauses {
 
 impl RebootCauses {
     pub(crate) fn new(reported: &ReportedNode, spec: &SriovNetworkNodeStateSpec) -> Self {
-        let interfaces = || spec.interfaces.iter().flatten();
-        let system = spec.system.as_ref();
-        let mode = system.and_then(|system| system.rdma_mode.as_deref());
-        let mut groups = interfaces().flat_map(groups);
+        let (mut groups, mode) = (spec.groups(), spec.rdma_mode());
         Self {
             needs_iommu: groups.any(|group| group.device_type.as_deref() == Some("vfio-pci")),
-            needs_firmware: interfaces().any(|wanted| {
+            needs_firmware: spec.interfaces.iter().flatten().any(|wanted| {
                 reported.pfs.iter().any(|pf| {
                     pf.is_mellanox
                         && *pf.pci_address == *wanted.pci_address
@@ -45,7 +42,7 @@ impl RebootCauses {
                 })
             }),
             netns_mode: mode
-                .filter(|mode| !mode.is_empty() && reported.rdma_mode.as_deref() != Some(*mode))
+                .filter(|mode| reported.rdma_mode.as_deref() != Some(*mode))
                 .map(|mode| u8::from(mode == "shared")),
         }
     }

@@ -6,7 +6,7 @@ use super::{
         NodeEffect::{Configure, Drain, Fail},
     },
     limits::{PfLimit, PfLimits, PfRequest},
-    reported::{ReportedPf, ReportedVfs, groups},
+    reported::{ReportedPf, ReportedVfs},
     view::{RolloutView, settings_of},
 };
 use crate::{
@@ -85,7 +85,9 @@ fn selected_nic_changes(
         changes.push(NodeChange::of_nic(pf, Configure, text));
     }
     if has_vfs {
-        let possible = groups(after).filter_map(|group| possible_difference(pf, before, group));
+        let possible = after
+            .groups()
+            .filter_map(|group| possible_difference(pf, before, group));
         changes.extend(possible.map(|text| NodeChange::of_nic(pf, Drain, text).uncertain()));
     }
     changes
@@ -114,7 +116,7 @@ fn possible_difference(
 ) -> Option<String> {
     let range = range_of(group).filter(|_| is_netdevice(group))?;
     let was_set = |has_setting: &dyn Fn(&VfGroup) -> bool| {
-        let groups = before.into_iter().flat_map(groups);
+        let groups = before.into_iter().flat_map(Interface::groups);
         let ranges = groups.filter(|it| has_setting(it)).filter_map(range_of);
         let ranges = normalized(ranges.collect());
         ranges.iter().any(|it| it.common(range) == Some(range))
@@ -180,7 +182,11 @@ pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> 
     if pf.is_down {
         found.push("link: down -> up".to_owned());
     }
-    found.extend(groups(settings).filter_map(|group| group_difference(pf, group)));
+    found.extend(
+        settings
+            .groups()
+            .filter_map(|group| group_difference(pf, group)),
+    );
     found
 }
 
@@ -245,7 +251,7 @@ pub(super) fn is_external(settings: &Interface) -> bool {
 
 /// Returns true if a group contains existing virtual functions with a kernel driver.
 fn has_kernel_driver(pf: &ReportedPf, settings: &Interface) -> bool {
-    let groups = groups(settings).filter(|group| is_netdevice(group));
+    let groups = settings.groups().filter(|group| is_netdevice(group));
     let mut ranges = groups.filter_map(range_of);
     ranges.any(|range| pf.vfs.iter().any(|vfs| range.has_overlap(vfs.range)))
 }
@@ -266,7 +272,7 @@ fn resources(settings: &Interface) -> String {
         let range = group.vf_range.as_deref().unwrap_or_default();
         format!("{resource} {range}")
     };
-    let mut resources: Vec<String> = groups(settings).map(text).collect();
+    let mut resources: Vec<String> = settings.groups().map(text).collect();
     resources.sort_unstable();
     resources.join(", ")
 }

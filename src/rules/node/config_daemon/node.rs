@@ -5,13 +5,9 @@ use super::{
         NodeChange,
         NodeEffect::{Drain, Restart},
     },
-    reported::groups,
     view::RolloutView,
 };
-use crate::{
-    api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV, node_state::OvsBridgeState},
-    base::text::non_empty,
-};
+use crate::api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV};
 
 /// The driver and device type of virtual functions for user space.
 const VFIO: &str = "vfio-pci";
@@ -21,21 +17,17 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
     if view.reported.is_virtual() {
         return None;
     }
-    let mode = |spec: &SriovNetworkNodeStateSpec| {
-        let system = spec.system.as_ref();
-        non_empty(system.and_then(|system| system.rdma_mode.as_ref())).map(str::to_owned)
-    };
-    let (stored, new) = (mode(view.before), mode(view.after));
-    let reported = view.reported.rdma_mode.as_deref().map(str::to_owned);
+    let (stored, new) = (view.before.rdma_mode(), view.after.rdma_mode());
+    let reported = view.reported.rdma_mode.as_deref();
     // The node may not have applied the stored mode yet.
     let old = if stored == new && new.is_some() && reported.is_some() {
         reported
     } else {
         stored
     };
-    let text = |mode: Option<String>| mode.unwrap_or_else(|| "none".to_owned());
     (old != new).then(|| {
-        let text = format!("rdmaMode: {} -> {}", text(old), text(new));
+        let (old, new) = (old.unwrap_or("none"), new.unwrap_or("none"));
+        let text = format!("rdmaMode: {old} -> {new}");
         NodeChange::of_node(Restart, text)
     })
 }
@@ -43,7 +35,7 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
 /// Returns the change for the first virtual function with vfio-pci. The kernel of the node may lack the arguments for it.
 pub(super) fn first_vfio(view: &RolloutView<'_>) -> Option<NodeChange> {
     let uses_vfio = |spec: &SriovNetworkNodeStateSpec| {
-        let mut groups = spec.interfaces.iter().flatten().flat_map(groups);
+        let mut groups = spec.groups();
         groups.any(|group| group.device_type.as_deref() == Some(VFIO))
     };
     let pfs = &view.reported.pfs;
@@ -78,7 +70,7 @@ pub(super) fn first_switchdev(view: &RolloutView<'_>) -> Option<NodeChange> {
 /// Returns the change of the software bridges.
 pub(super) fn bridges(view: &RolloutView<'_>) -> Option<NodeChange> {
     let names = |spec: &SriovNetworkNodeStateSpec| {
-        let names = bridges_of(spec).iter().map(|bridge| &*bridge.name);
+        let names = spec.ovs_bridges().iter().map(|bridge| &*bridge.name);
         let names = names.collect::<Vec<_>>().join(", ");
         if names.is_empty() {
             "none".to_owned()
@@ -86,17 +78,10 @@ pub(super) fn bridges(view: &RolloutView<'_>) -> Option<NodeChange> {
             names
         }
     };
-    (bridges_of(view.before) != bridges_of(view.after)).then(|| {
+    (view.before.ovs_bridges() != view.after.ovs_bridges()).then(|| {
         let text = format!("bridges: {} -> {}", names(view.before), names(view.after));
         NodeChange::of_node(Drain, text)
     })
-}
-
-fn bridges_of(spec: &SriovNetworkNodeStateSpec) -> &[OvsBridgeState] {
-    let bridges = spec.bridges.as_ref();
-    bridges
-        .and_then(|bridges| bridges.ovs.as_deref())
-        .unwrap_or_default()
 }
 
 /// Returns the restart that applies the other changes, if services of the host configure the NICs.

@@ -5,7 +5,7 @@ use crate::{
     api::{
         SriovNetworkNodeStateStatus,
         node_policy::E_SWITCH_LEGACY,
-        node_state::{Interface, InterfaceStatus, VfGroup, VirtualFunction},
+        node_state::{Interface, InterfaceStatus, VirtualFunction},
     },
     base::text::non_empty,
     rules::model::{
@@ -134,7 +134,8 @@ impl ReportedPf {
         let mode = Some(&*nic.e_switch_mode)
             .filter(|mode| !mode.is_empty())
             .or(mode);
-        let vfs = settings.into_iter().flat_map(groups).filter_map(|group| {
+        let groups = settings.into_iter().flat_map(Interface::groups);
+        let vfs = groups.filter_map(|group| {
             let driver = non_empty(group.device_type.as_ref()).unwrap_or(NETDEVICE);
             Some(ReportedVfs {
                 range: VfRange::parse(group.vf_range.as_deref()?)?,
@@ -205,8 +206,4 @@ impl ReportedVfs {
             && (&self.driver, self.mtu, &self.vdpa_type)
                 == (&next.driver, next.mtu, &next.vdpa_type)
     }
-}
-
-pub(super) fn groups(interface: &Interface) -> impl Iterator<Item = &VfGroup> {
-    interface.vf_groups.iter().flatten()
 }

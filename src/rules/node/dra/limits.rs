@@ -26,7 +26,7 @@ pub(crate) fn find_unserved(
         let is_virtual = nics
             .iter()
             .any(|nic| *nic.pci_address == *interface.pci_address && nic.net_filter.is_some());
-        for group in interface.vf_groups.iter().flatten() {
+        for group in interface.groups() {
             let resource = group.resource_name.as_deref().unwrap_or_default();
             let limit = if non_empty(group.vdpa_type.as_ref()).is_some() {
                 Some("has no vDPA")

@@ -21,8 +21,7 @@ pub struct UsedPolicies {
 
 impl UsedPolicies {
     pub fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
-        let interfaces = spec.interfaces.iter().flatten();
-        let groups = interfaces.flat_map(|interface| interface.vf_groups.iter().flatten());
+        let groups = spec.groups();
         let names = groups.filter_map(|group| group.policy_name.as_deref());
         let mut hashes: Vec<u64> = names.map(fingerprint).collect();
         hashes.sort_unstable();

@@ -155,15 +155,13 @@ struct NodeStateOwner {
 impl WrittenState {
     /// Returns the content of a node state that the operator writes with this spec. `owner` is the uid of the config.
     pub fn new(spec: &SriovNetworkNodeStateSpec, spec_hash: u64, owner: Option<Box<str>>) -> Self {
-        let system = spec.system.as_ref();
-        let rdma_mode = system.and_then(|system| system.rdma_mode.as_deref());
         Self {
             spec_hash,
             configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
             policies: UsedPolicies::new(spec),
             nics: ConfiguredNics::new(spec),
             resources: ResourceNames::new(spec),
-            rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
+            rdma_mode: spec.rdma_mode().map(Box::from),
             owner,
             keep_until: None,
             away_until: None,
