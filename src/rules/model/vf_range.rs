@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::api::node_state::VfGroup;
+
 /// The virtual functions `start` to `end` of a NIC, both included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VfRange {
@@ -25,6 +27,11 @@ impl VfRange {
     pub fn parse(text: &str) -> Option<Self> {
         let (start, end) = text.split_once('-')?;
         Self::new(start.parse().ok()?, end.parse().ok()?)
+    }
+
+    /// Returns the range of a group, or `None` if it is missing or invalid.
+    pub(crate) fn of_group(group: &VfGroup) -> Option<Self> {
+        Self::parse(group.vf_range.as_deref()?)
     }
 
     /// Returns the range from the start of this range to the end of a later one.

@@ -13,23 +13,12 @@ pub(crate) fn existing_vfs(
     nics: &[Nic],
 ) -> Box<[(Box<str>, u32)]> {
     let mut existing: BTreeMap<&str, u32> = BTreeMap::new();
-    for wanted in spec.interfaces.iter().flatten() {
-        let nic = nics
-            .iter()
-            .find(|nic| *nic.pci_address == *wanted.pci_address);
-        let total = nic
-            .and_then(|nic| u32::try_from(nic.num_vfs).ok())
-            .unwrap_or_default();
-        for group in wanted.vf_groups.iter().flatten() {
-            let range = group.vf_range.as_deref().and_then(VfRange::parse);
-            if let (Some(resource), Some(range)) = (&group.resource_name, range) {
-                let count = total
-                    .min(range.end().saturating_add(1))
-                    .saturating_sub(range.start());
-                let sum = existing.entry(resource).or_default();
-                *sum = sum.saturating_add(count);
-            }
-        }
+    for (address, resource, range) in groups(spec) {
+        let nic = nics.iter().find(|nic| &*nic.pci_address == address);
+        let total = nic.and_then(|nic| u32::try_from(nic.num_vfs).ok());
+        let end = total.unwrap_or_default().min(range.end().saturating_add(1));
+        let sum = existing.entry(resource).or_default();
+        *sum = sum.saturating_add(end.saturating_sub(range.start()));
     }
     existing
         .into_iter()
@@ -43,18 +32,13 @@ pub(crate) fn resources_by_address(
     status: &SriovNetworkNodeStateStatus,
 ) -> BTreeMap<String, String> {
     let mut resources = BTreeMap::new();
-    for wanted in spec.interfaces.iter().flatten() {
+    for (address, resource, range) in groups(spec) {
         let mut nics = status.interfaces.iter().flatten();
-        let nic = nics.find(|nic| nic.pci_address == wanted.pci_address);
+        let nic = nics.find(|nic| nic.pci_address == address);
         let vfs = nic.and_then(|nic| nic.vfs.as_deref()).unwrap_or_default();
-        for group in wanted.vf_groups.iter().flatten() {
-            let range = group.vf_range.as_deref().and_then(VfRange::parse);
-            if let (Some(resource), Some(range)) = (&group.resource_name, range) {
-                let ids = i64::from(range.start())..=i64::from(range.end());
-                let own = vfs.iter().filter(|vf| ids.contains(&vf.vf_id));
-                resources.extend(own.map(|vf| (vf.pci_address.clone(), resource.clone())));
-            }
-        }
+        let ids = i64::from(range.start())..=i64::from(range.end());
+        let own = vfs.iter().filter(|vf| ids.contains(&vf.vf_id));
+        resources.extend(own.map(|vf| (vf.pci_address.clone(), resource.to_owned())));
     }
     resources
 }
@@ -73,8 +57,8 @@ pub(crate) fn moved_resources(
 /// Returns the PCI address of the PF, the resource and the VFs of each group.
 fn groups(spec: &SriovNetworkNodeStateSpec) -> impl Iterator<Item = (&str, &str, VfRange)> {
     spec.interfaces.iter().flatten().flat_map(|nic| {
-        nic.vf_groups.iter().flatten().filter_map(|group| {
-            let range = VfRange::parse(group.vf_range.as_deref()?)?;
+        nic.groups().filter_map(|group| {
+            let range = VfRange::of_group(group)?;
             Some((&*nic.pci_address, group.resource_name.as_deref()?, range))
         })
     })

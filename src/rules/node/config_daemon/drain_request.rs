@@ -93,7 +93,7 @@ pub(crate) fn find_unusable_vfs(
 }
 
 fn find_other_device_type(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
-    let range = VfRange::parse(group.vf_range.as_deref()?)?;
+    let range = VfRange::of_group(group)?;
     let group = VfGroup {
         device_type: group.device_type.clone(),
         vdpa_type: group.vdpa_type.clone(),

@@ -114,11 +114,11 @@ fn possible_difference(
     before: Option<&Interface>,
     group: &VfGroup,
 ) -> Option<String> {
-    let range = range_of(group).filter(|_| is_netdevice(group))?;
+    let range = VfRange::of_group(group).filter(|_| is_netdevice(group))?;
     let was_set = |has_setting: &dyn Fn(&VfGroup) -> bool| {
         let groups = before.into_iter().flat_map(Interface::groups);
-        let ranges = groups.filter(|it| has_setting(it)).filter_map(range_of);
-        let ranges = normalized(ranges.collect());
+        let groups = groups.filter(|it| has_setting(it));
+        let ranges = normalized(groups.filter_map(VfRange::of_group).collect());
         ranges.iter().any(|it| it.common(range) == Some(range))
     };
     let mut vfs = pf.vfs.iter().filter(|vfs| range.has_overlap(vfs.range));
@@ -192,7 +192,7 @@ pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> 
 
 /// Returns the first setting of a group that differs, with all virtual functions of the group that have this difference.
 fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
-    let range = range_of(group)?;
+    let range = VfRange::of_group(group)?;
     let mut differing = pf
         .vfs
         .iter()
@@ -252,17 +252,13 @@ pub(super) fn is_external(settings: &Interface) -> bool {
 /// Returns true if a group contains existing virtual functions with a kernel driver.
 fn has_kernel_driver(pf: &ReportedPf, settings: &Interface) -> bool {
     let groups = settings.groups().filter(|group| is_netdevice(group));
-    let mut ranges = groups.filter_map(range_of);
+    let mut ranges = groups.filter_map(VfRange::of_group);
     ranges.any(|range| pf.vfs.iter().any(|vfs| range.has_overlap(vfs.range)))
 }
 
 fn is_netdevice(group: &VfGroup) -> bool {
     let device_type = non_empty(group.device_type.as_ref());
     device_type.is_none_or(|device_type| device_type == "netdevice")
-}
-
-fn range_of(group: &VfGroup) -> Option<VfRange> {
-    VfRange::parse(group.vf_range.as_deref()?)
 }
 
 /// Returns the resources of a NIC with their virtual functions.

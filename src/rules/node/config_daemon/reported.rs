@@ -138,7 +138,7 @@ impl ReportedPf {
         let vfs = groups.filter_map(|group| {
             let driver = non_empty(group.device_type.as_ref()).unwrap_or(NETDEVICE);
             Some(ReportedVfs {
-                range: VfRange::parse(group.vf_range.as_deref()?)?,
+                range: VfRange::of_group(group)?,
                 driver: driver.into(),
                 mtu: group.mtu.unwrap_or_default(),
                 vdpa_type: group.vdpa_type.as_deref().unwrap_or_default().into(),

@@ -41,8 +41,7 @@ pub(crate) fn find_unserved(
                 let policy = group.policy_name.as_deref().unwrap_or_default();
                 return Some(format!("policy {policy}: the DRA driver {limit}"));
             }
-            let range = group.vf_range.as_deref().and_then(VfRange::parse);
-            let count = range.map_or(0, |range| {
+            let count = VfRange::of_group(group).map_or(0, |range| {
                 range.end().saturating_sub(range.start()).saturating_add(1)
             });
             devices = devices.saturating_add(count);
