@@ -23,10 +23,8 @@ pub fn first_difference(
 ) -> Option<String> {
     let mut interfaces = spec.interfaces.iter().flatten();
     let nic = interfaces.find_map(|settings| {
-        let mut pfs = reported.pfs.iter();
-        let pf = pfs.find(|pf| *pf.pci_address == *settings.pci_address);
         let name = non_empty(settings.name.as_ref()).unwrap_or(&settings.pci_address);
-        let Some(pf) = pf else {
+        let Some(pf) = reported.pf_of(settings) else {
             return Some(format!("the node does not report the NIC {name}"));
         };
         Some(format!("{name} {}", nic_difference(pf, settings)?))
@@ -46,8 +44,7 @@ pub(crate) fn all_differences(
         .flatten()
         .filter(|settings| !is_external(settings));
     let nics = interfaces.filter_map(|settings| {
-        let mut pfs = reported.pfs.iter();
-        let pf = pfs.find(|pf| *pf.pci_address == *settings.pci_address)?;
+        let pf = reported.pf_of(settings)?;
         let (first, mut found) = (nic_difference(pf, settings)?, differences(pf, settings));
         if !found.contains(&first) {
             found.insert(0, first);

@@ -39,12 +39,7 @@ pub(super) fn find_cause(
     // The config daemon ignores the settings of a NIC that it does not find.
     let mut found = spec.clone();
     if let Some(interfaces) = &mut found.interfaces {
-        interfaces.retain(|it| {
-            reported
-                .pfs
-                .iter()
-                .any(|pf| *pf.pci_address == *it.pci_address)
-        });
+        interfaces.retain(|settings| reported.pf_of(settings).is_some());
     }
     let mut of_pfs = found.clone();
     for interface in of_pfs.interfaces.iter_mut().flatten() {
@@ -83,10 +78,7 @@ pub(crate) fn find_unusable_vfs(
     spec: &SriovNetworkNodeStateSpec,
 ) -> Option<String> {
     spec.interfaces.iter().flatten().find_map(|settings| {
-        let pf = reported
-            .pfs
-            .iter()
-            .find(|pf| *pf.pci_address == *settings.pci_address)?;
+        let pf = reported.pf_of(settings)?;
         let mut groups = settings.groups();
         groups.find_map(|group| find_other_device_type(pf, group))
     })

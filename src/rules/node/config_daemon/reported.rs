@@ -89,6 +89,12 @@ impl ReportedNode {
         }
     }
 
+    /// Returns the physical function to which these settings apply.
+    pub(super) fn pf_of(&self, settings: &Interface) -> Option<&ReportedPf> {
+        let mut pfs = self.pfs.iter();
+        pfs.find(|pf| *pf.pci_address == *settings.pci_address)
+    }
+
     /// Returns true if the node is a virtual machine.
     pub(crate) fn is_virtual(&self) -> bool {
         self.pfs.iter().any(|pf| pf.is_virtual)
