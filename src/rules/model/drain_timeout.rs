@@ -3,10 +3,8 @@
 
 use std::time::Duration;
 
-use crate::{
-    base::field_error::{FieldError, annotation_path},
-    settings::duration,
-};
+use super::annotation_reader::AnnotationReader;
+use crate::{base::field_error::FieldError, settings::duration};
 
 /// Annotation of a pool: the time limit for the drain of a node.
 pub const DRAIN_TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
@@ -44,38 +42,23 @@ pub struct DrainTimeoutSettings {
 impl DrainTimeoutSettings {
     /// Parses the annotations. `annotation` returns the value of an annotation.
     pub fn parse<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
-        let mut errors = Vec::new();
-        let mut invalid = |key: &str, value: &str, allowed: &str| {
-            let field = annotation_path(key);
-            errors.push(FieldError::invalid(field, value, allowed));
-        };
-        let after = annotation(DRAIN_TIMEOUT).and_then(|text| {
-            let after = duration(text.trim()).ok().filter(|after| !after.is_zero());
-            if after.is_none() {
-                let allowed = "must be a duration such as 90s, 30m or 1h30m";
-                invalid(DRAIN_TIMEOUT, text, allowed);
-            }
-            after
+        let mut annotation = AnnotationReader::new(annotation);
+        let after = annotation.parse(DRAIN_TIMEOUT, |text| {
+            let after = duration(text).ok().filter(|after| !after.is_zero());
+            after.ok_or("must be a duration such as 90s, 30m or 1h30m")
         });
-        let action = annotation(DRAIN_TIMEOUT_ACTION).and_then(|text| {
-            let action = match text.trim() {
-                "report" => Some(TimeoutAction::Report),
-                "delete-pods" => Some(TimeoutAction::DeletePods),
-                "give-up" => Some(TimeoutAction::GiveUp),
-                _ => None,
-            };
-            if action.is_none() {
-                let allowed = "must be report, delete-pods or give-up";
-                invalid(DRAIN_TIMEOUT_ACTION, text, allowed);
-            }
-            action
+        let action = annotation.parse(DRAIN_TIMEOUT_ACTION, |text| match text {
+            "report" => Ok(TimeoutAction::Report),
+            "delete-pods" => Ok(TimeoutAction::DeletePods),
+            "give-up" => Ok(TimeoutAction::GiveUp),
+            _ => Err("must be report, delete-pods or give-up"),
         });
         Self {
             timeout: after.map(|after| DrainTimeout {
                 after,
                 action: action.unwrap_or_default(),
             }),
-            errors,
+            errors: annotation.errors,
         }
     }
 }

@@ -4,6 +4,7 @@
 //! this data up to date.
 
 pub(crate) mod allocation;
+mod annotation_reader;
 pub mod daemon_nodes;
 pub mod daemon_settings;
 pub mod drain_timeout;

@@ -6,11 +6,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::maintenance_window::MaintenanceWindow;
-use crate::{
-    base::field_error::{FieldError, annotation_path},
-    settings::duration,
-};
+use super::{annotation_reader::AnnotationReader, maintenance_window::MaintenanceWindow};
+use crate::{base::field_error::FieldError, settings::duration};
 
 /// Annotation: `true` pauses the rollout.
 pub const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
@@ -67,32 +64,26 @@ impl RolloutSettings {
     }
 
     fn parse<'a>(pool: Option<Arc<str>>, annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
-        let mut errors = Vec::new();
-        let mut annotation = RolloutAnnotations {
-            get: annotation,
-            errors: &mut errors,
-        };
+        let mut annotation = AnnotationReader::new(annotation);
         let is_paused = annotation.parse(PAUSED, |text| match text {
             "true" => Ok(true),
             "false" => Ok(false),
-            _ => Err("must be \"true\" or \"false\"".to_owned()),
+            _ => Err("must be \"true\" or \"false\""),
         });
         let nodes = annotation.parse(CANARY_NODES, |text| {
             let nodes = text.parse().ok().filter(|nodes| *nodes > 0);
-            nodes.ok_or_else(|| "must be the number of nodes, from 1".to_owned())
+            nodes.ok_or("must be the number of nodes, from 1")
         });
         let ready_for = annotation.parse(CANARY_READY_FOR, |text| {
             let ready_for = duration(text).ok();
             let ready_for = ready_for.filter(|ready_for| *ready_for <= LONGEST_READY_FOR);
-            ready_for.ok_or_else(|| {
-                "must be a duration such as 30s, 10m or 2h, and at most 30d".to_owned()
-            })
+            ready_for.ok_or("must be a duration such as 30s, 10m or 2h, and at most 30d")
         });
         let times = annotation.parse(WINDOW, MaintenanceWindow::parse);
         let holds_all = annotation.parse(WINDOW_APPLIES_TO, |text| match text {
             "drains" => Ok(false),
             "all" => Ok(true),
-            _ => Err("must be \"drains\" or \"all\"".to_owned()),
+            _ => Err("must be \"drains\" or \"all\""),
         });
         Self {
             pool,
@@ -105,7 +96,7 @@ impl RolloutSettings {
                 times,
                 holds_all: holds_all.unwrap_or_default(),
             }),
-            errors,
+            errors: annotation.errors,
         }
     }
 
@@ -120,23 +111,6 @@ impl RolloutSettings {
     /// Returns whether the annotations can hold a change.
     pub fn can_hold(&self) -> bool {
         self.is_paused || self.canary.is_some() || self.window.is_some() || !self.errors.is_empty()
-    }
-}
-
-struct RolloutAnnotations<'e, F> {
-    get: F,
-    errors: &'e mut Vec<FieldError>,
-}
-
-impl<'a, F: Fn(&str) -> Option<&'a str>> RolloutAnnotations<'_, F> {
-    /// Parses an annotation, and records the error if it is invalid.
-    fn parse<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
-        let text = (self.get)(key)?;
-        let parsed = parse(text.trim());
-        let error = |allowed| FieldError::invalid(annotation_path(key), text, allowed);
-        parsed
-            .map_err(|allowed| self.errors.push(error(allowed)))
-            .ok()
     }
 }
 
