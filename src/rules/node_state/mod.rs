@@ -84,14 +84,14 @@ pub fn plan(view: &NodeView<'_>) -> NodePlan {
 
 /// Computes the desired state of a node whose report is complete or empty.
 fn plan_reported(view: &NodeView<'_>) -> NodePlan {
-    let mut policies = order_weakest_first(view.policies);
+    let policies = refusal::applied(view.policies);
     let system = System {
         rdma_mode: view.rdma_mode.map(str::to_owned),
     };
     if view.nics.is_empty() {
         return unreported_node::plan(view, &policies, system);
     }
-    policies.retain(|policy| policy.vf_count() > 0);
+
     let mut problems = Vec::new();
     let merged = merge::merge(view.nics, &policies, &mut problems);
     let bridges = if view.bridges {
@@ -135,16 +135,6 @@ pub(crate) fn nic_settings(
         interfaces: Some(interfaces(nics, policies)),
         system: None,
     }
-}
-
-/// Returns the policies that have an effect, with the weakest one first.
-fn order_weakest_first<'a>(policies: &[&'a ParsedPolicy]) -> Vec<&'a ParsedPolicy> {
-    let policies = policies.iter().copied();
-    let mut policies: Vec<&ParsedPolicy> = policies
-        .filter(|policy| policy.name() != DEFAULT_POLICY_NAME)
-        .collect();
-    policies.sort_by(|a, b| a.compare_strength(b));
-    policies
 }
 
 /// Returns the parts of a policy that have no effect on any node, with the reasons.
