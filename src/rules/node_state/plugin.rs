@@ -32,7 +32,7 @@ pub struct Resource {
     /// The name without the prefix.
     pub resource_name: String,
     /// True if the device plugin does not report the NUMA nodes of the devices.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exclude_topology: bool,
     pub selectors: Selectors,
     #[serde(rename = "SelectorObj", skip_serializing_if = "PluginFormat::is_terse")]
@@ -63,14 +63,6 @@ impl Serialize for PluginFormat {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.serialize_unit()
     }
-}
-
-#[allow(
-    clippy::trivially_copy_pass_by_ref,
-    reason = "serde passes a reference"
-)]
-fn is_false(value: &bool) -> bool {
-    !*value
 }
 
 /// Returns the configuration of a node, which is the value of its key in the `ConfigMap`.
