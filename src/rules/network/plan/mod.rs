@@ -47,8 +47,9 @@ pub(crate) enum NadWrite {
 }
 
 /// A change of the annotation that names the namespace of the `NetworkAttachmentDefinition`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum LastNamespaceChange {
+    #[default]
     None,
     Set(String),
     Remove,
@@ -62,8 +63,8 @@ pub(crate) struct NetworkReady {
     pub(crate) message: String,
 }
 
-/// The changes for a network, in the order in which the controller makes them.
-#[derive(Debug, PartialEq)]
+/// The changes for a network, in the order in which the controller makes them. The default changes nothing.
+#[derive(Debug, Default, PartialEq)]
 pub(crate) struct NetworkPlan {
     /// The controller removes the finalizer after everything else.
     pub(crate) finalizer: Option<FinalizerChange>,
@@ -97,38 +98,25 @@ impl NetworkReady {
     }
 }
 
-impl NetworkPlan {
-    fn nothing() -> Self {
-        Self {
-            finalizer: None,
-            delete: Vec::new(),
-            wanted: None,
-            write: None,
-            last_namespace: LastNamespaceChange::None,
-            ready: None,
-        }
-    }
-}
-
 /// Decides what a network needs.
 pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
     let Some(object) = view.object else {
         // The finalizer was removed while no operator ran.
         return NetworkPlan {
             delete: view.own_nads(None),
-            ..NetworkPlan::nothing()
+            ..NetworkPlan::default()
         };
     };
     // Kubernetes soon deletes everything in a terminating namespace. Remove the finalizer now, while the operator still runs.
     if object.is_terminating() || view.is_terminating(&view.network.namespace) {
         if !object.has_finalizer() {
             // The garbage collector deletes the NetworkAttachmentDefinition.
-            return NetworkPlan::nothing();
+            return NetworkPlan::default();
         }
         return NetworkPlan {
             finalizer: Some(FinalizerChange::Remove),
             delete: view.own_nads(None),
-            ..NetworkPlan::nothing()
+            ..NetworkPlan::default()
         };
     }
     // Without an installed operator, nothing would remove the finalizer.
@@ -149,7 +137,7 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
             NetworkPlan {
                 finalizer,
                 ready: Some(NetworkReady::invalid(errors.join("; "))),
-                ..NetworkPlan::nothing()
+                ..NetworkPlan::default()
             }
         }
     }

@@ -344,7 +344,7 @@ fn a_deleted_network_deletes_all_its_nads() {
 
     // Without the finalizer of the operator, the garbage collector deletes the NetworkAttachmentDefinitions.
     let world = world.network("b", &terminating(json!({"finalizers": null})));
-    assert_eq!(world.plan(), NetworkPlan::nothing());
+    assert_eq!(world.plan(), NetworkPlan::default());
 }
 
 #[test]
@@ -356,7 +356,7 @@ fn a_network_outside_the_operators_namespace_does_not_affect_other_namespaces() 
     unmarked["metadata"]["annotations"] = Value::Null;
     for nad in [marked, unmarked] {
         let world = World::new(&["team", "victim"]).nad("victim", "d", &nad);
-        assert_eq!(world.plan_in("team"), NetworkPlan::nothing(), "no network");
+        assert_eq!(world.plan_in("team"), NetworkPlan::default(), "no network");
         // This is also true for a network with the finalizer of an older operator.
         let world = world.network("victim", &terminating(last("victim")));
         let plan = world.plan_in("team");
@@ -457,7 +457,7 @@ fn the_deletion_of_the_namespace_removes_the_finalizer() {
 
     let mut world = World::new(&[]).network("", &json!({"finalizers": null}));
     world.namespace("team", &json!({"metadata": {"deletionTimestamp": "x"}}));
-    assert_eq!(world.plan_in("team"), NetworkPlan::nothing());
+    assert_eq!(world.plan_in("team"), NetworkPlan::default());
 }
 
 #[test]
