@@ -52,11 +52,7 @@ impl PodWebhook {
 
     async fn inject(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
         // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
-        let mut injection = match self.decide_with(request, None, KnownClaims::Unread)? {
-            Ok(injection) => injection,
-            // Boxed, so that the future of each other review stays small.
-            Err(needed) => Box::pin(self.inject_after_claims(request, None, needed)).await?,
-        };
+        let mut injection = self.inject_with(request, None).await?;
         if injection == Injection::UnknownNetwork {
             injection = Box::pin(self.inject_after_list(request)).await?;
         }
@@ -76,10 +72,10 @@ impl PodWebhook {
         };
         let listed = self.stores.list_unwatched(limit);
         let error = match listed.instrument(debug_span!("list networks")).await {
-            Ok(listed) => return self.inject_with(request, &listed).await,
+            Ok(listed) => return self.inject_with(request, Some(&listed)).await,
             Err(error) => error,
         };
-        match self.inject_with(request, &Nads::default()).await? {
+        match self.inject_with(request, Some(&Nads::default())).await? {
             // The network may exist, and another replica may know it.
             Injection::Denied { .. } if !self.stores.is_watching() => {
                 Err(DecisionError::Unavailable(error.to_string()))
@@ -88,18 +84,16 @@ impl PodWebhook {
         }
     }
 
-    /// Decides after a list of the networks.
+    /// Decides about the pod, and reads its claims if the decision needs them.
     async fn inject_with(
         &self,
         request: &AdmissionRequest<'_>,
-        listed: &Nads,
+        listed: Option<&Nads>,
     ) -> Result<Injection, DecisionError> {
-        match self.decide_with(request, Some(listed), KnownClaims::Unread)? {
+        match self.decide_with(request, listed, KnownClaims::Unread)? {
             Ok(injection) => Ok(injection),
-            Err(needed) => {
-                self.inject_after_claims(request, Some(listed), needed)
-                    .await
-            }
+            // Boxed, so that the future of each other review stays small.
+            Err(needed) => Box::pin(self.inject_after_claims(request, listed, needed)).await,
         }
     }
 
