@@ -239,11 +239,6 @@ impl DrainBudget {
         groups
     }
 
-    /// Returns how many nodes of a group may drain at the same time, at least 1.
-    fn limit(&self, index: usize, group: &DrainGroup<'_>) -> Result<usize, DrainDenial> {
-        drain_limit(self.pools.get(index), group.size)
-    }
-
     /// Decides whether one more node of these groups may drain.
     fn decide(&self, groups: &[usize], given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
         let [index] = groups else {
@@ -259,7 +254,7 @@ impl DrainBudget {
         let Some(group) = groups.get(*index) else {
             return Err(DrainDenial::NoNode);
         };
-        let limit = self.limit(*index, group)?;
+        let limit = drain_limit(self.pools.get(*index), group.size)?;
         if group.draining.len() + ahead < limit {
             return Ok(());
         }
@@ -278,7 +273,7 @@ impl DrainBudget {
         }
         let groups = self.groups();
         let free = groups.iter().enumerate().map(|(index, group)| {
-            let limit = self.limit(index, group).unwrap_or(0);
+            let limit = drain_limit(self.pools.get(index), group.size).unwrap_or(0);
             limit.saturating_sub(group.draining.len())
         });
         let mut free: Vec<usize> = free.collect();
