@@ -70,17 +70,15 @@ pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
         else {
             continue;
         };
-        match &view.machine_pools {
-            Some(existing) if !existing.contains(machine_pool) => {
-                plan.missing
-                    .push((pool.name.to_owned(), machine_pool.to_owned()));
-            }
-            _ => {}
+        if let Some(existing) = &view.machine_pools
+            && !existing.contains(machine_pool)
+        {
+            plan.missing
+                .push((pool.name.to_owned(), machine_pool.to_owned()));
         }
         wanted.insert(machine_pool);
     }
     let Some(machine_pools) = &view.machine_pools else {
-        plan.missing.clear();
         return plan;
     };
     for machine_pool in &wanted {
