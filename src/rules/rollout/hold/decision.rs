@@ -33,7 +33,8 @@ pub enum CanaryProgress {
     /// The node is configured, and does not drain.
     #[default]
     Ready,
-    /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide again.
+    /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide again. Only the released
+    /// function in `compat.rs` sets it, because the judge has its own timer.
     Working { fails_at: Option<Timestamp> },
     /// The config daemon reports an error, or makes no progress.
     Failed { reason: String },

@@ -8,7 +8,8 @@ use kube::core::ObjectMeta;
 use super::STATUS_MANAGER;
 use crate::base::time::span;
 
-/// The time for which a config daemon may leave its node state unchanged.
+/// The time for which a config daemon may leave its node state unchanged. Only the released functions in `compat.rs` take it.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct ProgressTimeout(pub Duration);
 
