@@ -1,5 +1,4 @@
-//! Measures the start of the operator, the time until a change of its config or of `nri-control-switches` applies, and its requests. An idle
-//! operator sends almost no requests.
+//! Measures the start of the operator, the time until a change of its config or of `nri-control-switches` applies, and its requests.
 
 use std::time::{Duration, Instant};
 
@@ -7,10 +6,9 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use crate::{
-    extent::Extent,
     load::count,
     operator::{SETTLES, Webhook, target},
-    report::{Limit, Report},
+    report::Report,
     support::{
         kinds::{CONFIG_MAP, MUTATING},
         scene::Scene,
@@ -39,28 +37,12 @@ pub(crate) async fn configure(scene: &mut Scene) -> Result<()> {
 }
 
 /// Measures the time until changes apply, and the number of requests.
-pub(crate) async fn measure(report: &mut Report, scene: &mut Scene, extent: Extent) -> Result<()> {
+pub(crate) async fn measure(report: &mut Report, scene: &mut Scene) -> Result<()> {
     let begin = Instant::now();
     configure(scene).await?;
     report.add_without_limit("time until a new config is Ready", millis(begin), "ms");
 
     tokio::time::sleep(SETTLES).await;
-    let (reads, writes) = calls(scene)?;
-    tokio::time::sleep(extent.idle).await;
-    let (reads_later, writes_later) = calls(scene)?;
-    let while_idle = format!("of an idle operator in {} s", extent.idle.as_secs());
-    report.figure(
-        format!("reads {while_idle}"),
-        count(reads_later - reads),
-        "calls",
-        Limit::AtMost(10.0),
-    );
-    report.figure(
-        format!("writes {while_idle}, without the Lease"),
-        count(writes_later - writes),
-        "calls",
-        Limit::AtMost(0.0),
-    );
 
     let name = "network-resources-injector-config";
     for (enabled, what) in [(false, "off"), (true, "on")] {

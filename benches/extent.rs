@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+/// The time in which the operator reconciles each key once. It equals `controllers::PERIOD`, which is not public.
+pub(crate) const PERIOD: Duration = Duration::from_secs(300);
+
 /// The sizes and durations of the benchmark.
 #[derive(Clone, Copy)]
 pub(crate) struct Extent {
@@ -15,7 +18,7 @@ pub(crate) struct Extent {
     pub(crate) rounds: usize,
     /// The duration of a round.
     pub(crate) round: Duration,
-    /// The time for which the requests of an idle operator are counted.
+    /// The time for which an idle operator is measured.
     pub(crate) idle: Duration,
 }
 
@@ -26,7 +29,7 @@ pub(crate) const FULL: Extent = Extent {
     networks: 10_000,
     rounds: 9,
     round: Duration::from_millis(600),
-    idle: Duration::from_secs(20),
+    idle: PERIOD,
 };
 
 /// Measures the same without large clusters.

@@ -1,5 +1,5 @@
-//! Measures node policies on a large cluster: the time until all nodes follow a changed policy, the number of writes, and the
-//! memory.
+//! Measures node policies on a large cluster: the time until all nodes follow a changed policy, the number of writes, the
+//! memory, and the cost of an idle operator.
 
 use std::{
     collections::HashMap,
@@ -13,17 +13,18 @@ use serde_json::{Value, json};
 use sriov_operator::{api::SriovNetworkNodeState, k8s::apply::patch_params};
 
 use crate::{
+    changes::start,
+    extent::PERIOD,
     fill::create,
     load::count,
     operator::{cpu, memory},
     report::{Limit, Report},
+    sizes,
     support::{
         NAMESPACE,
-        cluster::Cluster,
         kinds::{NODE_STATE, POLICY},
         scene::Scene,
         user::User,
-        world as seed,
     },
     world,
 };
@@ -36,14 +37,15 @@ const EVERYWHERE: &str = "all";
 const PLAIN_WRITERS: usize = 16;
 /// If the operator writes nothing for this time, it has finished. Conditions can wait 10 s for a config daemon.
 const QUIET: Duration = Duration::from_secs(12);
+/// The time after which a new leader has listed the nodes again. The audit log shows no write for this work.
+const LEADS: Duration = Duration::from_secs(30);
 /// The time limit until the operator has finished.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
 
-pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
+pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -> Result<()> {
     report.section("Node policies");
-    let mut scene = Scene::bare(Cluster::boot().await?).await?;
+    let mut scene = sizes::scene().await?;
     let admin = scene.admin().clone();
-    seed::load(&admin, &[world::nic_ids()]).await?;
     // Each rack has a policy.
     let racks = POLICIES - 1;
     let rack = |node: usize| format!("rack-{:02}", node % racks);
@@ -108,12 +110,46 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
     let (resident, most) = memory(process)?;
     report.figure("memory afterwards", resident, "MiB", Limit::AtMost(64.0));
     report.add_without_limit("highest memory", most, "MiB");
+    measure_idle(report, &mut scene, &mut written, idle).await?;
     scene.operator.stop().await?;
     let plain = time_plain_writes(&scene.operator.account().await?).await?;
     report.add_without_limit("a plain client writes every spec", plain, "s");
     let name = format!("{what}: time compared to the plain client");
     report.figure(name, took / plain, "times", Limit::AtMost(1.1));
     scene.was_allowed_everything()
+}
+
+/// Restarts the operator in the settled cluster, and counts its requests during `idle`. If `idle` is a whole period, also compares
+/// the processor time with that of the start.
+async fn measure_idle(
+    report: &mut Report,
+    scene: &mut Scene,
+    written: &mut Written,
+    idle: Duration,
+) -> Result<()> {
+    scene.operator.stop().await?;
+    start(scene).await?;
+    tokio::time::sleep(LEADS).await;
+    written.settled(scene, Instant::now(), 0).await?;
+    let process = scene.operator.process_id()?;
+    let started = cpu(process)?;
+    // A controller takes its keys at the beginning of a period. In the first period, its caches can still be empty.
+    tokio::time::sleep(idle).await;
+    written.count(scene)?;
+    let before = cpu(process)?;
+    tokio::time::sleep(idle).await;
+    let round = cpu(process)? - before;
+    let mut calls = scene.cluster.calls_from(&mut written.offset)?;
+    // The operator renews its watches and its Lease all the time.
+    calls.retain(|call| call.verb != "watch" && !call.uri.contains("/leases"));
+    let name = format!("requests of an idle operator in {} s", idle.as_secs());
+    report.figure(name, count(calls.len()), "calls", Limit::AtMost(0.0));
+    if idle == PERIOD {
+        report.add_without_limit("processor time of the start", started / 1e3, "ms");
+        let name = "processor time of a periodic round, compared to the start";
+        report.figure(name, round / started, "times", Limit::AtMost(0.25));
+    }
+    Ok(())
 }
 
 /// Returns the seconds in which a client without any logic changes the MTU in all node states, with the same writes as the operator. The

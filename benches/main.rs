@@ -7,10 +7,10 @@
 //! instructions counts the instructions of these functions
 //! commands     measures how the time of commands grows with their input
 //! sizes        measures the operator on a real API server while the cluster grows
-//! changes      measures the start, changes of the config, and the requests of an idle operator
+//! changes      measures the start and changes of the config
 //! endpoints    measures reviews whose cost does not depend on the size of the cluster
 //! leases       measures validations while many Leases are written
-//! fleet        measures how a large cluster follows its policies
+//! fleet        measures how a large cluster follows its policies, and the idle operator
 //! fill         creates the generated objects
 //! operator     reads the webhooks, the memory and the processor time of the operator
 //! served       compares an endpoint of the operator with the baseline
@@ -115,10 +115,12 @@ fn bench(part: &Part) -> Result<bool> {
         match part {
             Part::All => {
                 sizes::measure(&mut report, extent).await?;
-                fleet::measure(&mut report, extent.fleet).await
+                fleet::measure(&mut report, extent.fleet, extent.idle).await
             }
             Part::Offline => Ok(()),
-            Part::Fleet(nodes) => fleet::measure(&mut report, nodes.unwrap_or(extent.fleet)).await,
+            Part::Fleet(nodes) => {
+                fleet::measure(&mut report, nodes.unwrap_or(extent.fleet), extent.idle).await
+            }
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;
                 changes::start(&mut scene).await?;

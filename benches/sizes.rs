@@ -57,7 +57,7 @@ pub(crate) async fn measure(report: &mut Report, extent: Extent) -> Result<()> {
     report.add_without_limit("binary", operator::binary_size()?, MIB);
     let ready = start(&mut scene).await?;
     report.add_without_limit("start-up to ready, empty cluster", ready, "ms");
-    changes::measure(report, &mut scene, extent).await?;
+    changes::measure(report, &mut scene).await?;
 
     let baseline = Baseline::start().await?;
     endpoints::measure(report, &scene, &baseline, extent).await?;
