@@ -15,7 +15,10 @@ mod node;
 mod objects;
 mod resources;
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use kube::{Client, Resource};
 use parking_lot::Mutex;
@@ -48,6 +51,9 @@ use crate::{
     settings::Settings,
 };
 
+/// The node and the name of each slice, sorted by node.
+type SliceIndex = BTreeSet<(Box<str>, Box<str>)>;
+
 /// The controller of the DRA driver.
 pub(crate) struct DraController {
     settings: Arc<Settings>,
@@ -62,6 +68,7 @@ pub(crate) struct DraController {
     states: Cache<NodeStateSummary>,
     daemon_sets: Cache<LiveObject>,
     slices: Cache<PublishedSlice>,
+    slice_index: Arc<Mutex<SliceIndex>>,
     drivers: DriverObjects,
     classes: DriverObjects,
     attributes: DriverObjects,
@@ -132,9 +139,16 @@ impl Controller for DraController {
                 queue.add_after(DraKey::Driver, BATCH_DELAY);
             }
         });
+        let slice_index: Arc<Mutex<SliceIndex>> = Arc::default();
+        let index = Arc::clone(&slice_index);
         let slices = inputs.watch(
             caches.get::<PublishedSlice>(claims::slices(DRIVER)),
-            |change, queue| {
+            move |change, queue| {
+                let (mut index, name) = (index.lock(), &change.key.name);
+                if let Some(slice) = change.before {
+                    index.remove(&(slice.node.clone(), name.clone()));
+                }
+                index.extend(change.after.map(|slice| (slice.node.clone(), name.clone())));
                 for slice in change.before.into_iter().chain(change.after) {
                     queue.add(DraKey::Offer(slice.node.clone()));
                 }
@@ -162,6 +176,7 @@ impl Controller for DraController {
             states,
             daemon_sets,
             slices,
+            slice_index,
         }
     }
 

@@ -79,10 +79,14 @@ impl DraController {
         let Some(node) = self.nodes.get("", name).filter(|node| is_dra(node)) else {
             return Ok(());
         };
-        let mut counts = self.slices.read(|slices| {
-            let own = slices.values().filter(|slice| *slice.node == *name);
-            count_published(&own.map(|slice| &slice.body).collect::<Vec<_>>())
-        });
+        let mut counts = {
+            let index = self.slice_index.lock();
+            let first: (Box<str>, Box<str>) = (name.into(), Box::default());
+            let own = index.range(first..).take_while(|(node, _)| **node == *name);
+            let own = own.filter_map(|(_, slice)| self.slices.get("", slice));
+            let own: Vec<_> = own.collect();
+            count_published(&own.iter().map(|slice| &slice.body).collect::<Vec<_>>())
+        };
         let prefix = format!("{}/", self.settings.components.resource_prefix);
         counts.retain(|resource, _| {
             resource
