@@ -12,7 +12,7 @@ use sriov_operator::api::condition::{
     Condition as _, ConditionsStatus as _, MatchedNodesStatus as _, READY as _,
 };
 use sriov_operator::api::crd::all as _;
-use sriov_operator::api::features::Features as _;
+use sriov_operator::api::features::{Feature as _, Features as _};
 use sriov_operator::api::ib_network::{SriovIBNetwork as _, SriovIBNetworkSpec as _};
 use sriov_operator::api::network::{SriovNetwork as _, SriovNetworkSpec as _};
 use sriov_operator::api::node_policy::{
@@ -36,7 +36,8 @@ use sriov_operator::api::pool_config::{
 };
 use sriov_operator::api::{
     API_VERSION as _, CA_SECRET as _, Condition as _, DEFAULT_CONFIG_NAME as _,
-    DEVICE_PLUGIN_LABEL as _, GROUP as _, NETWORK_FINALIZER as _, OPERATOR_CONFIG_FINALIZER as _,
+    DEVICE_PLUGIN_LABEL as _, FIELD_MANAGER as _, GROUP as _, MACHINE_CONFIG_GROUP as _,
+    MANAGED_BY as _, MANAGED_BY_LABEL as _, NETWORK_FINALIZER as _, OPERATOR_CONFIG_FINALIZER as _,
     OPERATOR_LABEL as _, OPERATOR_NAME as _, OVSNetwork as _, OVSNetworkSpec as _,
     PLUGIN_DISABLED as _, PLUGIN_ENABLED as _, POOL_FINALIZER as _, RESERVED_VARIABLES as _,
     SriovIBNetwork as _, SriovIBNetworkSpec as _, SriovNetwork as _, SriovNetworkNodePolicy as _,
@@ -44,6 +45,32 @@ use sriov_operator::api::{
     SriovNetworkNodeStateStatus as _, SriovNetworkPoolConfig as _, SriovNetworkPoolConfigSpec as _,
     SriovNetworkSpec as _, SriovOperatorConfig as _, SriovOperatorConfigSpec as _,
     UPSTREAM_FIELD_MANAGER as _, VERSION as _, WAIT_FOR_CONFIG as _,
+};
+use sriov_operator::base::field_error::{FieldError as _, FieldErrorKind as _, join_errors as _};
+use sriov_operator::base::finalizers::{FinalizerChange as _, Finalizers as _};
+use sriov_operator::base::fingerprint::fingerprint as _;
+use sriov_operator::base::json_scan::{
+    MAX_VALUES as _, Scanner as _, count_values as _, decode_collection as _, decode_limited as _,
+    elements as _, has_more_levels as _, has_more_values as _, member as _, set_once as _,
+    string as _,
+};
+use sriov_operator::base::names::{
+    MAX_ANNOTATIONS as _, MAX_LABEL as _, MAX_SUBDOMAIN as _, NameError as _, check_dns_label as _,
+    check_dns_subdomain as _, check_label_key as _, check_label_value as _,
+    check_network_resource_name as _, check_resource_name as _,
+};
+use sriov_operator::base::object::{Cached as _, ObjectName as _};
+use sriov_operator::base::quantity::ParsedQuantity as _;
+use sriov_operator::base::text::{
+    MAX_LINE as _, ShortList as _, error_chain as _, escape_control as _, json_error as _,
+    limit_warnings as _, node_count as _, non_empty as _, one_line as _, panic_message as _,
+    quote as _, quote_unless_long as _, quote_value as _, shorten as _,
+};
+use sriov_operator::base::time::{after as _, annotation_text as _, before as _, span as _};
+use sriov_operator::caches::{
+    Cache as _, CacheChange as _, CacheStatus as _, Cached as _, Caches as _, ClusterStores as _,
+    NadListError as _, ObjectKey as _, PodStores as _, StoreUnavailable as _, has_no_node as _,
+    node_selector as _,
 };
 use sriov_operator::certs::SecretData as _;
 use sriov_operator::certs::bundle::{Bundle as _, BundleError as _};
@@ -103,6 +130,7 @@ use sriov_operator::cluster::node_policy::{
     EFFECT_OF_INVALID as _, ParsedPolicy as _, bridge_errors as _, has_bridge as _,
     is_ethernet as _,
 };
+use sriov_operator::cluster::platform::{ApiServerConfig as _, Infrastructure as _, Platform as _};
 use sriov_operator::cluster::pool::{
     Pool as _, WITHOUT_POOL as _, common_drain_limit as _, selecting_pools as _,
 };
@@ -110,13 +138,16 @@ use sriov_operator::cluster::rollout_settings::{
     CANARY_NODES as _, CANARY_READY_FOR as _, CanarySettings as _, PAUSED as _,
     RolloutSettings as _, WINDOW as _, WINDOW_APPLIES_TO as _, WindowSettings as _,
 };
-use sriov_operator::cluster::supported_nics::{CONFIG_MAP as _, NicIds as _, is_pci_id as _};
+use sriov_operator::cluster::supported_nics::{
+    CONFIG_MAP as _, NicIds as _, SupportedNics as _, is_pci_id as _,
+};
 use sriov_operator::cluster::vf_range::{
     NicEntry as _, PfName as _, PfNameError as _, VfClaim as _, VfClaims as _, VfRange as _,
 };
 use sriov_operator::cluster::{
-    Cluster as _, ClusterView as _, IgnoredObject as _, LabelList as _, Node as _,
-    NodeSelection as _, Nodes as _, ParsedPolicy as _, ReportedState as _,
+    CORDONED_BY_OPERATOR as _, Cluster as _, ClusterView as _, IgnoredObject as _, LabelList as _,
+    NamespaceSummary as _, Node as _, NodeSelection as _, NodeSummary as _, Nodes as _,
+    ParsedPolicy as _, ReportedState as _,
 };
 use sriov_operator::controllers::config::{ConfigController as _, ConfigKey as _};
 use sriov_operator::controllers::drain::{DrainController as _, DrainKey as _};
@@ -133,19 +164,21 @@ use sriov_operator::drain::pause::{
     MachinePoolView as _, PAUSED as _, PauseStep as _, can_resume as _, fields_to_write as _,
     step_before_drain as _,
 };
-use sriov_operator::drain::pods::{EvictionRounds as _, PodView as _, is_to_evict as _};
+use sriov_operator::drain::pods::{
+    EvictionRounds as _, PodView as _, is_to_evict as _, should_evict as _,
+};
 use sriov_operator::drain::protocol::{
-    CordonAction as _, DrainNodeView as _, DrainRequest as _, DrainStep as _, StateView as _,
-    cordon_after_giving_up as _, find_next_step as _, has_drain_request as _, is_daemon_next as _,
-    is_draining_or_drained as _,
+    CordonAction as _, DrainNodeView as _, DrainRequest as _, DrainStep as _, NodeView as _,
+    StateView as _, cordon_after_giving_up as _, find_next_step as _, has_drain_request as _,
+    is_daemon_next as _, is_draining_or_drained as _,
 };
 use sriov_operator::drain::queue::{DrainQueue as _, drain_queues as _};
 use sriov_operator::drain::{
     CORDONED_BY as _, CURRENT_STATE as _, CordonAction as _, DESIRED_STATE as _,
     DRAIN_COMPLETE as _, DRAIN_GIVEN_UP as _, DRAIN_REQUIRED as _, DRAIN_STARTED as _,
     DRAINING as _, DrainBudget as _, DrainDenial as _, DrainNodeView as _, DrainRequest as _,
-    DrainStep as _, EXTERNAL_DRAINER as _, IDLE as _, Pool as _, REBOOT_REQUIRED as _, STATE as _,
-    StateView as _, TimeLimit as _, find_next_step as _,
+    DrainStep as _, EXTERNAL_DRAINER as _, IDLE as _, MachinePool as _, NodeView as _, Pool as _,
+    REBOOT_REQUIRED as _, STATE as _, StateView as _, TimeLimit as _, find_next_step as _,
 };
 use sriov_operator::field_error::{FieldError as _, FieldErrorKind as _, join_errors as _};
 use sriov_operator::fingerprint::fingerprint as _;
@@ -186,12 +219,15 @@ use sriov_operator::k8s::lease::{
     Elector as _, LEASE_NAME as _, Leadership as _, current_holder as _, service_account as _,
 };
 use sriov_operator::k8s::reflectors::Reflectors as _;
+use sriov_operator::k8s::watch as _;
 use sriov_operator::machine_config::{
     ExistingObjects as _, MACHINE_CONFIG_GROUP as _, MachineConfigPlan as _, OffloadPool as _,
     ROLE as _, is_current as _, machine_config as _, machine_config_name as _,
     machine_pool_of as _, plan as _,
 };
-use sriov_operator::metrics::{InProgress as _, LabeledMetric as _, MetricKind as _, router as _};
+use sriov_operator::metrics::{
+    InProgress as _, LabeledMetric as _, MetricKind as _, Metrics as _, router as _,
+};
 use sriov_operator::names::{
     MAX_ANNOTATIONS as _, MAX_LABEL as _, MAX_SUBDOMAIN as _, NameError as _, check_dns_label as _,
     check_dns_subdomain as _, check_label_key as _, check_label_value as _,
@@ -200,22 +236,39 @@ use sriov_operator::names::{
 use sriov_operator::network_definition::{
     CommonFields as _, LAST_NAMESPACE_ANNOTATION as _, NetworkKind as _, NetworkRef as _,
     NetworkSettings as _, NetworkSpec as _, OWNER_ANNOTATION as _, PassedMetadata as _,
-    RESOURCE_ANNOTATION as _, WantedNad as _, check_spec as _, config_fingerprint as _,
+    RESOURCE_ANNOTATION as _, StoredNad as _, WantedNad as _, check_spec as _,
+    config_fingerprint as _,
 };
 use sriov_operator::node_state::placement::{
     DaemonPlacement as _, SelectedNode as _, daemon_selector as _, find_placement as _,
-    has_managed_bridges as _,
+    has_managed_bridges as _, manages_bridges as _,
 };
 use sriov_operator::node_state::plugin::{
     PluginFormat as _, Resource as _, Selectors as _, format_config as _,
 };
 use sriov_operator::node_state::rdma::{RdmaMode as _, find_mode as _};
 use sriov_operator::node_state::{
-    NodePlan as _, NodeView as _, PolicyProblem as _, Resource as _, WaitingNic as _,
-    hash_spec as _, interfaces as _, is_same_plugin_config as _, plan as _, policy_problems as _,
-    waiting_nics as _,
+    ConfiguredNics as _, NodePlan as _, NodeView as _, PolicyProblem as _, Resource as _,
+    ResourceNames as _, WaitingNic as _, hash_spec as _, interfaces as _,
+    is_same_plugin_config as _, plan as _, policy_problems as _, waiting_nics as _,
 };
+use sriov_operator::observe::health::{
+    CheckResult as _, HealthChecks as _, HealthReport as _, router as _,
+};
+use sriov_operator::observe::metrics::{
+    InProgress as _, LabeledMetric as _, MetricKind as _, Metrics as _, router as _,
+};
+use sriov_operator::process::supervisor::{
+    ShutdownStage as _, ShutdownTimes as _, StopSignal as _, Supervisor as _, TaskError as _,
+    TaskFailure as _, stop_signals as _,
+};
+use sriov_operator::process::telemetry::{LevelHandle as _, Verbosity as _, init as _};
 use sriov_operator::quantity::ParsedQuantity as _;
+use sriov_operator::render::machine_config::{
+    ExistingObjects as _, MACHINE_CONFIG_GROUP as _, MachineConfigPlan as _, OffloadPool as _,
+    ROLE as _, is_current as _, machine_config as _, machine_config_name as _,
+    machine_pool_of as _, plan as _,
+};
 use sriov_operator::render::objects::{MANAGED_BY as _, MANAGED_BY_LABEL as _};
 use sriov_operator::render::{
     CONFIG_DAEMON as _, CONTROL_SWITCHES as _, Component as _, ComponentError as _,
@@ -232,6 +285,7 @@ use sriov_operator::rollout_hold::{
     PendingChange as _, RolloutDecisions as _, RolloutNode as _, RolloutState as _,
     UsedPolicies as _, decide as _, is_drain_needed as _, rollout_settings as _,
 };
+use sriov_operator::rollout_plan::known_errors::{KNOWN_ERRORS as _, KnownError as _};
 use sriov_operator::rollout_plan::{
     AffectedNodes as _, NodeChange as _, NodeEffect as _, READ_WITHIN as _, ReportedNode as _,
     ReportedPf as _, ReportedVfs as _, RolloutView as _, certain_effect as _,
@@ -241,6 +295,139 @@ use sriov_operator::rollout_status::{
     ConditionKind as _, DaemonReport as _, DrainPhase as _, NodeHold as _, NodeProgress as _,
     NodeReadiness as _, OwnedFields as _, ProgressTimeout as _, STATUS_MANAGER as _,
     SelectedNodes as _, StoredConditions as _, WantedCondition as _, last_change as _,
+};
+use sriov_operator::rules::drain::budget::{DrainBudget as _, DrainDenial as _};
+use sriov_operator::rules::drain::pause::{
+    MachinePoolView as _, PAUSED as _, PauseStep as _, can_resume as _, fields_to_write as _,
+    step_before_drain as _,
+};
+use sriov_operator::rules::drain::pods::{EvictionRounds as _, PodView as _, should_evict as _};
+use sriov_operator::rules::drain::protocol::{
+    CordonAction as _, DrainRequest as _, DrainStep as _, NodeView as _, StateView as _,
+    cordon_after_giving_up as _, find_next_step as _, has_drain_request as _, is_daemon_next as _,
+    is_draining_or_drained as _,
+};
+use sriov_operator::rules::drain::queue::{DrainQueue as _, drain_queues as _};
+use sriov_operator::rules::drain::{
+    CORDONED_BY as _, CURRENT_STATE as _, CordonAction as _, DESIRED_STATE as _,
+    DRAIN_COMPLETE as _, DRAIN_GIVEN_UP as _, DRAIN_REQUIRED as _, DRAIN_STARTED as _,
+    DRAINING as _, DrainBudget as _, DrainDenial as _, DrainRequest as _, DrainStep as _,
+    EXTERNAL_DRAINER as _, IDLE as _, MachinePool as _, NodeView as _, Pool as _,
+    REBOOT_REQUIRED as _, STATE as _, StateView as _, TimeLimit as _, find_next_step as _,
+};
+use sriov_operator::rules::inject::selection::{
+    DEFAULT_NETWORK as _, NETWORKS as _, SelectedNetwork as _, Selections as _, parse as _,
+};
+use sriov_operator::rules::inject::{
+    CONFIG_KEY as _, ControlSwitches as _, DEFAULT_NETWORK as _, INJECTED_RESOURCES as _,
+    Injection as _, KnownNads as _, LoadedControlSwitches as _, NETWORKS as _, NODE_SELECTOR as _,
+    Nad as _, NadKey as _, Nads as _, PodReview as _, RESOURCES_CONTAINER as _, decide as _,
+    match_condition as _,
+};
+use sriov_operator::rules::model::daemon_nodes::{default_daemon_nodes as _, linux_workers as _};
+use sriov_operator::rules::model::daemon_settings::DaemonSettings as _;
+use sriov_operator::rules::model::drain_timeout::{
+    DRAIN_TIMEOUT as _, DRAIN_TIMEOUT_ACTION as _, DrainTimeout as _, DrainTimeoutSettings as _,
+    TimeoutAction as _,
+};
+use sriov_operator::rules::model::label_selector::ParsedLabelSelector as _;
+use sriov_operator::rules::model::maintenance_window::{
+    ALLOWED_VALUES as _, MaintenanceWindow as _, WindowState as _,
+};
+use sriov_operator::rules::model::max_unavailable::{FIELD as _, MaxUnavailable as _};
+use sriov_operator::rules::model::net_filter::{CloudProvider as _, NetFilter as _};
+use sriov_operator::rules::model::nic_selector::{
+    MAX_ENTRIES as _, MELLANOX as _, MELLANOX_MAX_VFS as _, Nic as _, NicMismatch as _,
+    NicQuery as _,
+};
+use sriov_operator::rules::model::node_policy::{
+    EFFECT_OF_INVALID as _, ParsedPolicy as _, bridge_errors as _, has_bridge as _,
+    is_ethernet as _,
+};
+use sriov_operator::rules::model::platform::{
+    ApiServerConfig as _, Infrastructure as _, Platform as _,
+};
+use sriov_operator::rules::model::pool::{
+    Pool as _, WITHOUT_POOL as _, common_drain_limit as _, selecting_pools as _,
+};
+use sriov_operator::rules::model::rollout_settings::{
+    CANARY_NODES as _, CANARY_READY_FOR as _, CanarySettings as _, PAUSED as _,
+    RolloutSettings as _, WINDOW as _, WINDOW_APPLIES_TO as _, WindowSettings as _,
+};
+use sriov_operator::rules::model::supported_nics::{
+    CONFIG_MAP as _, NicIds as _, SupportedNics as _, is_pci_id as _,
+};
+use sriov_operator::rules::model::vf_range::{
+    NicEntry as _, PfName as _, PfNameError as _, VfClaim as _, VfClaims as _, VfRange as _,
+};
+use sriov_operator::rules::model::{
+    CORDONED_BY_OPERATOR as _, Cluster as _, ClusterView as _, IgnoredObject as _, LabelList as _,
+    NamespaceSummary as _, Node as _, NodeSelection as _, NodeSummary as _, Nodes as _,
+    ParsedPolicy as _, ReportedState as _,
+};
+use sriov_operator::rules::network::{
+    CommonFields as _, LAST_NAMESPACE_ANNOTATION as _, NetworkKind as _, NetworkRef as _,
+    NetworkSettings as _, NetworkSpec as _, OWNER_ANNOTATION as _, PassedMetadata as _,
+    RESOURCE_ANNOTATION as _, StoredNad as _, WantedNad as _, check_spec as _,
+    config_fingerprint as _,
+};
+use sriov_operator::rules::node::config_daemon::known_errors::{
+    KNOWN_ERRORS as _, KnownError as _,
+};
+use sriov_operator::rules::node::config_daemon::{
+    NodeChange as _, NodeEffect as _, READ_WITHIN as _, ReportedNode as _, ReportedPf as _,
+    ReportedVfs as _, RolloutView as _, certain_effect as _, first_difference as _,
+    possible_effect as _, predict_changes as _,
+};
+use sriov_operator::rules::node_state::placement::{
+    DaemonPlacement as _, SelectedNode as _, daemon_selector as _, find_placement as _,
+    manages_bridges as _,
+};
+use sriov_operator::rules::node_state::plugin::{
+    PluginFormat as _, Resource as _, Selectors as _, format_config as _,
+};
+use sriov_operator::rules::node_state::rdma::{RdmaMode as _, find_mode as _};
+use sriov_operator::rules::node_state::{
+    ConfiguredNics as _, NodePlan as _, NodeView as _, PolicyProblem as _, Resource as _,
+    ResourceNames as _, WaitingNic as _, hash_spec as _, interfaces as _,
+    is_same_plugin_config as _, plan as _, policy_problems as _, waiting_nics as _,
+};
+use sriov_operator::rules::render::machine_config::{
+    ExistingObjects as _, MACHINE_CONFIG_GROUP as _, MachineConfigPlan as _, OffloadPool as _,
+    ROLE as _, is_current as _, machine_config as _, machine_config_name as _,
+    machine_pool_of as _, plan as _,
+};
+use sriov_operator::rules::render::objects::{MANAGED_BY as _, MANAGED_BY_LABEL as _};
+use sriov_operator::rules::render::{
+    CONFIG_DAEMON as _, CONTROL_SWITCHES as _, Component as _, ComponentError as _,
+    DEVICE_PLUGIN as _, DEVICE_PLUGIN_CONFIG as _, DesiredComponent as _, EXPORTER_SERVICE as _,
+    INJECTOR_PATH as _, INJECTOR_SERVICE as _, INJECTOR_WEBHOOK_CONFIG as _, MANAGED_BY as _,
+    MANAGED_BY_LABEL as _, MUTATING_PATH as _, OPERATOR_SERVICE as _, OPERATOR_WEBHOOK_CONFIG as _,
+    ObjectName as _, Owner as _, Owners as _, RenderError as _, RenderInput as _,
+    RenderWarning as _, RenderedComponent as _, Renderer as _, VALIDATING_PATH as _,
+    WebhookRegistration as _, all as _,
+};
+use sriov_operator::rules::rollout::hold::{
+    CANARY_READY_SINCE as _, CANARY_SINCE as _, CanaryMark as _, CanaryProgress as _,
+    CurrentHolds as _, Hold as _, HoldDecision as _, HoldReason as _, MarkChange as _,
+    PendingChange as _, RolloutDecisions as _, RolloutNode as _, RolloutState as _,
+    UsedPolicies as _, decide as _, is_drain_needed as _, rollout_settings as _,
+};
+use sriov_operator::rules::rollout::plan::AffectedNodes as _;
+use sriov_operator::rules::rollout::status::{
+    ConditionKind as _, DaemonReport as _, DrainPhase as _, NodeHold as _, NodeProgress as _,
+    NodeReadiness as _, OwnedFields as _, ProgressTimeout as _, STATUS_MANAGER as _,
+    SelectedNodes as _, StoredConditions as _, WantedCondition as _, last_change as _,
+};
+use sriov_operator::rules::rollout::stored::{
+    KEEP_UNTIL as _, NodeStateSummary as _, StoredPolicy as _, StoredPool as _, StoredStatus as _,
+    WrittenState as _,
+};
+use sriov_operator::rules::validate::node_policy::{NicClaim as _, claims as _};
+use sriov_operator::rules::validate::validation::{StatusCause as _, Validation as _};
+use sriov_operator::rules::validate::{
+    NicClaim as _, ResourceKind as _, StatusCause as _, Validation as _, ValidationSettings as _,
+    ValidationSubject as _, claims as _, default_node_policy as _, validate as _,
 };
 use sriov_operator::server::tls::{SharedTlsConfig as _, TlsConfigError as _, configure as _};
 use sriov_operator::server::{
