@@ -67,8 +67,8 @@ async fn a_new_supported_nic_applies_within_a_second() -> Result<()> {
 #[tokio::test]
 async fn a_change_of_the_config_is_deployed_within_half_a_second() -> Result<()> {
     let scene = Scene::registered().await?;
-    // The first changes can meet the last reconciles of the start.
-    components::toggle_a_field(&scene).await?;
+    // The condition `Ready` does not wait for the other controllers, and their first writes would delay the changes.
+    scene.settled_writes().await?;
     let delays = components::toggle_a_field(&scene).await?;
     delays.are_within(Duration::from_millis(500))
 }
