@@ -17,7 +17,7 @@ use crate::{
     caches::{Cache, Caches},
     k8s::{
         collection::Collection,
-        pod::{CREATING, waiting_cause},
+        pod::{is_creating, waiting_cause},
     },
     rules::render::{Component, DEVICE_PLUGIN},
 };
@@ -156,7 +156,7 @@ impl PodHealth {
     /// Returns true if the pod only needs more time to start, as far as it says.
     pub(super) fn is_slow(&self) -> bool {
         let reason = self.cause.reason.as_str();
-        self.is_starting() && (reason.starts_with(CREATING) || reason == "ContainersNotReady")
+        self.is_starting() && (is_creating(reason) || reason == "ContainersNotReady")
     }
 
     /// Returns when the pod counts as failing. `None` if it is healthy.

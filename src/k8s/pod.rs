@@ -12,6 +12,11 @@ const MAX_REASON_BYTES: usize = 200;
 /// The reason of a container that waits for its first start.
 pub(crate) const CREATING: &str = "ContainerCreating";
 
+/// Returns true if the reason of a pod, with or without its message, only says that a container waits for its first start.
+pub(crate) fn is_creating(reason: &str) -> bool {
+    reason.starts_with(CREATING)
+}
+
 /// Returns the pod of a DaemonSet for a node. `app` is the value of the label `app`.
 pub(crate) fn find_pod<'a>(pods: &'a [Pod], app: &str, node: &str) -> Option<&'a Pod> {
     pods.iter().find(|pod| {

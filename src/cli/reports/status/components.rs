@@ -17,7 +17,7 @@ use crate::{
     base::time::span,
     caches::{has_no_node, node_selector},
     cli::snapshot::{operator_settings::is_operator, readable::Readable},
-    k8s::pod::{CREATING, has_labels, is_ready, why_not_running},
+    k8s::pod::{has_labels, is_creating, is_ready, why_not_running},
     rules::render::Component,
 };
 
@@ -72,6 +72,11 @@ impl FailingPod {
             reason: why_not_running(pod),
         });
         failing.max_by_key(|pod| pod.reason.is_some())
+    }
+
+    /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot excuses such a pod.
+    pub(super) fn has_error(&self) -> bool {
+        self.reason.as_deref().is_some_and(|it| !is_creating(it))
     }
 }
 
@@ -133,13 +138,12 @@ fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
     let outdated = (status.current_number_scheduled - updated).max(0);
     let selector = live.spec.as_ref().map(|spec| &spec.selector);
     let failing_pod = FailingPod::find(&gathered.pods, selector);
-    let reason = failing_pod.as_ref().and_then(|pod| pod.reason.as_ref());
     // While old pods are left, each change of the status is a step of the update.
     let writes = live.metadata.managed_fields.iter().flatten();
     let steps = writes.filter(|write| write.subresource.is_none() || outdated > 0);
     let last_step = steps.filter_map(|write| Some(write.time.as_ref()?.0)).max();
     let is_updating = last_step.is_some_and(|at| span(at, gathered.now) < UPDATE_STEP)
-        && reason.is_none_or(|reason| reason.starts_with(CREATING));
+        && !failing_pod.as_ref().is_some_and(FailingPod::has_error);
     let labels = node_selector(live).into_iter().flatten();
     let labels: Vec<String> = labels
         .map(|(key, value)| format!("{key}={value}"))

@@ -3,7 +3,7 @@
 
 use super::{
     certificates::CertificateStatus,
-    components::WorkloadStatus,
+    components::{FailingPod, WorkloadStatus},
     replicas::MisplacedPod,
     report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
@@ -14,7 +14,6 @@ use crate::{
         condition_reason::{DRAIN_BLOCKED, WAITING_FOR_CA_BUNDLE},
     },
     cli::snapshot::readable::{Readable, UnreadableCause},
-    k8s::pod::CREATING,
     rules::{model::node_policy::EFFECT_OF_INVALID, render::Component},
 };
 
@@ -445,15 +444,14 @@ impl Problems<'_> {
 
     /// Returns the number of pods of a component that a reboot or a change of a node keeps from being ready.
     fn excused_pods(&self, component: &str, workload: &WorkloadStatus) -> i32 {
-        let reason = workload
+        if workload
             .failing_pod
             .as_ref()
-            .and_then(|pod| pod.reason.as_ref());
-        let nodes = self
-            .report
-            .nodes
-            .read()
-            .filter(|_| reason.is_none_or(|reason| reason.starts_with(CREATING)));
+            .is_some_and(FailingPod::has_error)
+        {
+            return 0;
+        }
+        let nodes = self.report.nodes.read();
         let count = nodes.map_or(0, |nodes| match component {
             "operator" => 0,
             name if name == Component::DevicePlugin.name() => {

@@ -7,7 +7,7 @@ use crate::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::node::is_pod_new,
     },
-    k8s::pod::{CREATING, why_not_running},
+    k8s::pod::{is_creating, why_not_running},
     rules::{model::Nodes, render::CONFIG_DAEMON, rollout::status::NodePhase},
 };
 
@@ -91,7 +91,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     let (name, reason) = (name_of(pod), why_not_running(pod)?);
     let is_new = is_pod_new(pod, facts.now);
     let is_young = is_new || facts.judged().is_some_and(|node| node.is_starting());
-    let is_starting = is_young && reason.starts_with(CREATING);
+    let is_starting = is_young && is_creating(&reason);
     let evidence = vec![Evidence::new(&format!("Pod {name}"), "status", reason)];
     let next = facts.kubectl(&format!("describe pod {name}"));
     Some(if is_starting {
