@@ -1,0 +1,82 @@
+//! Finds the problems of the Deployment of the operator and of the DaemonSets of its components.
+
+use super::Problems;
+use crate::{
+    cli::{
+        reports::status::{
+            components::{FailingPod, WorkloadStatus},
+            replicas::MisplacedPod,
+        },
+        snapshot::readable::Readable,
+    },
+    rules::render::Component,
+};
+
+impl Problems<'_> {
+    pub(super) fn check_components(&mut self) {
+        for component in &self.report.components {
+            let Readable::Read(Some(workload)) = &component.workload else {
+                continue;
+            };
+            let (name, ready, desired) = (&workload.name, workload.ready, workload.desired);
+            if component.name == "config-daemon"
+                && let Some(labels) = &workload.selects_no_node
+            {
+                self.add(
+                    format!("{name} runs on no node, because no node has the labels {labels}"),
+                    "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
+                );
+            }
+            if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
+                self.add(
+                    format!("pod {name} gives node {node} the token of the operator, but the node selector of the operator does not select this node"),
+                    format!(
+                        "unless a rollout replaces the pod now, delete it: {} delete pod {name} --force",
+                        self.kubectl
+                    ),
+                );
+            }
+            // The old pods stay ready if a new pod cannot start.
+            let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
+            let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
+            if component.enabled != Some(false)
+                && !workload.is_updating
+                && (lacks_pods || is_update_waiting)
+            {
+                let mut what = if ready < desired {
+                    format!("{name}: {ready} of {desired} pods are ready")
+                } else {
+                    format!("{name}: the update waits for pods that are not ready")
+                };
+                let mut object = name.to_lowercase();
+                if let Some(pod) = &workload.failing_pod {
+                    object = format!("pod {}", pod.name);
+                    if let Some(reason) = &pod.reason {
+                        what = format!("{what}. One reports {reason}");
+                    }
+                }
+                self.add(what, format!("{} describe {object}", self.kubectl));
+            }
+        }
+    }
+
+    /// Returns the number of pods of a component that a reboot or a change of a node keeps from being ready.
+    fn excused_pods(&self, component: &str, workload: &WorkloadStatus) -> i32 {
+        if workload
+            .failing_pod
+            .as_ref()
+            .is_some_and(FailingPod::has_error)
+        {
+            return 0;
+        }
+        let nodes = self.report.nodes.read();
+        let count = nodes.map_or(0, |nodes| match component {
+            "operator" => 0,
+            name if name == Component::DevicePlugin.name() => {
+                nodes.findings.starting + nodes.findings.changing
+            }
+            _ => nodes.findings.starting,
+        });
+        i32::try_from(count).unwrap_or(i32::MAX)
+    }
+}
