@@ -274,32 +274,18 @@ async fn read_logs(
     let Some(pods) = pods.read() else {
         return BTreeMap::new();
     };
-    let unfinished = judged.iter().filter_map(|(name, node)| {
-        let (verdict, generation) = (&node.verdict, node.state.generation);
-        node.has_daemon_work().then_some((
-            &**name,
-            verdict.phase.is_failure(),
-            verdict.since,
-            generation,
-        ))
-    });
+    let unfinished = judged.iter().filter(|(_, node)| node.has_daemon_work());
     let mut unfinished: Vec<_> = unfinished.collect();
-    unfinished.sort_by_key(|(_, is_stuck, changed_at, _)| (!is_stuck, *changed_at));
-    let with_pod = unfinished
-        .into_iter()
-        .filter_map(|(node, is_stuck, _, generation)| {
-            let pod = find_pod(pods, CONFIG_DAEMON, node)?
-                .metadata
-                .name
-                .as_deref()?;
-            Some((node, is_stuck, generation, pod))
-        });
-    let logs = with_pod
-        .take(MAX_LOGS)
-        .map(|(node, is_stuck, generation, pod)| async move {
-            let log = DaemonLog::read(&cluster.client, &cluster.namespace, pod, generation).await;
-            (is_stuck || log.has_failed).then(|| (node.to_owned(), log))
-        });
+    unfinished.sort_by_key(|(_, node)| (!node.verdict.phase.is_failure(), node.verdict.since));
+    let with_pod = unfinished.into_iter().filter_map(|(name, node)| {
+        let pod = find_pod(pods, CONFIG_DAEMON, name)?;
+        Some((name, node, pod.metadata.name.as_deref()?))
+    });
+    let (client, namespace) = (&cluster.client, &cluster.namespace);
+    let logs = with_pod.take(MAX_LOGS).map(|(name, node, pod)| async move {
+        let log = DaemonLog::read(client, namespace, pod, node.state.generation).await;
+        (node.verdict.phase.is_failure() || log.has_failed).then(|| (name.clone(), log))
+    });
     join_all(logs).await.into_iter().flatten().collect()
 }
 
