@@ -230,6 +230,7 @@ mod tests {
         let (mut facts, mut pod) = (one_of_four(), plugin_pod());
         pod["metadata"]["creationTimestamp"] = json!("2027-01-15T07:59:30Z");
         facts.pods = Readable::Read(vec![object(pod)]);
+        facts.judge();
         assert_eq!(explain(&facts), []);
     }
 
@@ -262,12 +263,14 @@ mod tests {
 
         let mut missing = one_of_four();
         missing.pods = Readable::Read(Vec::new());
+        missing.judge();
         problem(&explain(&missing), &["no pod of the device plugin"]);
 
         let mut waiting = one_of_four();
         let mut pod = plugin_pod();
         pod["metadata"]["annotations"] = json!({WAIT_FOR_CONFIG: "true"});
         waiting.pods = Readable::Read(vec![object(pod)]);
+        waiting.judge();
         problem(
             &explain(&waiting),
             &["waits until the config daemon", WAIT_FOR_CONFIG],

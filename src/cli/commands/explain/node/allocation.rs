@@ -34,7 +34,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         )
     });
     let state = match allocation.step {
-        Some(step) => Some(explain_move(facts, &judged, step)),
+        Some(step) => Some(explain_move(facts, judged, step)),
         None => (mode == AllocationMode::Dra).then(|| {
             Explanation::information(
                 "The DRA driver gives the VFs of the node to pods, so status.allocatable does not contain them.",

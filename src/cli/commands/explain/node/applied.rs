@@ -1,13 +1,10 @@
 //! Checks that the NICs have the wanted settings after the config daemon has reported success.
 
 use super::facts::{NodeFacts, name_of};
-use crate::{
-    cli::{commands::explain::explanation::Explanation, snapshot::judged_node::ReadNode},
-    rules::render::CONFIG_DAEMON,
-};
+use crate::{cli::commands::explain::explanation::Explanation, rules::render::CONFIG_DAEMON};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let settled = facts.judged().filter(ReadNode::is_settled);
+    let settled = facts.judged().filter(|node| node.is_settled());
     let Some((node, difference)) = settled.zip(facts.difference()) else {
         return Vec::new();
     };

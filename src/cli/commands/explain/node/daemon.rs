@@ -5,7 +5,7 @@ use crate::{
     caches::node_selector,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::node::is_pod_new,
+        snapshot::{judged_node::ReadNode, node::is_pod_new},
     },
     k8s::pod::{is_creating, why_not_running},
     rules::{model::Nodes, render::CONFIG_DAEMON, rollout::status::NodePhase},
@@ -90,7 +90,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     };
     let (name, reason) = (name_of(pod), why_not_running(pod)?);
     let is_new = is_pod_new(pod, facts.now);
-    let is_young = is_new || facts.judged().is_some_and(|node| node.is_starting());
+    let is_young = is_new || facts.judged().is_some_and(ReadNode::is_starting);
     let is_starting = is_young && is_creating(&reason);
     let evidence = vec![Evidence::new(&format!("Pod {name}"), "status", reason)];
     let next = facts.kubectl(&format!("describe pod {name}"));
@@ -121,6 +121,7 @@ mod tests {
         unlabeled.node = Readable::Read(Some(object(json!({
             "metadata": {"name": "worker-1", "labels": {"kubernetes.io/os": "linux"}},
         }))));
+        unlabeled.judge();
         let said = [
             "lacks a label",
             "node-role.kubernetes.io/worker=",
@@ -131,6 +132,7 @@ mod tests {
         unlabeled.state = Readable::Read(None);
         let labels = json!({"node-role.kubernetes.io/control-plane": ""});
         unlabeled.node = Readable::Read(Some(object(json!({"metadata": {"labels": labels}}))));
+        unlabeled.judge();
         let normal = explain(&unlabeled).remove(0);
         assert!(
             !normal.is_problem && !normal.next.contains("label"),
@@ -139,6 +141,7 @@ mod tests {
 
         let mut missing = facts();
         missing.pods = Readable::Read(Vec::new());
+        missing.judge();
         problem(
             &explain(&missing),
             &["no pod of the config daemon", "describe daemonset"],
@@ -153,6 +156,7 @@ mod tests {
                 "state": {"waiting": {"reason": "ImagePullBackOff"}},
             }]},
         }))]);
+        broken.judge();
         problem(
             &explain(&broken),
             &["ImagePullBackOff", "describe pod daemon-x"],

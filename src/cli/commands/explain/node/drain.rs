@@ -129,12 +129,14 @@ mod tests {
         };
         let events = vec![event("07:00:00", "DrainWaiting", "draining now: worker-2")];
         facts.events = Readable::Read(events);
+        facts.judge();
         let waiting = explain(&facts);
         assert!(!waiting[0].is_problem, "{waiting:?}");
         assert!(waiting[0].text.contains("draining now: worker-2"));
 
         // The Events have expired.
         facts.events = Readable::Read(Vec::new());
+        facts.judge();
         change_state(&mut facts, |state| {
             state["metadata"]["annotations"][CURRENT_STATE] = json!("Draining");
             state["status"]["conditions"] = json!([{

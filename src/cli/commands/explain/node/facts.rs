@@ -43,6 +43,8 @@ pub(crate) struct NodeFacts {
     pub(super) pods: Readable<Vec<Pod>>,
     /// The Events about the node state.
     pub(super) events: Readable<Vec<Event>>,
+    /// The result of [`Self::judge`].
+    pub(super) judged: Option<ReadNode>,
     /// The log of the config daemon, if it has not finished.
     pub(super) log: Option<DaemonLog>,
     /// The reason why a change of the node or its drain waits.
@@ -66,7 +68,12 @@ impl NodeFacts {
     }
 
     /// Returns the verdict about the node, or `None` without a node state.
-    pub(super) fn judged(&self) -> Option<ReadNode> {
+    pub(super) fn judged(&self) -> Option<&ReadNode> {
+        self.judged.as_ref()
+    }
+
+    /// Stores the verdict that follows from the Node, the node state, the pods and the Events.
+    pub(super) fn judge(&mut self) {
         let node = self
             .node()
             .and_then(|node| serde_json::from_value(json!(node)).ok());
@@ -74,7 +81,8 @@ impl NodeFacts {
             prefix: self.prefix(),
             events: self.events.read().map(Vec::as_slice).unwrap_or_default(),
         };
-        ReadNode::new(node, self.state()?, context, self.now)
+        let state = self.state();
+        self.judged = state.and_then(|state| ReadNode::new(node, state, context, self.now));
     }
 
     /// Returns the prefix of the resources.
@@ -97,7 +105,7 @@ impl NodeFacts {
 
     /// Returns the settings of the node that differ from the spec of its node state.
     pub(super) fn difference(&self) -> Option<Evidence> {
-        let difference = self.judged()?.state.details.differences?;
+        let difference = self.judged()?.state.details.differences.as_deref()?;
         Some(Evidence::new(
             &self.state_name(),
             "status -> spec",

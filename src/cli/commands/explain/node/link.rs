@@ -10,7 +10,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let mut findings = facts
         .judged()
         .into_iter()
-        .flat_map(|node| node.verdict.findings);
+        .flat_map(|node| &node.verdict.findings);
     let nics = findings.find_map(|finding| match finding {
         NodeFinding::NoLink(nics) => Some(nics),
         _ => None,

@@ -6,7 +6,10 @@ use super::facts::NodeFacts;
 use crate::{
     api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
     base::time::span,
-    cli::commands::explain::explanation::{Evidence, Explanation},
+    cli::{
+        commands::explain::explanation::{Evidence, Explanation},
+        snapshot::judged_node::ReadNode,
+    },
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
         node::config_daemon::failures::SETTLING,
@@ -69,7 +72,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         }
     }
     // A config daemon that starts reports no NICs.
-    if !nics.is_empty() || facts.judged().is_some_and(|node| node.is_settled()) {
+    if !nics.is_empty() || facts.judged().is_some_and(ReadNode::is_settled) {
         let unmatched = selecting
             .iter()
             .filter(|policy| !nics.iter().any(|nic| policy.nics().is_match(nic)));

@@ -21,7 +21,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
                 .judged()
                 .filter(|node| node.verdict.phase != NodePhase::Ready);
             judged
-                .iter()
+                .into_iter()
                 .map(|node| answer(facts, state, node))
                 .collect()
         }
@@ -155,8 +155,10 @@ mod tests {
             Readable::Read(vec![object(event)])
         };
         facts.events = events(1);
+        facts.judge();
         assert!(!explain(&facts)[0].is_problem);
         facts.events = events(6);
+        facts.judge();
         problem(
             &explain(&facts),
             &["reboots in a loop", "iommu=pt", "grubby"],
@@ -172,6 +174,7 @@ mod tests {
         });
         problem(&explain(&failed), &["Secure Boot", "disablePlugins"]);
         failed.state = Readable::Read(None);
+        failed.judge();
         problem(&explain(&failed), &["has not created the node state"]);
     }
 }

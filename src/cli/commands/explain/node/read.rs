@@ -57,16 +57,18 @@ impl NodeFacts {
                 })
             }),
             events,
+            judged: None,
             log: None,
             held: None,
             is_operator_stopped,
             pod_problems: Vec::new(),
         };
+        facts.judge();
         if let Some(state) = facts.state() {
             facts.pod_problems = pod_vfs::read(reader, state, facts.now).await;
         }
         facts.held = match facts.judged() {
-            Some(node) if node.shows_hold() => node.hold,
+            Some(node) if node.shows_hold() => node.hold.clone(),
             // The reader knows why the holds are unknown.
             _ => held_nodes::read(&kept)
                 .await

@@ -38,7 +38,8 @@ pub(super) fn facts() -> NodeFacts {
         "totalvfs": 64, "mtu": 1500, "linkType": "ETH",
     });
     let plugin_config = json!({"resourceList": [{"resourceName": "fast"}]});
-    NodeFacts {
+    let mut facts = NodeFacts {
+        judged: None,
         held: None,
         is_operator_stopped: false,
         pod_problems: Vec::new(),
@@ -80,7 +81,9 @@ pub(super) fn facts() -> NodeFacts {
         ]),
         events: Readable::Read(Vec::new()),
         log: None,
-    }
+    };
+    facts.judge();
+    facts
 }
 
 /// Returns the pod of the device plugin.
@@ -107,12 +110,14 @@ pub(super) fn change_state(facts: &mut NodeFacts, change: impl FnOnce(&mut Value
     let mut state = json!(facts.state().unwrap());
     change(&mut state);
     facts.state = Readable::Read(Some(object(state)));
+    facts.judge();
 }
 
 pub(super) fn change_node(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)) {
     let mut node = json!(facts.node().unwrap());
     change(&mut node);
     facts.node = Readable::Read(Some(object(node)));
+    facts.judge();
 }
 
 /// Asserts that the first answer is a problem, and that the answer contains all these texts.
@@ -148,6 +153,7 @@ fn what_cannot_be_read_is_not_explained() {
     facts.plugin_config = denied();
     facts.pods = denied();
     facts.events = denied();
+    facts.judge();
     assert_eq!(explain(&facts), []);
 }
 
@@ -155,7 +161,7 @@ fn what_cannot_be_read_is_not_explained() {
 fn each_moment_of_the_recordings_is_explained() {
     for recording in Recording::all() {
         recording.check(|moment| {
-            let facts = NodeFacts {
+            let mut facts = NodeFacts {
                 now: moment.now,
                 name: NODE.to_owned(),
                 node: Readable::Read(object(moment.node.clone())),
@@ -166,6 +172,7 @@ fn each_moment_of_the_recordings_is_explained() {
                 events: Readable::Read(object(json!(moment.events))),
                 ..facts()
             };
+            facts.judge();
             let problems = explain(&facts)
                 .into_iter()
                 .filter(|answer| answer.is_problem);
