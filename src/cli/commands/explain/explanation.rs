@@ -46,7 +46,13 @@ impl Explanation {
         Self::new(false, text, evidence, next)
     }
 
-    fn new(is_problem: bool, text: &str, mut evidence: Vec<Evidence>, next: String) -> Self {
+    /// Explains something that is wrong only in some cases.
+    pub(crate) fn new(
+        is_problem: bool,
+        text: &str,
+        mut evidence: Vec<Evidence>,
+        next: String,
+    ) -> Self {
         evidence.truncate(MAX_EVIDENCE);
         Self {
             is_problem,

@@ -12,12 +12,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         Some(pod) => facts.kubectl(&format!("delete pod {}", name_of(pod))),
         None => facts.kubectl("get pods -o wide"),
     };
-    let explain = if node.verdict.phase.is_failure() {
-        Explanation::problem
-    } else {
-        Explanation::information
-    };
-    vec![explain(
+    vec![Explanation::new(
+        node.verdict.phase.is_failure(),
         "The config daemon reports success, but the NICs have other settings. Restart the config daemon, so that it compares them again.",
         vec![difference],
         next,

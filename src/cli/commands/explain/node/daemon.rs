@@ -48,12 +48,8 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
         let is_away = facts
             .judged()
             .is_some_and(|node| node.state.is_daemon_away() && node.verdict.is_in_rollout());
-        let explain = if is_away {
-            Explanation::information
-        } else {
-            Explanation::problem
-        };
-        return Some(explain(
+        return Some(Explanation::new(
+            !is_away,
             "The config daemon does not run on the node, because the node lacks a label. Label the node, or change \
              spec.configDaemonNodeSelector of the SriovOperatorConfig.",
             vec![
@@ -77,12 +73,8 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
         let is_new = facts
             .judged()
             .is_some_and(|node| node.verdict.phase == NodePhase::Starting && !node.is_quiet());
-        let explain = if is_new {
-            Explanation::information
-        } else {
-            Explanation::problem
-        };
-        return Some(explain(
+        return Some(Explanation::new(
+            !is_new,
             "The node has the right labels, but no pod of the config daemon.",
             vec![Evidence::new(&object, "status", "no pod for this node")],
             facts.kubectl(&format!("describe daemonset {CONFIG_DAEMON}")),

@@ -66,11 +66,8 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     } else {
         "sriov-operator status".to_owned()
     };
-    Some(if judged.blocked_drain.is_some() {
-        Explanation::problem(&text, evidence, next)
-    } else {
-        Explanation::information(&text, evidence, next)
-    })
+    let is_problem = judged.blocked_drain.is_some();
+    Some(Explanation::new(is_problem, &text, evidence, next))
 }
 
 /// Explains why the node is cordoned although the operator does not drain it.

@@ -80,11 +80,7 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> 
     } else {
         "sriov-operator rollout status".to_owned()
     };
-    if is_problem {
-        Explanation::problem(&text, evidence, next)
-    } else {
-        Explanation::information(&text, evidence, next)
-    }
+    Explanation::new(is_problem, &text, evidence, next)
 }
 
 /// Returns the phase with its duration, such as `Configuring for 3m`.
