@@ -58,11 +58,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             )
         };
         let value = format!("{offered}, but {existing} virtual functions exist");
-        evidence.push(Evidence::new(
-            &format!("Node {}", facts.name),
-            &field,
-            value,
-        ));
+        evidence.push(Evidence::new(&facts.node_name(), &field, value));
         missing.push(resource.to_owned());
     }
     if missing.is_empty() {
@@ -115,7 +111,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
         let value = label.map_or("missing", String::as_str);
         return (
             "The device plugin does not run on the node, because the operator has not set the label.",
-            Evidence::new(&format!("Node {}", facts.name), &field, value),
+            Evidence::new(&facts.node_name(), &field, value),
             "sriov-operator status".to_owned(),
         );
     }

@@ -47,11 +47,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
 }
 
 fn show(facts: &NodeFacts, annotation: &str, value: &str) -> Evidence {
-    Evidence::new(
-        &format!("Node {}", facts.name),
-        &annotation_path(annotation),
-        value,
-    )
+    Evidence::new(&facts.node_name(), &annotation_path(annotation), value)
 }
 
 fn explain_move(facts: &NodeFacts, judged: &ReadNode, step: MoveStep) -> Explanation {

@@ -54,11 +54,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
              spec.configDaemonNodeSelector of the SriovOperatorConfig.",
             vec![
                 Evidence::new(&object, selector, missing.join(",")),
-                Evidence::new(
-                    &format!("Node {}", facts.name),
-                    "metadata.labels",
-                    "without this label",
-                ),
+                Evidence::new(&facts.node_name(), "metadata.labels", "without this label"),
             ],
             format!(
                 "kubectl label --overwrite node {} {}",

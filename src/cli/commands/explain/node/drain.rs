@@ -94,7 +94,7 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
             format!("kubectl uncordon {}", facts.name),
         ),
     };
-    let object = format!("Node {}", facts.name);
+    let object = facts.node_name();
     let evidence = vec![Evidence::new(&object, "spec.unschedulable", true)];
     Some(Explanation::information(text, evidence, next))
 }

@@ -121,6 +121,16 @@ impl NodeFacts {
         }
     }
 
+    /// Returns the command that shows the node state.
+    pub(super) fn show_state(&self) -> String {
+        self.kubectl(&format!("get sriovnetworknodestate {} -o yaml", self.name))
+    }
+
+    /// Returns the name of the Node for messages.
+    pub(super) fn node_name(&self) -> String {
+        format!("Node {}", self.name)
+    }
+
     /// Returns the name of the node state for messages.
     pub(super) fn state_name(&self) -> String {
         format!("SriovNetworkNodeState {}", self.name)

@@ -34,7 +34,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
                 Evidence::new(&object, &field("status", "totalvfs"), 0),
                 Evidence::new(&object, &field("spec", "numVfs"), wanted.num_vfs.unwrap_or_default()),
             ],
-            facts.kubectl(&format!("get sriovnetworknodestate {} -o yaml", facts.name)),
+            facts.show_state(),
         ))
     });
     unable.collect()

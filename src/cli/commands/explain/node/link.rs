@@ -19,7 +19,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         Explanation::problem(
             &format!("{nics} has no link, so pods cannot reach other nodes. Check the cable and the port of the switch, and that the PF is up."),
             vec![Evidence::new(&facts.state_name(), &format!("status.interfaces[{nics}].linkSpeed"), "unknown")],
-            facts.kubectl(&format!("get sriovnetworknodestate {} -o yaml", facts.name)),
+            facts.show_state(),
         )
     });
     answer.into_iter().collect()

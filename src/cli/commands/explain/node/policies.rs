@@ -48,7 +48,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         explanations.push(Explanation::information(
             "No policy selects the node.",
             vec![Evidence::new(
-                &format!("Node {}", facts.name),
+                &facts.node_name(),
                 "metadata.labels",
                 labels.unwrap_or_default(),
             )],
@@ -95,11 +95,11 @@ fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {
     Explanation::problem(
         &format!("The operator ignores NICs of the node, because {USABLE_NICS}."),
         vec![Evidence::new(
-            &format!("SriovNetworkNodeState {}", facts.name),
+            &facts.state_name(),
             "status.interfaces",
             format_args!("{ignored} ignored"),
         )],
-        facts.kubectl(&format!("get sriovnetworknodestate {} -o yaml", facts.name)),
+        facts.show_state(),
     )
 }
 

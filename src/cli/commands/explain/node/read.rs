@@ -13,7 +13,7 @@ use crate::{
             reader::FactReader,
         },
     },
-    k8s::{collection::Collection, pod::find_pod},
+    k8s::collection::Collection,
     rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN},
 };
 
@@ -87,7 +87,7 @@ impl NodeFacts {
         if !self.judged()?.has_daemon_work() {
             return None;
         }
-        let pod = name_of(find_pod(self.pods.read()?, CONFIG_DAEMON, &self.name)?);
+        let pod = name_of(self.pod(CONFIG_DAEMON)?);
         let log = DaemonLog::read(
             &reader.cluster.client,
             &self.namespace,

@@ -22,7 +22,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         ready.message.as_deref().unwrap_or_default()
     );
     let evidence = vec![Evidence::new(
-        &format!("Node {}", facts.name),
+        &facts.node_name(),
         "status.conditions[Ready]",
         value.trim_end(),
     )];
