@@ -17,7 +17,7 @@ use crate::{
     caches::{Cache, Caches},
     k8s::{
         collection::Collection,
-        pod::{is_creating, waiting_cause},
+        pod::{container_statuses, is_creating, waiting_cause},
     },
     rules::render::{Component, DEVICE_PLUGIN},
 };
@@ -113,17 +113,10 @@ impl PodHealth {
         if pod.metadata.deletion_timestamp.is_some() || waits_for_config {
             return None;
         }
-        let condition = |type_: &str| {
-            let mut conditions = status.conditions.iter().flatten();
-            conditions.find(|condition| condition.type_ == type_)
-        };
-        let ready = condition("Ready");
+        let mut conditions = status.conditions.iter().flatten();
+        let ready = conditions.find(|condition| condition.type_ == "Ready");
         let is_ready = ready.is_some_and(|ready| ready.status == "True");
-        let containers = || {
-            let init = status.init_container_statuses.iter().flatten();
-            init.chain(status.container_statuses.iter().flatten())
-        };
-        let is_crashing = containers().any(is_crashing);
+        let is_crashing = container_statuses(status).any(is_crashing);
         let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
         let (reason, message) = waiting_cause(status).unwrap_or_else(ready_cause);
         let reason = match reason.as_deref().unwrap_or_default() {
@@ -143,7 +136,8 @@ impl PodHealth {
             cause: PodCause {
                 reason: reason.to_owned(),
                 message: message.clone().unwrap_or_default(),
-                fails_at_gate: containers().any(|it| it.name == GATE_CONTAINER && has_failed(it)),
+                fails_at_gate: container_statuses(status)
+                    .any(|it| it.name == GATE_CONTAINER && has_failed(it)),
             },
         })
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{Pod, PodStatus};
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
 
 use crate::base::text::{one_line, shorten};
 
@@ -49,15 +49,24 @@ pub(crate) fn is_for_node(pod: &Pod, node: &str) -> bool {
     })
 }
 
+/// Returns the node of a pod that the scheduler has placed.
+pub(crate) fn node_of(pod: &Pod) -> Option<&str> {
+    pod.spec.as_ref()?.node_name.as_deref()
+}
+
+/// Returns the status of each init container, and then of each other container.
+pub(crate) fn container_statuses(status: &PodStatus) -> impl Iterator<Item = &ContainerStatus> {
+    let init_containers = status.init_container_statuses.iter().flatten();
+    init_containers.chain(status.container_statuses.iter().flatten())
+}
+
 /// Returns reason and message of a pod that waits for a node or for the start of a container.
 pub(crate) fn waiting_cause(status: &PodStatus) -> Option<(&Option<String>, &Option<String>)> {
     let mut conditions = status.conditions.iter().flatten();
     let unscheduled = conditions
         .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
         .map(|condition| (&condition.reason, &condition.message));
-    let init_containers = status.init_container_statuses.iter().flatten();
-    let waiting = init_containers
-        .chain(status.container_statuses.iter().flatten())
+    let waiting = container_statuses(status)
         .filter_map(|container| container.state.as_ref()?.waiting.as_ref())
         // This container waits for an init container.
         .find(|waiting| waiting.reason.as_deref() != Some("PodInitializing"))

@@ -11,7 +11,7 @@ use crate::{
     cli::snapshot::{client::ConnectedCluster, daemon_log::read_log},
     k8s::{
         call::{CallError, call},
-        pod::is_ready,
+        pod::{container_statuses, is_ready, node_of},
     },
 };
 
@@ -39,12 +39,8 @@ pub(super) struct LogSource {
 
 impl LoggingPod {
     pub(super) fn new(pod: &Pod) -> Self {
-        let lists = pod
-            .status
-            .iter()
-            .flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
         let mut logs = Vec::new();
-        for status in lists.flatten().flatten() {
+        for status in pod.status.iter().flat_map(container_statuses) {
             let has_current = status.state.as_ref().is_none_or(|it| it.waiting.is_none());
             let has_previous = status
                 .last_state
@@ -58,9 +54,8 @@ impl LoggingPod {
                 }));
             }
         }
-        let node = pod.spec.as_ref().and_then(|spec| spec.node_name.clone());
         Self {
-            node: node.unwrap_or_default(),
+            node: node_of(pod).unwrap_or_default().to_owned(),
             is_operator: pod
                 .labels()
                 .get(OPERATOR_LABEL)

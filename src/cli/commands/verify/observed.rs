@@ -12,6 +12,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
     cli::reports::probe::{ProbeReport, ProbedInterface},
+    k8s::pod::node_of,
     rules::{
         model::NodeSummary,
         node::{
@@ -63,9 +64,7 @@ impl ObservedPod {
 
     /// Returns the name of the node, or an empty text.
     pub(super) fn node(&self) -> &str {
-        let spec = self.pod.spec.as_ref();
-        spec.and_then(|spec| spec.node_name.as_deref())
-            .unwrap_or_default()
+        node_of(&self.pod).unwrap_or_default()
     }
 
     pub(super) fn container(&self) -> Option<&ContainerState> {

@@ -19,6 +19,7 @@ use crate::{
         judged_node::{NodeContext, ReadNode},
         node::{is_pod_new, resource_prefix},
     },
+    k8s::pod::node_of,
     rules::{
         drain::IDLE,
         model::allocation::{AllocationMode, MoveStep, NodeAllocation},
@@ -139,9 +140,7 @@ impl NodesStatus {
                 .is_some_and(|app| app == DEVICE_PLUGIN)
                 && is_pod_new(pod, gathered.now)
         });
-        let new_plugins: BTreeSet<&str> = new_plugins
-            .filter_map(|pod| pod.spec.as_ref()?.node_name.as_deref())
-            .collect();
+        let new_plugins: BTreeSet<&str> = new_plugins.filter_map(node_of).collect();
         for state in reported {
             let name = state.metadata.name.as_deref().unwrap_or_default();
             let summary = gathered.nodes.read().and_then(|nodes| nodes.get(name));

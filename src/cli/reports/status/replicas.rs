@@ -10,7 +10,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     cli::snapshot::{operator_settings::is_operator, readable::Readable, reader::FactReader},
-    k8s::{collection::Collection, pod::has_labels},
+    k8s::{
+        collection::Collection,
+        pod::{has_labels, node_of},
+    },
 };
 
 /// The labels of nodes, by name.
@@ -100,7 +103,6 @@ fn bound_pods<'a>(
 ) -> impl Iterator<Item = (&'a Pod, &'a str)> {
     pods.read().into_iter().flatten().filter_map(|pod| {
         let labels = deployment.spec.as_ref()?.selector.match_labels.as_ref()?;
-        let node = pod.spec.as_ref()?.node_name.as_deref()?;
-        has_labels(pod, labels).then_some((pod, node))
+        has_labels(pod, labels).then_some((pod, node_of(pod)?))
     })
 }

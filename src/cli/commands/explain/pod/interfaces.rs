@@ -7,6 +7,7 @@ use crate::{
         explanation::{Evidence, Explanation},
         pod_vfs,
     },
+    k8s::pod::node_of,
     rules::node::multus::NETWORK_STATUS,
 };
 
@@ -20,9 +21,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     if facts.networks.is_empty() || facts.phase() != "Running" {
         return Vec::new();
     }
-    let spec = facts.pod.spec.as_ref();
-    let node = spec.and_then(|spec| spec.node_name.as_deref());
-    let node = node.unwrap_or_default();
+    let node = node_of(&facts.pod).unwrap_or_default();
     vec![Explanation::problem(
         &format!(
             "Multus has not added the networks to the pod. Check that Multus runs on the node {node}, and create the pod again."

@@ -19,7 +19,7 @@ use crate::{
         commands::explain::{events::read_events, pod_vfs},
         snapshot::{operator_settings, readable::Readable, reader::FactReader},
     },
-    k8s::{apply::Kind, claims, collection::Collection},
+    k8s::{apply::Kind, claims, collection::Collection, pod::node_of},
     rules::{
         inject::Nad,
         model::{
@@ -148,8 +148,7 @@ async fn read_nad(
 /// Reads the nodes that offer a device that the pod requests, if the pod waits for a node.
 async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<OfferingNode>> {
     let requested = requested_devices(pod);
-    let spec = pod.spec.as_ref();
-    if requested.is_empty() || spec.is_some_and(|spec| spec.node_name.is_some()) {
+    if requested.is_empty() || node_of(pod).is_some() {
         return Readable::Read(Vec::new());
     }
     let mut found: Vec<OfferingNode> = Vec::new();
@@ -180,11 +179,7 @@ async fn read_claim_objects(
 /// Reads the classes that offer an extended resource, if a pod with devices waits for a node. An error is not reported, because most
 /// clusters have no such class, and few users may list the classes.
 async fn read_extended_classes(reader: &FactReader<'_>, pod: &Pod) -> Vec<DeviceClass> {
-    let has_node = pod
-        .spec
-        .as_ref()
-        .is_some_and(|spec| spec.node_name.is_some());
-    if has_node || requested_devices(pod).is_empty() {
+    if node_of(pod).is_some() || requested_devices(pod).is_empty() {
         return Vec::new();
     }
     let classes = FactReader::new(reader.cluster)
@@ -201,9 +196,8 @@ async fn read_node_state(
     pod: &Pod,
     claims: &PodClaims,
 ) -> Option<SriovNetworkNodeState> {
-    let node = pod.spec.as_ref()?.node_name.as_deref();
-    let node =
-        node.filter(|_| !requested_devices(pod).is_empty() || claims.all().next().is_some())?;
+    let has_devices = !requested_devices(pod).is_empty() || claims.all().next().is_some();
+    let node = node_of(pod).filter(|_| has_devices)?;
     reader.get_own(node).await.read().cloned()?
 }
 

@@ -7,7 +7,10 @@ use k8s_openapi::api::core::v1::Event;
 use super::facts::PodFacts;
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::{event_time::last_seen, pod::CREATING},
+    k8s::{
+        event_time::last_seen,
+        pod::{CREATING, container_statuses, node_of},
+    },
     rules::node::sandbox_errors,
 };
 
@@ -15,7 +18,6 @@ use crate::{
 const WITHOUT_DEVICE: &str = "VF pci addr is required";
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    let spec = facts.pod.spec.as_ref();
     let containers = stopped_containers(facts);
     let mut conditions = facts
         .pod
@@ -24,8 +26,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         .flat_map(|it| it.conditions.iter().flatten());
     let is_unready = conditions.any(|it| it.type_ == "Ready" && it.status == "False");
     let has_run = facts.phase() == "Running" && (is_unready || !containers.is_empty());
-    let node = spec.and_then(|spec| spec.node_name.as_deref());
-    let Some(node) = node.filter(|_| has_run || facts.phase() == "Pending") else {
+    let Some(node) = node_of(&facts.pod).filter(|_| has_run || facts.phase() == "Pending") else {
         return Vec::new();
     };
     let warnings = last_warnings(facts);
@@ -87,12 +88,8 @@ fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
 
 /// Returns the states of the containers that wait because of an error, or that have failed.
 pub(super) fn stopped_containers(facts: &PodFacts) -> Vec<Evidence> {
-    let lists = facts
-        .pod
-        .status
-        .iter()
-        .flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
-    let stopped = lists.flatten().flatten().filter_map(|container| {
+    let containers = facts.pod.status.iter().flat_map(container_statuses);
+    let stopped = containers.filter_map(|container| {
         let state = container.state.as_ref()?;
         let failed = state.terminated.as_ref().filter(|it| it.exit_code != 0);
         let waiting = state.waiting.as_ref().map(|it| [&it.reason, &it.message]);
