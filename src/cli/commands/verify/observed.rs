@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStateTerminated, Event, Node, Pod};
+use kube::ResourceExt;
 use serde_json::json;
 
 use super::{
@@ -104,12 +105,7 @@ impl ObservedPod {
 
     /// Returns the entry that Multus has written for the VF.
     pub(super) fn attachment(&self) -> Option<Attachment> {
-        let status = self
-            .pod
-            .metadata
-            .annotations
-            .as_ref()?
-            .get(NETWORK_STATUS)?;
+        let status = self.pod.annotations().get(NETWORK_STATUS)?;
         Attachment::all(status)
             .into_iter()
             .find(|it| it.interface == INTERFACE)

@@ -1,5 +1,6 @@
 //! Checks that pods can use the virtual functions that exist.
 
+use kube::ResourceExt;
 use serde_json::Value;
 
 use super::facts::{NodeFacts, name_of};
@@ -134,8 +135,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             facts.kubectl(&format!("describe pod {name}")),
         );
     }
-    let annotations = pod.metadata.annotations.as_ref();
-    if let Some(value) = annotations.and_then(|annotations| annotations.get(WAIT_FOR_CONFIG)) {
+    if let Some(value) = pod.annotations().get(WAIT_FOR_CONFIG) {
         return (
             "The device plugin waits until the config daemon allows it to start.",
             Evidence::new(&object, &annotation_path(WAIT_FOR_CONFIG), value),

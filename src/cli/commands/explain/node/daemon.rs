@@ -1,5 +1,7 @@
 //! Checks that the config daemon runs on the node.
 
+use kube::ResourceExt;
+
 use super::facts::{NodeFacts, name_of};
 use crate::{
     caches::node_selector,
@@ -24,19 +26,17 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
             "sriov-operator status".to_owned(),
         ));
     };
-    let node = facts.node()?;
-    let labels = node.metadata.labels.iter().flatten();
-    let labels: Vec<(&String, &String)> = labels.collect();
+    let labels = facts.node()?.labels();
     let selector = node_selector(daemon_set).into_iter().flatten();
-    let missing = selector.filter(|label| !labels.contains(label));
+    let missing = selector.filter(|(key, value)| labels.get(*key) != Some(*value));
     let missing: Vec<String> = missing
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
     if !missing.is_empty() {
         let selector = "spec.template.spec.nodeSelector";
         let is_control_plane = labels
-            .iter()
-            .any(|(key, _)| Nodes::CONTROL_PLANE_LABELS.contains(&key.as_str()));
+            .keys()
+            .any(|key| Nodes::CONTROL_PLANE_LABELS.contains(&key.as_str()));
         if is_control_plane && facts.state().is_none() {
             return Some(Explanation::information(
                 "The config daemon does not run on this node of the control plane, which is normal.",

@@ -1,5 +1,7 @@
 //! Explains why the node waits for its drain, or stays cordoned.
 
+use kube::ResourceExt;
+
 use super::facts::NodeFacts;
 use crate::{
     base::field_error::annotation_path,
@@ -80,8 +82,7 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
     if judged.node.allocation().step.is_some() {
         return None;
     }
-    let mut annotations = node.metadata.annotations.iter().flatten();
-    let is_cordoned_by_operator = annotations.any(|(key, _)| key == CORDONED_BY);
+    let is_cordoned_by_operator = node.annotations().contains_key(CORDONED_BY);
     let (text, next) = match judged.verdict.drain {
         DrainPhase::Drained => (
             "The node is drained, and stays cordoned until its config daemon has finished. Other nodes of its pool can wait for it.",

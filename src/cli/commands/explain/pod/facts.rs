@@ -7,6 +7,7 @@ use k8s_openapi::api::{
     admissionregistration::v1::MutatingWebhookConfiguration,
     core::v1::{Event, Node, Pod},
 };
+use kube::ResourceExt;
 
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
@@ -113,11 +114,7 @@ impl OfferingNode {
     pub(super) fn new(node: &Node, requested: &DeviceCounts) -> Option<Self> {
         let status = node.status.as_ref()?;
         let mut offered = devices(status.allocatable.iter().flatten());
-        let published = node
-            .metadata
-            .annotations
-            .as_ref()
-            .and_then(|all| all.get(DRA_DEVICES));
+        let published = node.annotations().get(DRA_DEVICES);
         let published = dra_devices(published.map_or("", String::as_str));
         offered.extend(published.map(|(name, count)| (name.to_owned(), count.into())));
         // The pod can have the wrong prefix.
@@ -130,7 +127,7 @@ impl OfferingNode {
         let spec = node.spec.as_ref();
         (!offered.is_empty()).then(|| Self {
             name: node.metadata.name.clone().unwrap_or_default(),
-            labels: node.metadata.labels.clone().unwrap_or_default(),
+            labels: node.labels().clone(),
             is_cordoned: spec.and_then(|spec| spec.unschedulable) == Some(true),
             offered,
             used: None,
@@ -152,9 +149,7 @@ pub(super) fn without_prefix(resource: &str) -> &str {
 
 /// Returns the annotation of a pod, or an empty text.
 pub(super) fn annotation<'a>(pod: &'a Pod, key: &str) -> &'a str {
-    let annotations = pod.metadata.annotations.as_ref();
-    let value = annotations.and_then(|annotations| annotations.get(key));
-    value.map_or("", String::as_str)
+    pod.annotations().get(key).map_or("", String::as_str)
 }
 
 /// Returns the namespace and the name of each network that the pod selects, or the errors in its annotations.
