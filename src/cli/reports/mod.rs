@@ -1,5 +1,6 @@
 //! The reports that several commands use. They are based on `snapshot` and `output`, and know no command.
 
+pub(crate) mod pod_nics;
 pub(crate) mod probe;
 pub(crate) mod rollout;
 pub(crate) mod status;

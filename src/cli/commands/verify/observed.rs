@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
-    cli::reports::probe::{ProbeReport, ProbedInterface},
+    cli::reports::{
+        pod_nics::{has_vf, nic_name, resources_of},
+        probe::{ProbeReport, ProbedInterface},
+    },
     k8s::pod::node_of,
     rules::{
         model::NodeSummary,
@@ -134,22 +137,14 @@ impl ObservedPod {
             return Vec::new();
         };
         let reported = state.status.iter().flat_map(|it| &it.interfaces).flatten();
-        let vf = self.vf();
-        let has_vf = |nic: &&InterfaceStatus| {
-            let mut vfs = nic.vfs.iter().flatten();
-            vfs.any(|it| Some(&it.pci_address) == vf.as_ref())
-        };
-        if let Some(nic) = reported.clone().find(has_vf) {
+        if let Some(vf) = self.vf()
+            && let Some(nic) = reported.clone().find(|nic| has_vf(nic, &vf))
+        {
             return vec![nic];
         }
-        let has_resource = |nic: &&InterfaceStatus| {
-            let wanted = state.spec.interfaces.iter().flatten();
-            let wanted = wanted.filter(|wanted| wanted.pci_address == nic.pci_address);
-            let groups = wanted.flat_map(|wanted| wanted.vf_groups.iter().flatten());
-            let mut names = groups.filter_map(|group| group.resource_name.as_deref());
-            names.any(|name| network.has_resource(name))
-        };
-        reported.filter(has_resource).collect()
+        reported
+            .filter(|nic| resources_of(nic, state).any(|name| network.has_resource(name)))
+            .collect()
     }
 
     /// Returns the name of the PF, if only one is possible.
@@ -167,8 +162,4 @@ impl ObservedPod {
         let mut down = nics_without_link(&state.spec, state.status.as_ref()?);
         down.find(|nic| used.contains(nic)).map(nic_name)
     }
-}
-
-fn nic_name(nic: &InterfaceStatus) -> &str {
-    nic.name.as_ref().unwrap_or(&nic.pci_address)
 }

@@ -1,9 +1,12 @@
 //! Checks that the NICs of the pod's virtual functions have a link.
 
-use super::facts::{PodFacts, annotation};
+use super::facts::{PodFacts, annotation, without_prefix};
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
-    cli::commands::explain::explanation::{Evidence, Explanation},
+    cli::{
+        commands::explain::explanation::{Evidence, Explanation},
+        reports::pod_nics::{has_vf, nic_name, resources_of},
+    },
     rules::{
         model::vf_use::requested_devices,
         node::{
@@ -24,7 +27,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let node = state.metadata.name.as_deref().unwrap_or_default();
     let nics = nics_without_link(&state.spec, status).filter(|nic| is_used(facts, state, nic));
     let answers = nics.map(|nic| {
-        let name = nic.name.as_ref().unwrap_or(&nic.pci_address);
+        let name = nic_name(nic);
         let field = format!("status.interfaces[{name}].linkSpeed");
         let speed = nic.link_speed.as_deref().unwrap_or("missing");
         Explanation::problem(
@@ -38,8 +41,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 
 /// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows this.
 fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatus) -> bool {
-    let is_own = |address: &str| nic.vfs.iter().flatten().any(|vf| vf.pci_address == address);
-    if facts.claimed_vfs().any(|vf| is_own(&vf.pci_address)) {
+    if facts.claimed_vfs().any(|vf| has_vf(nic, &vf.pci_address)) {
         return true;
     }
     let attached = Attachment::all(annotation(&facts.pod, NETWORK_STATUS));
@@ -48,20 +50,10 @@ fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatu
         .filter_map(Attachment::pci_address)
         .peekable();
     if addresses.peek().is_some() {
-        return addresses.any(is_own);
+        return addresses.any(|address| has_vf(nic, address));
     }
     let requested = requested_devices(&facts.pod);
-    let wanted = state
-        .spec
-        .interfaces
-        .iter()
-        .flatten()
-        .filter(|wanted| wanted.pci_address == nic.pci_address);
-    let mut groups = wanted.flat_map(|wanted| wanted.vf_groups.iter().flatten());
-    groups.any(|group| {
-        let mut names = requested.keys().map(|name| name.rsplit('/').next());
-        names.any(|name| name == group.resource_name.as_deref())
-    })
+    resources_of(nic, state).any(|name| requested.keys().any(|it| without_prefix(it) == name))
 }
 
 #[cfg(test)]
