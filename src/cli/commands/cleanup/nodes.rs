@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::{StreamExt, stream};
+use futures::{StreamExt, TryStreamExt, stream};
 use k8s_openapi::api::core::v1::Node;
 use kube::{
     Api, ResourceExt,
@@ -17,7 +17,7 @@ use crate::{
     api::{DEVICE_PLUGIN_LABEL, MACHINE_CONFIG_GROUP, SriovNetworkNodeState},
     k8s::{
         apply::Kind,
-        call::{CallError, call, found, with_uid},
+        call::{CallError, call},
     },
     rules::{
         drain::{
@@ -132,18 +132,11 @@ impl Cleaner {
         let (owned, others): (Vec<_>, Vec<_>) = states
             .into_iter()
             .partition(|state| is_owned(&state.metadata));
-        if !self.dry_run {
-            let mut deleted = stream::iter(&owned)
-                .map(|state| async {
-                    let (name, uid) = (state.name_any(), state.uid().unwrap_or_default());
-                    let object = format!("SriovNetworkNodeState {name}");
-                    found(call("delete", object, api.delete(&name, &with_uid(&uid))).await)
-                })
-                .buffer_unordered(AT_ONCE);
-            while let Some(deleted) = deleted.next().await {
-                deleted?;
-            }
-        }
+        stream::iter(&owned)
+            .map(|state| self.delete(&api, "SriovNetworkNodeState", &state.metadata))
+            .buffer_unordered(AT_ONCE)
+            .try_collect::<()>()
+            .await?;
         Ok(others.iter().map(ResourceExt::name_any).collect())
     }
 
