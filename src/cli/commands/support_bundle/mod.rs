@@ -27,15 +27,12 @@ use self::collect::{BundleContents, Collector};
 use crate::{
     base::time,
     cli::{
-        output::{self, ReportFormat, print_error},
+        output::{self, ReportFormat},
         snapshot::client::ClusterArgs,
     },
     process::{self, supervisor::stop_signals},
     settings::{SecretNames, dns_subdomain},
 };
-
-/// Exit code if the command has written no archive.
-const NOT_WRITTEN: u8 = 2;
 
 const TEMPLATE: &str = "\
 Wrote {{ file }} with {{ entries | length }} files.
@@ -87,13 +84,8 @@ struct BundleReport {
 
 impl SupportBundleCommand {
     pub(crate) fn run(&self) -> ExitCode {
-        match process::runtime().and_then(|runtime| runtime.block_on(Box::pin(self.write()))) {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(error) => {
-                print_error(&error);
-                ExitCode::from(NOT_WRITTEN)
-            }
-        }
+        let written = process::runtime().and_then(|it| it.block_on(Box::pin(self.write())));
+        output::exit_code(written.map(|()| true))
     }
 
     async fn write(&self) -> Result<()> {
