@@ -71,7 +71,7 @@ impl FailingPod {
             name: pod.name_any(),
             reason: why_not_running(pod),
         });
-        failing.max_by_key(|pod| pod.reason.is_some())
+        failing.max_by_key(|pod| (pod.has_error(), pod.reason.is_some()))
     }
 
     /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot excuses such a pod.

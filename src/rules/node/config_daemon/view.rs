@@ -6,7 +6,7 @@ use crate::{
     rules::model::daemon_settings::DaemonSettings,
 };
 
-/// The input of [`rollout`](super::rollout) for one node.
+/// The input of [`predict_changes`](super::predict_changes) for one node.
 #[derive(Clone, Copy, Debug)]
 pub struct RolloutView<'a> {
     pub reported: &'a ReportedNode,
