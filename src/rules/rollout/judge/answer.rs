@@ -10,7 +10,7 @@ use crate::{
     rules::{
         node::config_daemon::READ_WITHIN,
         rollout::{
-            status::{DaemonReport, NodePhase},
+            status::{ConditionKind, DaemonReport, NodePhase},
             stored::NodeStateSummary,
         },
     },
@@ -44,8 +44,9 @@ impl SpecAnswer {
             is_older || stored.is_spec_unread || stored.phase == Some(NodePhase::Reading);
         let is_silent = state.times.report.is_some() && state.times.report < state.times.conditions;
         let is_missing = was_waiting && is_silent && !state.is_in_progress;
-        let has_failed = state.conditions.is_empty() || stored.phase == Some(NodePhase::Failing);
-        let was_accepted = is_older || !has_failed;
+        let degraded = |status| state.conditions.since(ConditionKind::Degraded, status);
+        let has_other_phase = stored.phase.is_some_and(|it| it != NodePhase::Failing);
+        let was_accepted = is_older || has_other_phase || degraded(false).is_some();
         Self {
             reaction: if is_missing {
                 Reaction::Missing
