@@ -132,8 +132,10 @@ impl<'a> CanaryGroup<'a> {
             reason,
             text: text.into(),
         };
+        let keeps_spec =
+            |node: &RolloutNode<'_>| node.change.is_none() || node.policy_hold.is_some();
         let failed = self.canaries.iter().find_map(|node| match &node.progress {
-            CanaryProgress::Failed { reason } if node.change.is_none() => Some((node.name, reason)),
+            CanaryProgress::Failed { reason } if keeps_spec(node) => Some((node.name, reason)),
             _ => None,
         });
         if let Some((node, reason)) = failed {

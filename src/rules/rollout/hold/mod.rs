@@ -79,19 +79,21 @@ pub(crate) fn decide_again<'a>(
     let mut decisions = RolloutDecisions::default();
     let mut groups: BTreeMap<Option<usize>, CanaryGroup<'a>> = BTreeMap::new();
     for node in state.nodes {
+        let group = groups.entry(canary_pool(node, state.pools)).or_default();
         if let (Some(hold), Some(_)) = (&node.policy_hold, &node.change) {
             // The node can wait for days, so it takes no part in the rollouts of other policies.
             let (hold, removal) = (hold.clone(), (node.name, MarkChange::Remove));
             decisions
                 .nodes
                 .insert(node.name, HoldDecision::Hold { hold, pool: None });
-            // After the correction of the policy, a canary that has not passed must hold the others again.
-            if node.canary.is_some() && node.progress == CanaryProgress::Ready {
-                decisions.marks.push(removal);
+            // But a canary must first finish the change that it has, because the next node can get the same one.
+            match (node.canary, &node.progress) {
+                (None, _) => {}
+                (Some(_), CanaryProgress::Ready) => decisions.marks.push(removal),
+                (Some(_), _) => group.canaries.push(node),
             }
             continue;
         }
-        let group = groups.entry(canary_pool(node, state.pools)).or_default();
         if node.canary.is_some() {
             group.canaries.push(node);
         }

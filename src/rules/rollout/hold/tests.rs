@@ -465,6 +465,28 @@ fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
     let nodes = [held(ready("a")), changed("b"), changed("c")];
     let expected = json!(["a Paused, b canary, c WaitingForCanary", "a Remove", null]);
     assert_eq!(decide_at(&pool, &nodes, NOW), expected);
+
+    // A canary that has not finished its change keeps its place.
+    let reason = "no".to_owned();
+    for (progress, expected) in [
+        (
+            CanaryProgress::Failed { reason },
+            "a Paused, b CanaryFailed",
+        ),
+        (
+            CanaryProgress::Working { fails_at: None },
+            "a Paused, b WaitingForCanary",
+        ),
+    ] {
+        let nodes = [
+            held(RolloutNode {
+                progress,
+                ..ready("a")
+            }),
+            changed("b"),
+        ];
+        assert_eq!(decide_at(&pool, &nodes, NOW)[0], expected);
+    }
 }
 
 #[test]
