@@ -12,12 +12,11 @@ use parking_lot::Mutex;
 
 use super::pod_health::component_pods;
 use crate::{
-    api::SriovOperatorConfig,
     base::time,
     caches::{Cache, CacheChange, Cached, Caches},
     k8s::cache::Subscription,
     rules::{
-        model::NodeSummary,
+        model::{NodeSummary, daemon_settings::DaemonSettings},
         rollout::{
             judge::{JudgeSettings, NodeHistory, NodeVerdict},
             stored::NodeStateSummary,
@@ -69,10 +68,9 @@ pub(super) struct NodeTable {
     prefix: String,
     timeout: Duration,
     nodes: Cache<NodeSummary>,
-    config: Cache<SriovOperatorConfig>,
     rows: Mutex<Rows>,
     readers: Mutex<Vec<Weak<ReaderFunction>>>,
-    subscriptions: OnceLock<[Subscription; 3]>,
+    subscriptions: OnceLock<[Subscription; 4]>,
 }
 
 #[derive(Default)]
@@ -80,6 +78,8 @@ struct Rows {
     by_name: BTreeMap<Box<str>, Row>,
     /// The nodes whose phase is a failure, so that nobody has to search thousands of nodes for them.
     failed: BTreeSet<Box<str>>,
+    /// The settings of the config, if it exists.
+    daemon: Option<DaemonSettings>,
 }
 
 struct Row {
@@ -128,12 +128,14 @@ impl NodeTable {
             prefix: settings.resource_prefix.clone(),
             timeout: settings.node_progress_timeout,
             nodes: caches.nodes(),
-            config: caches.config(),
             rows: Mutex::default(),
             readers: Mutex::default(),
             subscriptions: OnceLock::new(),
         });
         let subscriptions = [
+            table.follow(&caches.config(), |table, change| {
+                table.set_daemon(change.after.map(|config| (&config.spec).into()));
+            }),
             table.follow(&caches.node_states(), |table, change| {
                 table.update(&change.key.name, |rows| rows.set_state(change));
             }),
@@ -213,6 +215,19 @@ impl NodeTable {
         }
     }
 
+    /// Judges all nodes again if the settings are new.
+    fn set_daemon(&self, daemon: Option<DaemonSettings>) {
+        let mut rows = self.rows.lock();
+        if std::mem::replace(&mut rows.daemon, daemon) == daemon {
+            return;
+        }
+        let names: Vec<_> = rows.by_name.keys().cloned().collect();
+        drop(rows);
+        for name in names {
+            self.refresh(&name);
+        }
+    }
+
     fn change_history(&self, name: &str, change: impl FnOnce(&mut NodeHistory)) {
         self.update(name, |rows| {
             if let Some(history) = rows.history(name) {
@@ -226,7 +241,11 @@ impl NodeTable {
         let mut rows = self.rows.lock();
         let before = rows.get(name);
         change(&mut rows);
-        let times = rows.by_name.get_mut(name).map(|row| self.judge(name, row));
+        let daemon = rows.daemon;
+        let times = rows
+            .by_name
+            .get_mut(name)
+            .map(|row| self.judge(name, row, daemon));
         let after = rows.get(name);
         if after
             .as_ref()
@@ -247,7 +266,7 @@ impl NodeTable {
         times.unwrap_or_default()
     }
 
-    fn judge(&self, name: &str, row: &mut Row) -> NodeTimes {
+    fn judge(&self, name: &str, row: &mut Row, daemon: Option<DaemonSettings>) -> NodeTimes {
         let known = row.judged.take();
         let Some(node) = self.nodes.get("", name) else {
             return NodeTimes::default();
@@ -258,11 +277,10 @@ impl NodeTable {
             // Without a stored time, the phase begins now. The times of the objects can be old for many harmless reasons.
             None => NodeHistory::recover(&node, state, Some(time::whole_second(now))),
         };
-        let config = self.config.current();
         let settings = JudgeSettings {
             timeout: Some(self.timeout),
             prefix: Some(&self.prefix),
-            skips_drains: config.map(|config| config.spec.disable_drain == Some(true)),
+            daemon,
         };
         let verdict = history.judge(&node, state, settings, now);
         let times = NodeTimes {

@@ -81,7 +81,7 @@ pub(crate) fn stored_verdict(
     let settings = JudgeSettings {
         timeout: has_limit.then_some(DEFAULT_TIMEOUT),
         prefix: context.prefix,
-        skips_drains: None,
+        daemon: None,
     };
     let mut verdict = history.judge(node, state, settings, now);
     // Without a stored phase, no operator ends this wait.

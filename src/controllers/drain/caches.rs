@@ -201,8 +201,14 @@ fn on_state(
     if change.has_changed(NodeStateSummary::view) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
-    // After a revert of the policy, the VFs that exist can be usable again.
-    if change.has_changed(|state| (state.generation, state.is_applied_empty())) {
+    // After a revert of the policy or a new report, the VFs that exist can be usable again.
+    if change.has_changed(|state| {
+        (
+            state.generation,
+            state.details.report_id,
+            state.is_applied_empty(),
+        )
+    }) {
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
     }
     if change.has_changed(|state| (state.view(), &state.written)) {

@@ -4,7 +4,9 @@ use tokio::time::Instant;
 
 use super::PolicyController;
 use crate::rules::{
-    node::config_daemon::settle_time, node_state::DoubtedReport, rollout::stored::NodeStateSummary,
+    node::config_daemon::settle_time,
+    node_state::DoubtedReport,
+    rollout::{status::NodePhase, stored::NodeStateSummary},
 };
 
 impl PolicyController {
@@ -15,11 +17,13 @@ impl PolicyController {
             return None;
         }
         let is_down = self.nodes.get("", name).is_some_and(|node| node.is_down);
-        // A config daemon does not look at the NICs again before its work ends. A failure can be the effect of the kept settings.
+        // A config daemon does not look at the NICs again before its work ends. A failure can be the effect of the kept settings, and each
+        // attempt renews the report. The report of a stalled node is as old as its last step.
         let has_failed = self
             .table
             .get(name)
-            .is_some_and(|node| node.verdict.phase.is_failure());
+            .map(|node| node.verdict.phase)
+            .is_some_and(|phase| phase.is_failure() && phase != NodePhase::Stalled);
         let is_busy = state.is_in_progress && !has_failed;
         // A canary that has lost a NIC must not pass with a spec that lacks it.
         let must_wait = is_down || is_busy || state.written.canary.is_some();

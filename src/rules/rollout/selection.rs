@@ -207,7 +207,7 @@ mod tests {
         let settings = JudgeSettings {
             timeout: Some(std::time::Duration::from_secs(1800)),
             prefix: Some("example.com"),
-            skips_drains: None,
+            daemon: None,
         };
         let verdict = NodeHistory::recover(&node, &state, state.changed_at)
             .judge(&node, &state, settings, now);

@@ -21,7 +21,7 @@ pub(super) struct Evidence {
     attempts: u32,
     /// The number of reboots that have changed nothing.
     reboots: u32,
-    /// The next boot ends a reboot for an earlier spec.
+    /// The next boot ends a reboot for an earlier spec or config.
     skips_boot: bool,
     /// The number of reported NICs, and the fingerprint of their settings that only a reboot changes.
     firmware: (usize, u64),
@@ -63,6 +63,9 @@ impl Evidence {
         if seen.has_new_spec(before) {
             *self = Self::recover(None, state);
             self.has_succeeded = false;
+        }
+        if seen.has_new_spec(before) || seen.has_new_daemon(before) {
+            self.reboots = 0;
             self.skips_boot = before.is_in_progress && before.is_drained_for_reboot;
         }
         self.count_reboots(before, seen, state);

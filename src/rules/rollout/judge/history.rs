@@ -13,7 +13,7 @@ use super::{
 use crate::{
     base::time::{span, whole_second},
     rules::{
-        model::NodeSummary,
+        model::{NodeSummary, daemon_settings::DaemonSettings},
         node::config_daemon::failures::{SETTLING, ended_reboots},
         rollout::{
             status::{DaemonReport, DrainPhase, NodePhase},
@@ -29,8 +29,8 @@ pub(crate) struct JudgeSettings<'a> {
     pub(crate) timeout: Option<Duration>,
     /// The prefix of the resources. Without it, any prefix matches.
     pub(crate) prefix: Option<&'a str>,
-    /// The value of `disableDrain`. Without it, only a stored phase shows that the config daemon does not wait for its drain.
-    pub(crate) skips_drains: Option<bool>,
+    /// The settings of the config. Without them, only a stored phase shows that the config daemon does not wait for its drain.
+    pub(crate) daemon: Option<DaemonSettings>,
 }
 
 /// The facts about a node that no single version of its objects shows.
@@ -106,7 +106,7 @@ impl NodeHistory {
             most_vfs: count_vfs(state),
             answer: SpecAnswer::recover(state, since),
             evidence: Evidence::recover(phase, state),
-            seen: SeenNode::new(node, state, skips_drains),
+            seen: SeenNode::new(node, state, None, skips_drains),
         }
     }
 
@@ -149,8 +149,7 @@ impl NodeHistory {
         settings: JudgeSettings<'_>,
         now: Timestamp,
     ) -> NodeVerdict {
-        let skips_drains = settings.skips_drains.unwrap_or(self.seen.skips_drains);
-        let seen = SeenNode::new(node, state, skips_drains);
+        let seen = SeenNode::new(node, state, settings.daemon, self.seen.skips_drains);
         let before = std::mem::replace(&mut self.seen, seen);
         self.answer.record(&before, &seen, now);
         let report = self.answer.report(state, now);

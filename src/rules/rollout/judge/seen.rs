@@ -6,7 +6,7 @@ use crate::{
     base::fingerprint::fingerprint,
     rules::{
         drain::{REBOOT_REQUIRED, protocol::has_drain_request},
-        model::{NodeSummary, allocation::NodeAllocation},
+        model::{NodeSummary, allocation::NodeAllocation, daemon_settings::DaemonSettings},
         rollout::{status::DrainPhase, stored::NodeStateSummary},
     },
 };
@@ -20,7 +20,9 @@ pub(super) struct SeenNode {
     /// The config daemon requests a drain. A move needs none of its requests.
     pub(super) has_request: bool,
     pub(super) is_drained_for_reboot: bool,
-    /// `disableDrain` is true.
+    /// `None` if the config is unknown.
+    daemon: Option<DaemonSettings>,
+    /// `disableDrain` is true, or seems to be.
     pub(super) skips_drains: bool,
     pub(super) allocation: NodeAllocation,
     pub(super) boot: Option<u64>,
@@ -30,7 +32,13 @@ pub(super) struct SeenNode {
 }
 
 impl SeenNode {
-    pub(super) fn new(node: &NodeSummary, state: &NodeStateSummary, skips_drains: bool) -> Self {
+    /// `skipped_drains` applies if the config is unknown.
+    pub(super) fn new(
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        daemon: Option<DaemonSettings>,
+        skipped_drains: bool,
+    ) -> Self {
         let request = state.drain_request(Some(node));
         let drain = DrainPhase::new(request, state.drain_progress());
         Self {
@@ -39,7 +47,8 @@ impl SeenNode {
             drain,
             has_request: has_drain_request(node.daemon_request().or(request)),
             is_drained_for_reboot: drain == DrainPhase::Drained && request == Some(REBOOT_REQUIRED),
-            skips_drains,
+            daemon,
+            skips_drains: daemon.map_or(skipped_drains, |it| it.disables_drain),
             allocation: node.allocation(),
             boot: node.boot,
             report: (state.details.report_id, state.times.report),
@@ -64,6 +73,12 @@ impl SeenNode {
     pub(super) fn has_new_spec(&self, before: &Self) -> bool {
         let generations = before.generation.zip(self.generation);
         generations.is_some_and(|(before, after)| before != after)
+    }
+
+    /// Returns true if the config daemon gets other settings, such as the plugin that changes firmware.
+    pub(super) fn has_new_daemon(&self, before: &Self) -> bool {
+        let settings = before.daemon.zip(self.daemon);
+        settings.is_some_and(|(before, after)| after.replaces_daemon(before))
     }
 
     pub(super) fn has_booted(&self, before: &Self) -> bool {

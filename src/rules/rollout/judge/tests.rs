@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::rules::{
     drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED, STATE},
-    model::{NodeSummary, allocation::ALLOCATION_MOVE},
+    model::{NodeSummary, allocation::ALLOCATION_MOVE, daemon_settings::DaemonSettings},
     node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
     rollout::{
         hold::{CANARY_SINCE, CanaryProgress},
@@ -20,7 +20,7 @@ use crate::rules::{
 const SETTINGS: JudgeSettings<'_> = JudgeSettings {
     timeout: Some(Duration::from_secs(1800)),
     prefix: Some("example.com"),
-    skips_drains: None,
+    daemon: None,
 };
 
 /// A node whose history the leader follows. It has finished its first spec an hour before the time 0.
@@ -345,6 +345,17 @@ fn only_reboots_that_change_nothing_are_a_loop() {
     new_firmware.boot(200);
     assert_eq!(new_firmware.degraded(201), None);
 
+    let mut new_plugin = rebooted();
+    for disables_mellanox_plugin in [true, false] {
+        new_plugin.settings.daemon = Some(DaemonSettings {
+            disables_mellanox_plugin,
+            ..DaemonSettings::default()
+        });
+        new_plugin.verdict(150);
+    }
+    new_plugin.boot(200);
+    assert_eq!(new_plugin.degraded(201), None);
+
     let mut corrected = rebooted();
     corrected.change(150, &json!({"metadata": {"generation": 3}}));
     corrected.boot(200);
@@ -460,7 +471,10 @@ fn with_disable_drain_a_request_that_waits_does_not_stop_the_config_daemon() {
         (true, Configuring, RebootLoop),
     ] {
         let mut node = Followed::working();
-        node.settings.skips_drains = Some(skips_drains);
+        node.settings.daemon = Some(DaemonSettings {
+            disables_drain: skips_drains,
+            ..DaemonSettings::default()
+        });
         node.drain(1, REBOOT_REQUIRED, "Idle");
         assert_eq!(node.phase(2), first);
         // Like a command, the next history does not know the config.

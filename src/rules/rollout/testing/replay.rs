@@ -322,7 +322,7 @@ impl Moment {
         let settings = JudgeSettings {
             timeout: Some(Duration::from_secs(1800)),
             prefix: Some("openshift.io"),
-            skips_drains: None,
+            daemon: None,
         };
         let node: NodeSummary = decode(&self.node);
         history.judge(&node, &self.summary(), settings, self.now)
