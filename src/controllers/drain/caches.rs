@@ -76,7 +76,9 @@ impl DrainCaches {
         let config = inputs.watch(caches.config(), |change, queue| {
             queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
-            if change.has_changed(|config| rollout_settings(Some(config))) {
+            if change
+                .has_changed(|config| (rollout_settings(Some(config)), config.metadata.generation))
+            {
                 queue.add(DrainKey::Held);
             }
         });
@@ -115,6 +117,7 @@ impl DrainCaches {
         self.release_slot(node);
         if self.held.lock().insert(node.into()) {
             self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
+            self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
         }
     }
 

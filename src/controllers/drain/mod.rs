@@ -117,8 +117,12 @@ impl Controller for DrainController {
                 }
             }
         }));
-        // The policies name the resources whose pods a drain evicts.
-        inputs.read(context.caches.policies());
+        // The policies name the resources whose pods a drain evicts. A change can also outdate a request.
+        inputs.watch(context.caches.policies(), |change, queue| {
+            if change.has_changed(|policy| &policy.parsed) {
+                queue.add_after(DrainKey::Held, BATCH_DELAY);
+            }
+        });
         let slots = CallSlots::default();
         let writer = Arc::new(DrainWriter::new(context, &slots, &caches));
         let queue = inputs.queue();
