@@ -71,23 +71,43 @@ pub struct ClientCa {
     pub allowed_names: Vec<String>,
 }
 
+const OPERATOR_SECRET: &str = "operator-webhook-cert";
+const OPERATOR_SECRET_NAME: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME";
+const INJECTOR_SECRET: &str = "network-resources-injector-cert";
+const INJECTOR_SECRET_NAME: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME";
+
 /// The names of the Secrets with the serving certificates.
 #[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Certificates")]
 pub struct SecretNames {
     /// Secret with the serving certificate of the operator webhook.
     #[arg(id = "operator_secret", long = "operator-secret", value_name = "NAME")]
-    #[arg(env = "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME")]
-    #[arg(default_value = "operator-webhook-cert", value_parser = dns_subdomain)]
+    #[arg(env = OPERATOR_SECRET_NAME)]
+    #[arg(default_value = OPERATOR_SECRET, value_parser = dns_subdomain)]
     pub operator: String,
     /// Secret with the serving certificate of the injector.
     #[arg(id = "injector_secret", long = "injector-secret", value_name = "NAME")]
-    #[arg(env = "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME")]
-    #[arg(default_value = "network-resources-injector-cert", value_parser = dns_subdomain)]
+    #[arg(env = INJECTOR_SECRET_NAME)]
+    #[arg(default_value = INJECTOR_SECRET, value_parser = dns_subdomain)]
     pub injector: String,
 }
 
 impl SecretNames {
+    /// Replaces each default by the valid name in a variable of the operator.
+    pub(crate) fn or_deployed<'a>(&self, variable: impl Fn(&str) -> Option<&'a str>) -> Self {
+        let choose = |given: &str, default: &str, name: &str| {
+            let deployed = variable(name).and_then(|value| dns_subdomain(value).ok());
+            match deployed {
+                Some(deployed) if given == default => deployed,
+                _ => given.to_owned(),
+            }
+        };
+        Self {
+            operator: choose(&self.operator, OPERATOR_SECRET, OPERATOR_SECRET_NAME),
+            injector: choose(&self.injector, INJECTOR_SECRET, INJECTOR_SECRET_NAME),
+        }
+    }
+
     /// Checks that the operator can write one certificate into each Secret. `exporter` is the Secret of the metrics exporter.
     pub(super) fn check(&self, exporter: &str) -> Result<(), SettingsError> {
         let secrets = [

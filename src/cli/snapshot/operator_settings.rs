@@ -143,6 +143,13 @@ pub(crate) fn is_operator(deployment: &Deployment) -> bool {
     name.is_some_and(|name| name == OPERATOR_NAME)
 }
 
+/// Returns the value of a variable of this operator.
+pub(crate) fn find_variable<'a>(deployments: &'a [Deployment], name: &str) -> Option<&'a str> {
+    let operator = deployments.iter().find(|it| is_operator(it))?;
+    let mut variables = operator_container(operator)?.env.iter().flatten();
+    variables.rfind(|it| it.name == name)?.value.as_deref()
+}
+
 fn operator_container(deployment: &Deployment) -> Option<&Container> {
     let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
     let has_variable = |container: &&Container| {

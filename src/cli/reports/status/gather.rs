@@ -32,6 +32,7 @@ use crate::{
         held_nodes::{self, HeldGroup, HoldsByNode},
         judged_node::{NodeContext, ReadNode},
         node::{NamedNode, NodesByName},
+        operator_settings::find_variable,
         part::Part,
         readable::Readable,
         reader::FactReader,
@@ -135,6 +136,8 @@ pub(crate) async fn gather(
     secret_names: &SecretNames,
 ) -> StatusObjects {
     let reader = &FactReader::new(cluster);
+    let deployments: Readable<Vec<Deployment>> = reader.list_own().await;
+    let secret_names = secret_names.or_deployed(|name| find_variable(deployments.read()?, name));
     let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
     let secrets = secrets.map(async |name| (name.to_owned(), reader.get_own(name).await));
     let configurations = WebhookConfiguration::ALL.map(async |configuration| {
@@ -158,7 +161,6 @@ pub(crate) async fn gather(
         kept,
         lease,
         daemon_sets,
-        deployments,
         pods,
         network_policies,
         services,
@@ -172,7 +174,6 @@ pub(crate) async fn gather(
     ) = tokio::join!(
         FactReader::keeping(cluster, &parts),
         reader.get_own(LEASE_NAME),
-        reader.list_own(),
         reader.list_own(),
         reader.list_own(),
         reader.list_own(),
@@ -197,7 +198,7 @@ pub(crate) async fn gather(
         nodes,
         replica_nodes: replicas::read_nodes(reader, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
-        secret_names: secret_names.clone(),
+        secret_names,
         config: kept.one(Part::Config).await,
         lease,
         daemon_sets,
@@ -319,6 +320,34 @@ mod tests {
         assert!(matches!(read(&api).await.config, Readable::Read(None)));
         api.set_unknown("sriovnetwork.openshift.io", true);
         assert!(read(&api).await.config.is_unknown_kind());
+    }
+
+    #[tokio::test]
+    async fn the_deployment_names_the_secrets() {
+        let api = FakeApi::default();
+        let variables = [
+            ("SRIOV_NETWORK_CONFIG_DAEMON_IMAGE", "daemon"),
+            (
+                "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME",
+                "other",
+            ),
+            (
+                "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME",
+                "../invalid",
+            ),
+        ];
+        let variables = variables.map(|(name, value)| json!({"name": name, "value": value}));
+        let template = json!({
+            "metadata": {"labels": {"app.kubernetes.io/name": "sriov-operator"}},
+            "spec": {"containers": [{"name": "operator", "env": variables}]},
+        });
+        api.put(
+            "/apis/apps/v1/namespaces/sriov/deployments",
+            json!({"metadata": {"name": "operator", "namespace": "sriov"}, "spec": {"selector": {}, "template": template}}),
+        );
+        let names = read(&api).await.secret_names;
+        assert_eq!(names.operator, "other");
+        assert_eq!(names.injector, "network-resources-injector-cert");
     }
 
     #[tokio::test]
