@@ -55,4 +55,20 @@ if [[ -n $found ]]; then
   echo "$found" >&2
   [[ $found != *level=error* && $found != *level=fatal* ]] || exit 1
 fi
+
+# A catalog needs this file, and the output of `opm render` for the image of the bundle.
+version_file=("$directory"/manifests/clusterserviceversion-*.yaml)
+mkdir "$directory/catalog"
+cat >"$directory/catalog/package.yaml" <<END
+schema: olm.package
+name: sriov-operator
+defaultChannel: alpha
+---
+schema: olm.channel
+package: sriov-operator
+name: alpha
+entries:
+  - name: $(sed -n 's/^  name: //p' "${version_file[0]}")
+    skipRange: $(sed -n 's/^    olm.skipRange: //p' "${version_file[0]}")
+END
 echo "the bundle in $directory is valid"

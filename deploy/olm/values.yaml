@@ -1,5 +1,16 @@
 # Set by bundle.sh.
 objects: []
+# The permissions of the operator for the variables that a Subscription can set.
+extraRules:
+  # With CLUSTER_TYPE=kubernetes, it issues its own certificates.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  # After a migration, it keeps the Secrets of the upstream bundle.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [operator-webhook-service, network-resources-injector-secret]
+    verbs: [get, list, watch, patch, delete]
 # The example that OLM shows for each kind.
 examples:
   - apiVersion: sriovnetwork.openshift.io/v1

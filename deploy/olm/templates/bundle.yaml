@@ -10,6 +10,9 @@
 {{- $container := first $operator.spec.template.spec.containers }}
 {{- /* OLM lets every user with the role "edit" create networks, and does not install the admission policy that checks them. */}}
 {{- $_ := set $container "env" (append $container.env (dict "name" "NETWORKS_IN_ALL_NAMESPACES" "value" "false")) }}
+{{- with get $byName (printf "Role/%s" $operator.metadata.name) }}
+{{- $_ := set . "rules" (concat .rules $.Values.extraRules) }}
+{{- end }}
 {{- $bound := list }}
 apiVersion: operators.coreos.com/v1alpha1
 kind: ClusterServiceVersion
@@ -21,6 +24,9 @@ metadata:
     categories: Networking
     containerImage: {{ $container.image }}
     description: SR-IOV networking for Kubernetes and OpenShift
+    {{- /* OLM replaces each earlier version. The bundles of the upstream operator have the versions of OpenShift, and OLM replaces
+           one only if its Subscription is changed to this package. */}}
+    olm.skipRange: "<{{ $version }} || >=4.0.0-0"
     operatorframework.io/suggested-namespace: openshift-sriov-network-operator
     {{- /* The console creates the namespace from this template. Without its labels, Pod Security can reject the config daemon. */}}
     {{- range $objects }}

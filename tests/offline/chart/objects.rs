@@ -561,6 +561,28 @@ fn the_olm_bundle_turns_the_networks_of_users_off() -> Result<()> {
 }
 
 #[test]
+fn the_olm_bundle_replaces_earlier_versions_and_works_on_kubernetes() -> Result<()> {
+    let chart = render(&json!({ "operator": { "clusterType": "openshift" } }))?;
+    let objects = ["Deployment", "Role", "RoleBinding"].map(|kind| chart.get(kind, RELEASE));
+    let objects: Vec<_> = objects.into_iter().collect::<Result<_>>()?;
+    let values = values_file(&json!({ "objects": objects }))?;
+    let (bundle, file) = (path(&root().join("deploy/olm")), path(values.path()));
+    let bundle = Objects::parse(&Helm::Four.run(&["template", &bundle, "--values", &file])?)?;
+    let range = text(&bundle.0[0], "/metadata/annotations/olm.skipRange");
+    ensure!(
+        range.starts_with(concat!("<", env!("CARGO_PKG_VERSION"), " ")),
+        "{range}"
+    );
+    let rules = &bundle.0[0]["spec"]["install"]["spec"]["permissions"][0]["rules"];
+    let rule = json!({ "apiGroups": [""], "resources": ["secrets"], "verbs": ["create"] });
+    ensure!(
+        rules.as_array().is_some_and(|rules| rules.contains(&rule)),
+        "{rules}"
+    );
+    Ok(())
+}
+
+#[test]
 fn the_olm_bundle_suggests_a_namespace_for_privileged_pods() -> Result<()> {
     let chart = render(
         &json!({ "namespace": { "create": true }, "operator": { "clusterType": "openshift" } }),
