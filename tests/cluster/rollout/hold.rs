@@ -439,6 +439,21 @@ async fn no_further_node_begins_a_change_with_which_one_reboots_in_a_loop() -> R
         .await?;
     ensure!(rollout.drains().await? == 1);
 
+    // With a policy of its own, a node no longer has the settings of the loop.
+    let states = rollout.admin.list(NODE_STATE).await?;
+    let waiting = states.iter().find(|it| annotation(it, CURRENT) != COMPLETE);
+    let waiting = text(waiting.context("a node must wait")?, "/metadata/name");
+    let label = json!({ "metadata": { "labels": { "own": "" } } });
+    rollout.admin.merge(NODE, waiting, &label).await?;
+    let mut own = policy(8);
+    let patch = json!({
+        "metadata": { "name": "own" }, "spec": { "priority": 1, "nodeSelector": { "own": "" } },
+    });
+    json_patch::merge(&mut own, &patch);
+    rollout.admin.create(&own).await?;
+    rollout.until_drained(&[waiting]).await?;
+    rollout.admin.delete(POLICY, "own").await?;
+
     rollout.change(6).await?;
     rollout.until(&[6; 3]).await?;
     rollout.until_ready().await?;
