@@ -240,7 +240,12 @@ fn every_alert_has_a_runbook() -> Result<()> {
 fn pages_name_the_image_of_this_version() -> Result<()> {
     let version = env!("CARGO_PKG_VERSION");
     for page in all()? {
-        for rest in page.text.split("sriov-operator:").skip(1) {
+        let images = [
+            "sriov-operator:",
+            "sriov-operator-bundle:",
+            "sriov-operator-catalog:",
+        ];
+        for rest in images.iter().flat_map(|it| page.text.split(it).skip(1)) {
             let is_tag = rest.starts_with(|first: char| first.is_ascii_digit());
             let path = page.path.display();
             ensure!(
