@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use super::pod_health::component_pods;
 use crate::{
+    api::SriovOperatorConfig,
     base::time,
     caches::{Cache, CacheChange, Cached, Caches},
     k8s::cache::Subscription,
@@ -68,6 +69,7 @@ pub(super) struct NodeTable {
     prefix: String,
     timeout: Duration,
     nodes: Cache<NodeSummary>,
+    config: Cache<SriovOperatorConfig>,
     rows: Mutex<Rows>,
     readers: Mutex<Vec<Weak<ReaderFunction>>>,
     subscriptions: OnceLock<[Subscription; 4]>,
@@ -85,7 +87,7 @@ struct Rows {
 struct Row {
     /// The last version that the table has seen. The cache can have a later one, but the history needs all versions in order.
     state: Arc<Cached<NodeStateSummary>>,
-    /// `None` while there is no Node.
+    /// `None` while there is no Node, and before the first list of the config.
     judged: Option<(NodeHistory, Arc<NodeVerdict>)>,
     /// The node may have rebooted before this replica became the leader.
     needs_events: bool,
@@ -128,6 +130,7 @@ impl NodeTable {
             prefix: settings.resource_prefix.clone(),
             timeout: settings.node_progress_timeout,
             nodes: caches.nodes(),
+            config: caches.config(),
             rows: Mutex::default(),
             readers: Mutex::default(),
             subscriptions: OnceLock::new(),
@@ -271,6 +274,10 @@ impl NodeTable {
         let Some(node) = self.nodes.get("", name) else {
             return NodeTimes::default();
         };
+        // A verdict without the config would be corrected in a moment, and that would count as a step of the node.
+        if daemon.is_none() && !self.config.health().is_filled() {
+            return NodeTimes::default();
+        }
         let (state, now) = (&row.state, time::now());
         let mut history = match known {
             Some((history, _)) => history,

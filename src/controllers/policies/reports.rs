@@ -17,13 +17,10 @@ impl PolicyController {
             return None;
         }
         let is_down = self.nodes.get("", name).is_some_and(|node| node.is_down);
-        // A config daemon does not look at the NICs again before its work ends. A failure can be the effect of the kept settings, and each
-        // attempt renews the report. The report of a stalled node is as old as its last step.
-        let has_failed = self
-            .table
-            .get(name)
-            .map(|node| node.verdict.phase)
-            .is_some_and(|phase| phase.is_failure() && phase != NodePhase::Stalled);
+        // A config daemon does not look at the NICs again before its attempt ends. Failed attempts can be the effect of the kept
+        // settings, and each one renews the report.
+        let judged = self.table.get(name);
+        let has_failed = judged.is_some_and(|node| node.verdict.phase == NodePhase::Failing);
         let is_busy = state.is_in_progress && !has_failed;
         // A canary that has lost a NIC must not pass with a spec that lacks it.
         let must_wait = is_down || is_busy || state.written.canary.is_some();

@@ -113,7 +113,15 @@ impl WriteChecks {
         if before.has_annotation(CANARY_SINCE) || write.is_in_drain() {
             return;
         }
-        let in_group = |other: &&String| *other != name && write.has_same_group(other);
+        // A Node can have been deleted since the last write of a node state.
+        let exists = |other: &str| {
+            !write
+                .world
+                .node(write.world.server(other).unwrap())
+                .is_null()
+        };
+        let in_group =
+            |other: &&String| *other != name && exists(other) && write.has_same_group(other);
         let canaries: Vec<&String> = self.canaries.keys().filter(in_group).collect();
         // A free place makes this node a canary.
         let is_full = |it: &Rc<Intent>| (1..=canaries.len()).contains(&it.canaries(name));

@@ -89,6 +89,15 @@ impl ReportedNode {
         }
     }
 
+    /// Leaves out the virtual functions that had no driver when the config daemon reported success. It never corrects this part of
+    /// its report, but begins another attempt if a driver is still missing.
+    pub(crate) fn without_unbound_vfs(mut self) -> Self {
+        for pf in &mut self.pfs {
+            pf.vfs.retain(|vfs| !vfs.driver.is_empty());
+        }
+        self
+    }
+
     /// Returns the physical function to which these settings apply.
     pub(super) fn pf_of(&self, settings: &Interface) -> Option<&ReportedPf> {
         let mut pfs = self.pfs.iter();

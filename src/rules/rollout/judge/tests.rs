@@ -497,3 +497,11 @@ fn a_config_daemon_that_waits_for_the_end_of_a_move_does_not_stall() {
     assert_eq!(node.degraded(3599), None);
     assert!(node.degraded(3600).is_some());
 }
+
+#[test]
+fn a_vf_without_a_driver_in_a_success_is_no_difference() {
+    let mut node = Followed::working();
+    node.state["status"]["interfaces"][0]["Vfs"][0]["driver"] = Value::Null;
+    node.report(10, "Succeeded");
+    assert_eq!(node.phase(2000), NodePhase::Ready);
+}

@@ -87,6 +87,7 @@ impl ReportedStatus {
             details.differences = all_differences(reported, spec).map(short);
             details.reboot_causes = RebootCauses::new(reported, spec);
         }
+        let reported = reported.map(ReportedNode::without_unbound_vfs);
         let difference = reported.and_then(|reported| first_difference(&reported, spec));
         (self.report(difference), details)
     }
