@@ -21,6 +21,7 @@ mod config_status;
 mod draining;
 mod events;
 mod evictions;
+mod history;
 mod key;
 mod machine_pools;
 mod moves;
@@ -43,9 +44,9 @@ use self::{
     caches::{DrainCaches, on_verdict},
     events::DrainEvents,
     evictions::Evictions,
+    history::DrainHistory,
     key::BATCH_DELAY,
     machine_pools::MachinePools,
-    needless::DrainHistory,
     pod_calls::PodCalls,
     stalled::StalledNodeFinder,
     writer::DrainWriter,

@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use tokio::time::Instant;
 
-use super::DrainController;
+use super::{DrainController, history::DrainHistory};
 use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
     base::{fingerprint::fingerprint, time},
@@ -27,19 +27,6 @@ use crate::{
         rollout::stored::NodeStateSummary,
     },
 };
-
-/// The history of one drain, as far as this leader knows it.
-#[derive(Clone, Copy)]
-pub(super) struct DrainHistory {
-    /// The time when this leader first saw the drain.
-    seen: Timestamp,
-    /// The fingerprint of the node and its state.
-    facts: u64,
-    /// The time since which the facts are the same.
-    stable_since: Instant,
-    /// The time when the facts changed, or when the operator last looked for the cause.
-    checked: Instant,
-}
 
 impl DrainController {
     /// Ends the drain of a node if its cause has gone. Returns the pause until the next check.
