@@ -67,7 +67,10 @@ pub(super) fn act(world: &World, name: &str, action: impl FnOnce(&World, &mut In
     installation::write_intent(world, &before, &world.intent());
     if before.disables_drain != world.intent().disables_drain {
         for server in &world.servers {
-            server.change_host(|_| {});
+            // Without drains, nothing explains why a config daemon does not finish.
+            server.change_host(|truth| {
+                truth.is_failing |= truth.work.is_open && truth.work.is_asleep
+            });
         }
     }
     true

@@ -53,6 +53,10 @@ impl ConfigDaemon {
             let state = daemon.state();
             let host_changes = daemon.server.truth().host_changes;
             let requeue = daemon.reconcile(&state).await;
+            let is_asleep = matches!(requeue, Requeue::Never);
+            daemon
+                .server
+                .change(|truth| truth.work.is_asleep = is_asleep);
             backoff = match requeue {
                 Requeue::Backoff => LONGEST_BACKOFF.min(backoff * 2),
                 Requeue::Never | Requeue::Poll => FIRST_BACKOFF,

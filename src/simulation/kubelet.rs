@@ -278,6 +278,9 @@ impl Kubelet {
             server.change_host(|truth| {
                 truth.nics[index].lose_setting(entry);
                 truth.record_setback();
+                if truth.is_repeating() {
+                    truth.work.looped_at = Some(Instant::now());
+                }
             });
         }
     }

@@ -18,6 +18,8 @@ use super::{
 
 /// The time for which the operator may still show a trouble that has ended.
 const AFTERMATH: Duration = Duration::from_secs(120);
+/// The same after a loop of lost settings. Only 30 calm minutes show its end, and a reboot can begin them again.
+const LOOP_AFTERMATH: Duration = Duration::from_secs(3600);
 
 pub(super) struct Server {
     pub(super) name: String,
@@ -97,6 +99,10 @@ pub(super) struct SpecWork {
     pub(super) requests: u32,
     /// The number of attempts that a fault has defeated.
     pub(super) setbacks: u32,
+    /// The config daemon no longer needs the drain that it has requested, and does nothing until its node state changes.
+    pub(super) is_asleep: bool,
+    /// The last time that the server lost a setting in a loop.
+    pub(super) looped_at: Option<Instant>,
 }
 
 impl Server {
@@ -210,7 +216,8 @@ impl ServerTruth {
 
     /// Returns true if the operator has no reason to call the server `Degraded`.
     pub(super) fn is_healthy(&self) -> bool {
-        !self.is_failing && is_over(self.failed_at)
+        let is_calm = |at: Instant| at.elapsed() >= LOOP_AFTERMATH;
+        !self.is_failing && is_over(self.failed_at) && self.work.looped_at.is_none_or(is_calm)
     }
 
     /// Returns true if the server does only what its spec demands.
