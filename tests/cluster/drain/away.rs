@@ -70,25 +70,22 @@ async fn the_spec_follows_a_report_without_a_nic_only_if_the_report_lasts() -> R
     let scene = configured(&["one"], &["--node-progress-timeout=1s"]).await?;
     let admin = scene.admin();
     let before = admin.must_get(NODE_STATE, "one").await?;
+    let is_kept = async || {
+        let state = admin.must_get(NODE_STATE, "one").await?;
+        ensure!(state["metadata"]["generation"] == before["metadata"]["generation"]);
+        let node = admin.must_get(NODE, "one").await?;
+        ensure!(node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"] == "Enabled");
+        Ok(())
+    };
     // The time does not count while the node is down.
     set_ready(admin, "one", false).await?;
     let other = json!({ "name": "ens2", "pciAddress": "0000:19:00.0" });
     report(admin, "one", "InProgress", &other).await?;
-    throughout(
-        A_WHILE,
-        "the spec and the device plugin to stay",
-        async || {
-            let state = admin.must_get(NODE_STATE, "one").await?;
-            ensure!(state["metadata"]["generation"] == before["metadata"]["generation"]);
-            let node = admin.must_get(NODE, "one").await?;
-            ensure!(
-                node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"] == "Enabled"
-            );
-            Ok(())
-        },
-    )
-    .await?;
+    throughout(A_WHILE, "the spec and the device plugin to stay", is_kept).await?;
+    // A config daemon that hangs does not look at the NICs again.
     set_ready(admin, "one", true).await?;
+    throughout(A_WHILE, "the spec of a stalled node to stay", is_kept).await?;
+    report(admin, "one", "Succeeded", &other).await?;
     has_spec(admin, "one", "/numVfs", &Value::Null).await?;
     scene.was_allowed_everything()
 }
