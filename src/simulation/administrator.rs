@@ -69,7 +69,7 @@ pub(super) fn act(world: &World, name: &str, action: impl FnOnce(&World, &mut In
         for server in &world.servers {
             // Without drains, nothing explains why a config daemon does not finish.
             server.change_host(|truth| {
-                truth.is_failing |= truth.work.is_open && truth.work.is_asleep
+                truth.is_failing |= truth.work.is_open && truth.work.is_asleep;
             });
         }
     }

@@ -13,6 +13,7 @@ use crate::{
 
 /// One version of a node.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct SeenNode {
     pub(super) generation: Option<i64>,
     pub(super) is_in_progress: bool,
