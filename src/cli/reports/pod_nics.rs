@@ -1,6 +1,9 @@
 //! Finds the NICs that provide the VFs of a pod, for `explain pod` and `verify`.
 
-use crate::api::{SriovNetworkNodeState, node_state::InterfaceStatus};
+use crate::api::{
+    SriovNetworkNodeState,
+    node_state::{Interface, InterfaceStatus},
+};
 
 /// Returns true if the NIC has a VF with this PCI address.
 pub(crate) fn has_vf(nic: &InterfaceStatus, address: &str) -> bool {
@@ -14,7 +17,7 @@ pub(crate) fn resources_of<'a>(
 ) -> impl Iterator<Item = &'a str> {
     let wanted = state.spec.interfaces.iter().flatten();
     let wanted = wanted.filter(move |wanted| wanted.pci_address == nic.pci_address);
-    let groups = wanted.flat_map(|wanted| wanted.vf_groups.iter().flatten());
+    let groups = wanted.flat_map(Interface::groups);
     groups.filter_map(|group| group.resource_name.as_deref())
 }
 
