@@ -1,7 +1,7 @@
 //! Compares specs of node states and configurations of device plugins, without empty fields and the order of lists. The operator does
 //! not write an equal spec, because the config daemon configures its node again after each write.
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::{api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint};
 
@@ -12,7 +12,7 @@ const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 /// bridges. The operator keeps the hash and not the spec, which saves memory.
 pub fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
     let value = serde_json::to_value(spec).unwrap_or_default();
-    fingerprint(normalize("", value).to_string())
+    fingerprint(hash_settings("", &value))
 }
 
 /// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is equal only to the same text.
@@ -20,42 +20,30 @@ pub fn is_same_plugin_config(a: &str, b: &str) -> bool {
     let read = |text| serde_json::from_str::<Value>(text).ok();
     a == b
         || match (read(a), read(b)) {
-            (Some(a), Some(b)) => normalize("", a) == normalize("", b),
+            (Some(a), Some(b)) => hash_settings("", &a) == hash_settings("", &b),
             _ => false,
         }
 }
 
-/// Removes nulls, zeroes, false, and empty texts, lists and objects, and sorts the lists whose order does not matter.
-fn normalize(key: &str, value: Value) -> Value {
+/// Returns the hash of the field `key`, or `None` if it has only nulls, zeroes, false, and empty texts, lists and objects.
+fn hash_settings(key: &str, value: &Value) -> Option<u64> {
     match value {
+        // A sum does not depend on the order.
         Value::Object(fields) => fields
-            .into_iter()
-            .map(|(key, value)| {
-                let value = normalize(&key, value);
-                (key, value)
-            })
-            .filter(|(_, value)| !is_empty(value))
-            .collect::<Map<_, _>>()
-            .into(),
+            .iter()
+            .filter_map(|(key, value)| Some(fingerprint((key, hash_settings(key, value)?))))
+            .reduce(u64::wrapping_add),
         Value::Array(items) => {
-            let mut items: Vec<Value> = items.into_iter().map(|item| normalize("", item)).collect();
+            let mut hashes: Vec<_> = items.iter().map(|item| hash_settings("", item)).collect();
             if UNORDERED.contains(&key) {
-                items.sort_by_cached_key(ToString::to_string);
+                hashes.sort_unstable();
             }
-            items.into()
+            (!hashes.is_empty()).then(|| fingerprint(hashes))
         }
-        other => other,
-    }
-}
-
-fn is_empty(value: &Value) -> bool {
-    match value {
-        Value::Null | Value::Bool(false) => true,
-        Value::Bool(true) => false,
-        Value::Number(number) => number.as_f64() == Some(0.0),
-        Value::String(text) => text.is_empty(),
-        Value::Array(items) => items.is_empty(),
-        Value::Object(fields) => fields.is_empty(),
+        Value::Null | Value::Bool(false) => None,
+        Value::Number(number) if number.as_f64() == Some(0.0) => None,
+        Value::String(text) if text.is_empty() => None,
+        other => Some(fingerprint(other)),
     }
 }
 
