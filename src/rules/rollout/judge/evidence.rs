@@ -21,7 +21,7 @@ pub(super) struct Evidence {
     attempts: u32,
     /// The number of reboots that have changed nothing.
     reboots: u32,
-    /// The next boot ends a reboot for an earlier spec or config.
+    /// The next boot can end a reboot for an earlier spec or config.
     skips_boot: bool,
     /// The number of reported NICs, and the fingerprint of their settings that only a reboot changes.
     firmware: (usize, u64),
@@ -47,6 +47,7 @@ impl Evidence {
             has_failed: phase == Some(NodePhase::Failing),
             reboots: count(NodePhase::RebootLoop, LOOP_REBOOTS),
             relapses: count(NodePhase::DrainLoop, LOOP_DRAINS),
+            skips_boot: state.times.report < state.times.operator,
             has_succeeded: state.report == DaemonReport::Applied,
             firmware: firmware(state),
             ..Self::default()
@@ -66,7 +67,7 @@ impl Evidence {
         }
         if seen.has_new_spec(before) || seen.has_new_daemon(before) {
             self.reboots = 0;
-            self.skips_boot = before.is_in_progress && before.is_drained_for_reboot;
+            self.skips_boot = before.may_reboot();
         }
         self.count_reboots(before, seen, state);
         if seen.has_booted(before) {

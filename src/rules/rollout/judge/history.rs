@@ -91,6 +91,7 @@ impl NodeHistory {
             Some(stored) if !has_booted => Some(stored),
             _ => since,
         };
+        let was_rebooting = state.conditions.verdict.phase == Some(NodePhase::Rebooting);
         let is_working = phase.is_some_and(|it| it.is_failure() || it.at_timeout().is_some());
         let skips_drains = is_working && state.conditions.verdict.has_pending_drain;
         Self {
@@ -101,6 +102,8 @@ impl NodeHistory {
             activity: match phase {
                 Some(NodePhase::NotOffered) => Some(NodePhase::Offering),
                 Some(phase) if phase.is_failure() => None,
+                // A new spec does not end a reboot.
+                None if node.is_down && was_rebooting => Some(NodePhase::Rebooting),
                 phase => phase,
             },
             most_vfs: count_vfs(state),

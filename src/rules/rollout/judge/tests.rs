@@ -364,6 +364,35 @@ fn only_reboots_that_change_nothing_are_a_loop() {
 }
 
 #[test]
+fn a_reboot_for_the_earlier_spec_is_no_part_of_a_loop() {
+    for (is_drained, changes_leader) in [(false, false), (true, true)] {
+        let mut node = Followed::working();
+        if is_drained {
+            node.drain(0, REBOOT_REQUIRED, "DrainComplete");
+        }
+        node.change(0, &json!({"metadata": {"generation": 3}}));
+        if changes_leader {
+            node.change_leader(10, -10);
+        }
+        node.boot(100);
+        node.boot(200);
+        assert_eq!(node.degraded(201), None);
+        node.boot(300);
+        assert_eq!(node.phase(301), NodePhase::RebootLoop);
+    }
+}
+
+#[test]
+fn a_command_knows_a_reboot_that_began_before_the_spec() {
+    let mut node = Followed::working();
+    node.set_ready(50, "False");
+    node.change_leader(51, 0);
+    node.state["metadata"]["generation"] = 3.into();
+    let mut read = Followed::of(node.node, node.state, 52);
+    assert_eq!(read.phase(52), NodePhase::Rebooting);
+}
+
+#[test]
 fn drains_after_each_success_are_a_loop_until_the_settings_last() {
     let mut node = Followed::new();
     let mut seconds = 0;
@@ -414,7 +443,7 @@ fn a_missing_nic_stalls_only_a_canary() {
         &json!({"metadata": {"annotations": {CANARY_SINCE: at(0)}}}),
     );
     assert_eq!(node.phase(6799), NodePhase::Differing);
-    assert!(node.degraded(6800).is_some());
+    assert!(node.degraded(6800).unwrap().contains(CANARY_SINCE));
 }
 
 #[test]

@@ -9,6 +9,7 @@ use crate::{
     rules::{
         model::{NodeSummary, allocation::AllocationMode},
         rollout::{
+            hold::CANARY_SINCE,
             status::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness},
             stored::NodeStateSummary,
         },
@@ -68,6 +69,13 @@ pub(crate) fn short_resources(
         })
     });
     short.collect()
+}
+
+/// Returns true if a canary has finished, but lacks a NIC. Only a person can tell if the change has cost the NIC.
+fn is_canary_without_nic(state: &NodeStateSummary, report: &DaemonReport) -> bool {
+    matches!(report, DaemonReport::Differing(_))
+        && state.written.canary.is_some()
+        && state.written.nics.has_gaps(&state.nics)
 }
 
 /// A phase with an unknown beginning counts as old.
@@ -164,6 +172,10 @@ impl NodeVerdict {
             NodePhase::Stalled if self.is_spec_unread => {
                 with(", and ", Some("has not read the new settings"))
             }
+            NodePhase::Stalled if is_canary_without_nic(state, &self.report) => format!(
+                "{text}; if the change is not the cause, remove the annotation {CANARY_SINCE} of the node state"
+            )
+            .into(),
             NodePhase::WaitingForDrain | NodePhase::Draining | NodePhase::Moving => {
                 match node.allocation().move_text() {
                     Some(moving) if self.report == DaemonReport::Applied => moving.into(),
