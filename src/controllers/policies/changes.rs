@@ -1,28 +1,20 @@
 //! The keys that a change of a Node, a node state, a DaemonSet or a verdict affects.
-//! `has_dra_image` is false if no node can move to the DRA driver.
+//!
+//! A change of a Node or a node state wakes its node unless the changed part is known not to matter. A needless reconcile sends no request.
 
 use super::key::{PolicyKey, PolicyQueue};
 use crate::{
-    caches::{Cache, CacheChange, node_selector},
+    caches::{CacheChange, node_selector},
     controllers::node_table::VerdictChange,
     k8s::apply::LiveObject,
     rules::{
-        model::{NodeSummary, allocation::AllocationMode},
-        node::dra::DRIVER_DAEMON_SET,
-        render::CONFIG_DAEMON,
+        model::NodeSummary, node::dra::DRIVER_DAEMON_SET, render::CONFIG_DAEMON,
         rollout::stored::NodeStateSummary,
     },
 };
 
-pub(super) fn on_node(
-    change: &CacheChange<'_, NodeSummary>,
-    queue: &PolicyQueue,
-    has_dra_image: bool,
-) {
-    if change.has_changed(|node| (&node.labels, &node.provider_id, node.is_down))
-        || change.has_changed(|node| (node.allocation(), node.allocation_problem()))
-        || has_dra_image && change.has_changed(NodeSummary::daemon_request)
-    {
+pub(super) fn on_node(change: &CacheChange<'_, NodeSummary>, queue: &PolicyQueue) {
+    if change.has_changed(|node| node) {
         queue.add(PolicyKey::Node(change.key.name.clone()));
     }
     // With other labels, a canary can leave its pool.
@@ -31,23 +23,10 @@ pub(super) fn on_node(
     }
 }
 
-pub(super) fn on_state(
-    change: &CacheChange<'_, NodeStateSummary>,
-    queue: &PolicyQueue,
-    nodes: &Cache<NodeSummary>,
-    has_dra_image: bool,
-) {
-    let name = &change.key.name;
-    let is_dra = || {
-        nodes
-            .get("", name)
-            .is_some_and(|node| node.allocation().mode == AllocationMode::Dra)
-    };
-    // A move waits for the config daemon and for the end of other drains.
-    let can_begin_move = change.has_changed(|state| (&state.report, state.drain_progress()))
-        && (has_dra_image || is_dra());
-    if can_begin_move || change.has_changed(|state| (&state.nics, &state.written)) {
-        queue.add(PolicyKey::Node(name.clone()));
+pub(super) fn on_state(change: &CacheChange<'_, NodeStateSummary>, queue: &PolicyQueue) {
+    // The conditions are the exception, because the writes for thousands of nodes would look like a backlog of specs.
+    if change.has_changed(|state| (&state.nics, &state.written, &state.report, state.view())) {
+        queue.add(PolicyKey::Node(change.key.name.clone()));
     }
 }
 

@@ -159,14 +159,12 @@ impl Controller for PolicyController {
                 queue.add(PolicyKey::All);
             }
         });
-        let nodes = queue.watch(inputs, caches.nodes(), move |change, queue| {
-            on_node(change, queue, has_dra_image);
-        });
+        let nodes = queue.watch(inputs, caches.nodes(), on_node);
         let deleted_states = DeletedStates::default();
-        let (deleted, known) = (deleted_states.clone(), nodes.clone());
+        let deleted = deleted_states.clone();
         let states = queue.watch(inputs, caches.node_states(), move |change, queue| {
             deleted.record(change);
-            on_state(change, queue, &known, has_dra_image);
+            on_state(change, queue);
         });
         let cluster = Arc::clone(&context.cluster);
         let policies = queue.watch(inputs, caches.policies(), move |change, queue| {

@@ -104,7 +104,7 @@ impl PolicyController {
         let change = match moves_from {
             Some(before) => Some((fingerprint((spec_hash, before.mode)), PendingChange::DRAIN)),
             None => (is_new || changes_plugin).then_some((
-                spec_hash,
+                self.identify_change(spec_hash, state.map(|state| &state.body)),
                 PendingChange {
                     has_new_spec: is_new,
                     needs_drain: (!is_new).then_some(false),

@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
-    base::time::{self, span},
+    base::{
+        fingerprint::fingerprint,
+        time::{self, span},
+    },
     caches::{Cached, ObjectKey},
     controllers::{
         calls::{POOL, ResourceRef},
@@ -236,6 +239,13 @@ impl PolicyController {
         new.is_some_and(|(_, spec_hash)| spec_hash != state.written.spec_hash)
     }
 
+    /// Returns a value that changes with everything that decides if a spec needs a drain, so that no comparison outlasts its facts.
+    pub(super) fn identify_change(&self, spec_hash: u64, state: Option<&NodeStateSummary>) -> u64 {
+        let report = state.map(|state| (&state.nics, state.is_in_progress, &state.error));
+        let settings = self.cluster.read(Cluster::daemon_settings);
+        fingerprint((spec_hash, report, settings))
+    }
+
     /// Finds out which changes need a drain.
     async fn compare(&self, nodes: &[Box<str>]) -> Result<(), NodeWriteError> {
         let compare = |state: &SriovNetworkNodeState| {
@@ -267,14 +277,15 @@ impl PolicyController {
     fn compare_state(&self, read: &SriovNetworkNodeState) {
         let name = read.name_any();
         let state = self.states.get(&self.namespace, &name);
-        let new = state.and_then(|state| self.new_spec(&name, &state));
+        let state = state.as_ref().map(|state| &state.body);
+        let new = state.and_then(|state| self.new_spec(&name, state));
         if let (Some((new, spec_hash)), Some(status)) = (new, &read.status) {
             let (reported, stored) = (ReportedNode::from(status), &read.spec);
             let settings = self.cluster.read(Cluster::daemon_settings);
             let needs_drain = is_drain_needed(&reported, stored, &new, settings);
             self.queue.record(RolloutEvent::Compared {
                 node: &name,
-                spec_hash,
+                spec_hash: self.identify_change(spec_hash, state),
                 needs_drain,
             });
         }

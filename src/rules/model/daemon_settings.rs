@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The settings of the config daemon that decide about drains and restarts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "the settings are independent"

@@ -26,7 +26,7 @@ pub(crate) struct TrackedNode {
 /// A change that is not in the node state yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WaitingChange {
-    /// The hash of the new spec.
+    /// The hash of the new spec, and of the facts that decide about its effect.
     pub(crate) spec_hash: u64,
     pub(crate) change: PendingChange,
     pub(crate) release: Option<ChangeRelease>,
