@@ -201,6 +201,7 @@ fn on_state(
     budget: &Mutex<DrainBudget>,
     queue: &Queue<DrainKey>,
 ) {
+    let name = &change.key.name;
     if change.has_changed(NodeStateSummary::view) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }
@@ -218,17 +219,17 @@ fn on_state(
         queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
         let is_draining_or_drained =
             protocol::is_draining_or_drained(change.after.and_then(|state| state.drain_progress()));
-        add_nodes(
-            queue,
-            &budget
-                .lock()
-                .set_draining(&change.key.name, is_draining_or_drained),
-        );
+        let mut budget = budget.lock();
+        add_nodes(queue, &budget.set_draining(name, is_draining_or_drained));
+        if let Some(pool) = change.after.and_then(|state| state.drain_left_pool()) {
+            budget.set_left_pool(name, pool);
+        }
         if change.has_changed(|state| (state.view().external, state.view().is_stale)) {
             queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
         }
-        queue.add(DrainKey::Node(change.key.name.clone()));
     }
+    // Each change counts, because the conditions also show the decisions of the controller of policies.
+    queue.add(DrainKey::Node(name.clone()));
 }
 
 pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &Queue<DrainKey>) {

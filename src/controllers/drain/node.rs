@@ -26,6 +26,14 @@ impl DrainController {
             }
             return Ok(ReconcileOutcome::Done);
         };
+        if state.view().started_by_operator
+            && state.drain_left_pool().is_none()
+            && let Some(pool) = self.caches.budget(|budget| budget.left_pool(name))
+        {
+            // The change of the node state triggers the next reconcile.
+            self.writer.record_left_pool(name, state, &pool).await?;
+            return Ok(ReconcileOutcome::Done);
+        }
         match step {
             DrainStep::Begin(request) => return self.begin(name, state, request).await,
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,

@@ -26,8 +26,8 @@ use crate::{
     rules::{
         drain::{
             CORDONED_BY, CURRENT_STATE, CordonAction, DESIRED_STATE, DRAIN_CANCELED,
-            DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE,
-            pause,
+            DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED, DRAINING, IDLE,
+            MachinePool, STATE, pause,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -111,6 +111,7 @@ impl DrainWriter {
             CURRENT_STATE: DRAINING,
             DRAIN_STARTED: time_now(),
             DRAIN_GIVEN_UP: null,
+            DRAIN_LEFT_POOL: null,
         });
         let patch = Patch::Merge(for_version(state, annotate(annotations)));
         let collection = SriovNetworkNodeState::url_path(&(), Some(&self.namespace));
@@ -142,6 +143,17 @@ impl DrainWriter {
             .await
     }
 
+    /// Records the pool that a node has left during its drain, so that the next leader also counts the node there.
+    pub(crate) async fn record_left_pool(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        pool: &str,
+    ) -> Result<(), Error> {
+        self.patch_state(name, state, json!({ DRAIN_LEFT_POOL: pool }))
+            .await
+    }
+
     /// Tells the config daemon that the node is drained.
     pub(crate) async fn complete_drain(
         &self,
@@ -158,8 +170,8 @@ impl DrainWriter {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let annotations =
-            json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null, DRAIN_GIVEN_UP: time_now() });
+        let mut annotations = without_drain();
+        annotations[DRAIN_GIVEN_UP] = time_now().into();
         self.patch_state(name, state, annotations).await
     }
 
@@ -179,8 +191,7 @@ impl DrainWriter {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let annotations = json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null });
-        self.patch_state(name, state, annotations).await
+        self.patch_state(name, state, without_drain()).await
     }
 
     /// Resets the request of the config daemon, which ends the drain. The config daemon repeats the request if it needs the drain.
@@ -298,6 +309,11 @@ impl DrainWriter {
     ) -> Result<(), Error> {
         self.states.patch(name, state, annotate(annotations)).await
     }
+}
+
+/// Returns the annotations that end a drain.
+fn without_drain() -> Value {
+    json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null, DRAIN_LEFT_POOL: null })
 }
 
 /// Returns the time in the format of an annotation.

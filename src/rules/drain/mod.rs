@@ -56,6 +56,8 @@ pub const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
 pub const DRAIN_STARTED: &str = "sriovnetwork.openshift.io/drain-started";
 /// Annotation of a node state: the time when the operator gave up the drain of the node.
 pub const DRAIN_GIVEN_UP: &str = "sriovnetwork.openshift.io/drain-given-up";
+/// Annotation of a node state: the pool that the node has left during its drain. Empty if the node had no pool.
+pub(crate) const DRAIN_LEFT_POOL: &str = "sriovnetwork.openshift.io/drain-left-pool";
 /// Annotation of a node state: the generation for which the operator has canceled a drain without a cause.
 pub(crate) const DRAIN_CANCELED: &str = "sriovnetwork.openshift.io/drain-canceled";
 

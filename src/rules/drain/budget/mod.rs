@@ -103,8 +103,8 @@ struct DrainNode {
     labels: Option<LabelList>,
     /// The groups that the node belongs to.
     groups: Vec<usize>,
-    /// The labels with which the drain began, if the Node has changed since then.
-    labels_before_drain: Option<LabelList>,
+    /// The name of the group that the node has left during its drain, by a change of its labels.
+    left_pool: Option<SharedName>,
     /// The node state says that the node is draining or drained.
     is_draining: bool,
     /// The node may drain, and its node state does not say so yet.
@@ -133,13 +133,30 @@ impl DrainBudget {
     /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
     pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<SharedName> {
         let groups = groups_of(&self.pools, labels);
+        if let Some(&[before]) = self.nodes.get(name).map(|node| &*node.groups)
+            && labels.is_some()
+            && groups != [before]
+        {
+            let pool = self.pools.get(before).map(|pool| Arc::clone(pool.name()));
+            self.set_left_pool(name, &pool.unwrap_or_default());
+        }
         self.change(name, |node| {
-            let before = std::mem::replace(&mut node.labels, labels.cloned());
-            let first = node.labels_before_drain.take().or(before);
-            node.labels_before_drain = first.filter(|_| node.is_draining && labels.is_some());
+            node.labels = labels.cloned();
             node.groups = groups;
         });
         self.next_nodes()
+    }
+
+    /// Records that a draining node has left a pool, unless it has left another one before. An empty name means the nodes without a pool.
+    pub(crate) fn set_left_pool(&mut self, name: &str, pool: &str) {
+        if let Some(node) = self.nodes.get_mut(name).filter(|node| node.is_draining) {
+            node.left_pool.get_or_insert_with(|| pool.into());
+        }
+    }
+
+    /// Returns the value of [`Self::set_left_pool`].
+    pub(crate) fn left_pool(&self, name: &str) -> Option<SharedName> {
+        self.nodes.get(name)?.left_pool.clone()
     }
 
     /// Records whether the node state says that the node is draining or drained. Returns the nodes to reconcile.
@@ -150,7 +167,7 @@ impl DrainBudget {
         self.change(name, |node| {
             node.is_draining = is_draining;
             node.is_granted &= !is_draining;
-            node.labels_before_drain.take_if(|_| !is_draining);
+            node.left_pool.take_if(|_| !is_draining);
         });
         self.next_nodes()
     }
@@ -225,8 +242,11 @@ impl DrainBudget {
         let mut groups = vec![DrainGroup::default(); self.pools.len() + 1];
         for (name, node) in &self.nodes {
             // A label can change while the node reboots. Its pool then still lacks the node.
-            let mut former = groups_of(&self.pools, node.labels_before_drain.as_ref());
-            former.retain(|index| !node.groups.contains(index));
+            let former = node.left_pool.as_ref().and_then(|left| match &**left {
+                "" => Some(self.pools.len()),
+                _ => self.pools.iter().position(|pool| pool.name() == left),
+            });
+            let former = former.filter(|it| node.labels.is_some() && !node.groups.contains(it));
             for index in node.groups.iter().chain(&former) {
                 if let Some(group) = groups.get_mut(*index) {
                     group.size += 1;

@@ -240,7 +240,13 @@ fn a_draining_node_also_counts_for_the_pool_that_it_has_left() {
         budget.set_node("bm-0", Some(&role(label)));
         assert!(budget.claim("bm-1", None).is_err());
     }
+    let left = budget.left_pool("bm-0").unwrap();
     assert_eq!(budget.set_draining("bm-0", false), ["bm-1".into()]);
+
+    // The next leader knows only the new label and the stored pool.
+    budget.set_draining("bm-0", true);
+    budget.set_left_pool("bm-0", &left);
+    assert!(budget.claim("bm-1", None).is_err());
 }
 
 #[test]

@@ -16,8 +16,8 @@ use crate::{
     base::{json_scan, text::shorten},
     rules::{
         drain::{
-            CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
-            StateView, protocol::is_draining_or_drained,
+            CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED,
+            EXTERNAL_DRAINER, IDLE, StateView, protocol::is_draining_or_drained,
         },
         model::{
             NodeSummary,
@@ -44,6 +44,8 @@ pub(crate) const AWAY_UNTIL: &str = "sriovnetwork.openshift.io/config-daemon-awa
 
 /// The longest request that is kept. A compromised node can write a megabyte.
 const MAX_REQUEST_BYTES: usize = 64;
+/// The longest name of an object.
+const MAX_NAME_BYTES: usize = 253;
 
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,6 +113,7 @@ struct DrainAnnotations {
     started: bool,
     started_at: Option<Timestamp>,
     given_up_at: Option<Timestamp>,
+    left_pool: Option<Box<str>>,
 }
 
 #[derive(Deserialize)]
@@ -229,6 +232,7 @@ impl DrainAnnotations {
             started: annotation(DRAIN_STARTED).is_some(),
             started_at: time(DRAIN_STARTED),
             given_up_at: time(DRAIN_GIVEN_UP),
+            left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_NAME_BYTES).into()),
         }
     }
 }
@@ -380,6 +384,11 @@ impl NodeStateSummary {
     /// Returns the time when the operator gave up the last drain of the node.
     pub fn drain_given_up(&self) -> Option<Timestamp> {
         self.drain.given_up_at
+    }
+
+    /// Returns the pool that the node has left during its drain.
+    pub(crate) fn drain_left_pool(&self) -> Option<&str> {
+        self.drain.left_pool.as_deref()
     }
 
     /// Returns true if the config no longer selects the node, but the operator still expects the config daemon back.
