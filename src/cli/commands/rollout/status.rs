@@ -121,7 +121,7 @@ impl RolloutStatusCommand {
         }
     }
 
-    /// Reads the nodes only if all other objects have finished, so that a long rollout needs few small requests for each report.
+    /// Reads the nodes only if they can change the result, so that a long rollout needs few small requests for each report.
     async fn read(&self, cluster: &ConnectedCluster) -> Result<RolloutReport> {
         let namespace = &cluster.namespace;
         let reader = FactReader::new(cluster);
@@ -157,7 +157,7 @@ impl RolloutStatusCommand {
                 report.add_pool(&pool);
             }
         }
-        if self.policies.is_empty() && report.state == RolloutPhase::Complete {
+        if self.policies.is_empty() && report.depends_on_nodes(&config) {
             let mut nodes = NodesByName::new();
             let add = |_: &_, NamedNode(name, node)| drop(nodes.insert(name, node));
             reader

@@ -16,7 +16,7 @@ use crate::{
     api::{
         Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
-        condition::{DRAINING, MatchedNodesStatus, READY},
+        condition::{DRAINING, MatchedNodesStatus, NODES_STALLED, READY},
         condition_reason::{
             DRAIN_BLOCKED, NO_MATCHING_NODES, UNSUPPORTED_CONFIGURATION, WAITING_FOR_NODES,
         },
@@ -162,6 +162,18 @@ impl RolloutReport {
                 };
                 self.add(object(), state, &ready.reason, &ready.message);
             }
+        }
+    }
+
+    /// Returns true if a node that no policy and no pool covers can change the state of the rollout.
+    pub(crate) fn depends_on_nodes(&self, config: &SriovOperatorConfig) -> bool {
+        let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
+        match self.state {
+            RolloutPhase::Complete => true,
+            RolloutPhase::Waiting => {
+                conditions.any(|it| it.type_ == NODES_STALLED && it.status == "True")
+            }
+            RolloutPhase::Failed => false,
         }
     }
 
