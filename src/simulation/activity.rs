@@ -66,7 +66,8 @@ impl Activity {
                 format!("phase: {kind} {} {}", phase.0, phase.1).replace("sriovnetwork", ""),
             );
         }
-        let is_step = old != new || before["status"]["nodeInfo"] != after["status"]["nodeInfo"];
+        let has_changed = |field| before["status"][field] != after["status"][field];
+        let is_step = old != new || has_changed("nodeInfo") || has_changed("interfaces");
         if is_step && !server.truth().is_repeating() || before.generation() != after.generation() {
             world.stay_active_for(Duration::ZERO);
         }

@@ -107,6 +107,11 @@ impl ConfigDaemon {
                     ..SpecWork::default()
                 };
             }
+            // With other plugins, the config daemon makes another kind of attempt.
+            if truth.work.has_firmware_plugin != self.has_firmware_plugin {
+                truth.work.has_firmware_plugin = self.has_firmware_plugin;
+                truth.work.setbacks = 0;
+            }
             truth.work.is_open = true;
         });
         self.report("InProgress", state["status"]["lastSyncError"].clone());

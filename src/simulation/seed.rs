@@ -3,6 +3,7 @@
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
 use futures::StreamExt as _;
+use serde_json::Value;
 use tokio::{
     task::spawn_local,
     time::{Instant, sleep, sleep_until, timeout},
@@ -16,7 +17,10 @@ use super::{
     faults::{self, FAULTS, Fault},
     intent::Intent,
     journal::{Detail, SeedResult},
-    objects::{CONFIG_DAEMON, NAMESPACE, ObjectFields, PODS},
+    objects::{
+        CANARY_SINCE, CONFIG_DAEMON, DESIRED_STATE, IDLE, NAMESPACE, ObjectFields, PODS, STATES,
+        annotation_patch,
+    },
     server::Server,
     world::World,
 };
@@ -218,14 +222,17 @@ async fn check_settled(world: &World, activity: &RefCell<Activity>) -> bool {
 }
 
 /// Does everything that a person can be asked to do. Returns true if an object has changed.
-fn repair(world: &World) -> bool {
+fn repair(world: &Rc<World>) -> bool {
     world.journal.step("administrator", "repairs all servers");
     world.repair.cancel();
     world.stay_active_for(Duration::ZERO);
     for server in &world.servers {
         server.change(|truth| truth.work.setbacks = 0);
+        spawn_local(give_up_canary(Rc::clone(world), Rc::clone(server)));
         // The operator restarts only a config daemon that keeps a drain open.
-        if server.truth().is_failing && !world.state(server).is_in_drain() {
+        let state = world.state(server);
+        let keeps_drain = state.is_in_drain() && state.annotation(DESIRED_STATE) != IDLE;
+        if server.truth().is_failing && !keeps_drain {
             for pod in world
                 .pods_on(&server.name)
                 .iter()
@@ -244,4 +251,17 @@ fn repair(world: &World) -> bool {
         "remove all obstacles",
         administrator::remove_obstacles,
     )
+}
+
+/// Removes the mark of a canary whose hardware has changed, as soon as its condition asks for that.
+async fn give_up_canary(world: Rc<World>, server: Rc<Server>) {
+    let is_asked = || {
+        let state = world.state(&server);
+        let message = state.condition("Degraded")["message"].text();
+        server.truth().rebuilt_at.is_some() && message.contains(CANARY_SINCE)
+    };
+    server.wait_until(is_asked).await;
+    let patch = annotation_patch(CANARY_SINCE, Value::Null);
+    let kubectl = world.api.writer("kubectl");
+    kubectl.merge(STATES, &server.name, &patch);
 }

@@ -93,6 +93,8 @@ pub(super) struct ServerTruth {
 pub(super) struct SpecWork {
     /// The uid and the generation of the node state.
     pub(super) spec: (String, u64),
+    /// The config daemon may change firmware.
+    pub(super) has_firmware_plugin: bool,
     pub(super) is_open: bool,
     pub(super) has_succeeded: bool,
     pub(super) attempts: u32,

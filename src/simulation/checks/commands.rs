@@ -5,7 +5,7 @@ use std::{cell::RefCell, time::Duration};
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::{GRACE, HOLD_REASONS, readiness::unmet_policies};
+use super::{GRACE, HOLD_REASONS, readiness::unmet_policies, writes::has_outdated_spec};
 use crate::{
     cli::testing::Commands,
     simulation::{
@@ -89,7 +89,9 @@ fn is_all_well(world: &World) -> bool {
             .all(|number| effective.contains(number))
     });
     let is_well = |server: &Server| {
-        server.truth().is_undisturbed() && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
+        server.truth().is_undisturbed()
+            && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
+            && !has_outdated_spec(server, &world.state(server))
     };
     is_sound
         && world.servers.iter().all(|server| is_well(server))

@@ -128,6 +128,14 @@ impl WriteChecks {
         if !write.intents.iter().all(is_full) {
             return;
         }
+        // The mark of a canary that has passed can outlast the choice of the next canaries by a moment.
+        let is_busy = |canary: &&&String| {
+            let server = write.world.server(canary).unwrap();
+            !has_applied(server, &write.activity.nodes[**canary].state)
+        };
+        let busy = canaries.iter().filter(is_busy).count();
+        let takes_free_place = write.change.after.has_annotation(CANARY_SINCE)
+            && write.intents.iter().any(|it| busy < it.canaries(name));
         let (old, new) = (nic_changes(before), nic_changes(&write.change.after));
         for canary in canaries {
             let (server, state) = (
@@ -142,7 +150,7 @@ impl WriteChecks {
             }
             if server.truth().work.setbacks > 0 {
                 write.fail(2, "a node gets a change with which its canary has failed");
-            } else {
+            } else if !takes_free_place {
                 write.fail(2, "a node gets a change before its canary has applied it");
             }
         }
@@ -330,7 +338,7 @@ fn has_applied(server: &Server, state: &Value) -> bool {
 }
 
 /// Returns true if a hold has kept the spec of earlier hardware for about the progress timeout.
-fn has_outdated_spec(server: &Server, state: &Value) -> bool {
+pub(super) fn has_outdated_spec(server: &Server, state: &Value) -> bool {
     let truth = server.truth();
     let exists = |entry: &Value| {
         truth
