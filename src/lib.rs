@@ -43,6 +43,8 @@ pub mod server;
 pub mod settings;
 #[cfg(test)]
 mod simulation;
+#[cfg(test)]
+mod testing;
 
 #[doc(hidden)]
 pub use compat::top_level::*;

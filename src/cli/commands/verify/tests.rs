@@ -1,6 +1,5 @@
 //! Tests the verdicts. Each test changes one thing in two pods that pass.
 
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{
@@ -11,11 +10,11 @@ use super::{
     report::VerifyReport,
     verdict::judge,
 };
-use crate::{cli::output::Report, rules::node::multus::NETWORK_STATUS};
-
-fn object<T: DeserializeOwned>(value: Value) -> T {
-    serde_json::from_value(value).unwrap()
-}
+use crate::{
+    cli::output::Report,
+    rules::node::multus::NETWORK_STATUS,
+    testing::{merged, object},
+};
 
 fn network() -> TestedNetwork {
     TestedNetwork {
@@ -67,8 +66,7 @@ fn responder() -> ObservedPod {
 /// Returns a sender whose report differs from a good one by this merge patch of its path.
 fn sender(node: &str, patch: &Value) -> ObservedPod {
     let sizes = json!({"peerMtu": 9000, "tested": 9000, "outbound": 9000, "inbound": 9000});
-    let mut path = json!({"peer": "192.0.2.1", "sizes": sizes});
-    json_patch::merge(&mut path, patch);
+    let path = merged(json!({"peer": "192.0.2.1", "sizes": sizes}), patch);
     let report = json!({"interface": {"mtu": 9000, "hasCarrier": true}, "paths": [path]});
     pod(node, &["192.0.2.2"], &ended(&report))
 }

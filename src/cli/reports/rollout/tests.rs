@@ -1,16 +1,12 @@
 //! Tests the state of a rollout.
 
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{RolloutPhase::*, *};
-use crate::rules::rollout::status::{
-    DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes,
+use crate::{
+    rules::rollout::status::{DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes},
+    testing::object,
 };
-
-fn object<T: DeserializeOwned>(value: Value) -> T {
-    serde_json::from_value(value).unwrap()
-}
 
 fn readiness(report: &DaemonReport) -> NodeReadiness {
     let progress = NodeProgress {

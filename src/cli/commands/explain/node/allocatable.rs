@@ -204,11 +204,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::node::tests::{
-            change_node, change_state, facts, object, plugin_pod, problem,
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{
+                change_node, change_state, facts, plugin_pod, problem,
+            },
+            snapshot::readable::Readable,
         },
-        snapshot::readable::Readable,
+        testing::object,
     };
 
     /// Returns facts about a node on which pods can use one of four virtual functions.

@@ -94,9 +94,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::node::tests::{facts, object, problem},
-        snapshot::readable::Readable,
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{facts, problem},
+            snapshot::readable::Readable,
+        },
+        testing::object,
     };
 
     #[test]

@@ -105,11 +105,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::node::tests::{change_node, change_state, facts, object, problem},
-        snapshot::readable::Readable,
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{change_node, change_state, facts, problem},
+            snapshot::readable::Readable,
+        },
+        rules::drain::DRAIN_COMPLETE,
+        testing::object,
     };
-    use crate::rules::drain::DRAIN_COMPLETE;
 
     #[test]
     fn an_event_says_why_a_drain_waits_and_the_condition_why_it_is_blocked() {

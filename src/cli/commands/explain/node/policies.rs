@@ -257,9 +257,12 @@ fn describe(group: &VfGroup) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{
-        commands::explain::node::tests::{change_state, facts, object, policy, problem},
-        snapshot::readable::Readable,
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{change_state, facts, policy, problem},
+            snapshot::readable::Readable,
+        },
+        testing::object,
     };
 
     #[test]

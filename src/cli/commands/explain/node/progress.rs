@@ -101,11 +101,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::node::tests::{change_state, facts, object, problem},
-        snapshot::{daemon_log::LoggedError, readable::Readable},
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{change_state, facts, problem},
+            snapshot::{daemon_log::LoggedError, readable::Readable},
+        },
+        rules::drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED},
+        testing::object,
     };
-    use crate::rules::drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED};
 
     #[test]
     fn a_daemon_that_does_not_finish_is_explained_by_its_log() {

@@ -1,7 +1,6 @@
 //! Facts about a node without problems, which the tests of the questions change.
 
 use jiff::Timestamp;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::*;
@@ -13,13 +12,10 @@ use crate::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::testing::{NODE, Recording},
     },
+    testing::object,
 };
 
 const WORKER: &str = "node-role.kubernetes.io/worker";
-
-pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
-    serde_json::from_value(value).unwrap()
-}
 
 /// Returns facts about the node `worker-1`, whose NIC has 4 virtual functions that pods can use.
 pub(super) fn facts() -> NodeFacts {

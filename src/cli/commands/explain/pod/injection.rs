@@ -158,9 +158,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::pod::tests::{change_pod, facts, object, problem},
-        snapshot::readable::Readable,
+    use crate::{
+        cli::{
+            commands::explain::pod::tests::{change_pod, facts, problem},
+            snapshot::readable::Readable,
+        },
+        testing::object,
     };
 
     /// Returns facts about a pod without the resource of its network.

@@ -61,7 +61,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::commands::explain::pod::tests::{change_pod, facts, object, problem};
+    use crate::{
+        cli::commands::explain::pod::tests::{change_pod, facts, problem},
+        testing::object,
+    };
 
     #[test]
     fn only_the_link_of_a_nic_that_the_pod_uses_is_a_problem() {

@@ -107,9 +107,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::{
-        commands::explain::pod::tests::{change_pod, facts, object, problem},
-        snapshot::readable::Readable,
+    use crate::{
+        cli::{
+            commands::explain::pod::tests::{change_pod, facts, problem},
+            snapshot::readable::Readable,
+        },
+        testing::object,
     };
 
     #[test]

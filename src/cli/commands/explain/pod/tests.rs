@@ -1,6 +1,5 @@
 //! Facts about a pod without problems, which the tests of the questions change.
 
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{facts::PodNetwork, *};
@@ -14,11 +13,8 @@ use crate::{
             testing::{claim, objects, request},
         },
     },
+    testing::object,
 };
-
-pub(super) fn object<T: DeserializeOwned>(value: Value) -> T {
-    serde_json::from_value(value).unwrap()
-}
 
 /// Returns facts about the pod `default/app`, which runs with a virtual function.
 pub(super) fn facts() -> PodFacts {

@@ -211,10 +211,11 @@ mod tests {
     use super::*;
     use crate::{
         cli::{
-            commands::explain::pod::tests::{change_pod, facts, object, problem},
+            commands::explain::pod::tests::{change_pod, facts, problem},
             snapshot::readable::Readable,
         },
         rules::model::vf_use::DeviceCounts,
+        testing::object,
     };
 
     const RESOURCE: &str = "openshift.io/fast";

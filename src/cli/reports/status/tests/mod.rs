@@ -22,6 +22,7 @@ use crate::{
     },
     rules::{model::NodeSummary, network::NetworkKind},
     settings::SecretNames,
+    testing::object,
 };
 
 mod nodes;
@@ -30,10 +31,6 @@ mod recordings;
 mod screen;
 mod summary;
 mod verdict;
-
-fn object<T: DeserializeOwned>(value: Value) -> T {
-    serde_json::from_value(value).unwrap()
-}
 
 fn denied<T>() -> Readable<T> {
     Readable::Unreadable {
