@@ -103,16 +103,14 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{cli::snapshot::reader::ConnectedCluster, k8s::fake_api::FakeApi};
+    use crate::{
+        cli::snapshot::reader::ConnectedCluster, k8s::fake_api::FakeApi, testing::read_recording,
+    };
 
     const NOW: &str = "2027-01-15T08:00:00Z";
 
     fn state(recording: &str, moment: &str) -> SriovNetworkNodeState {
-        let path = format!(
-            "{}/tests/data/recordings/{recording}.json",
-            env!("CARGO_MANIFEST_DIR")
-        );
-        let recording: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+        let recording = read_recording(recording);
         let state = &recording[moment]["nodeState"];
         let status = json!({"syncStatus": state["status"]["syncStatus"], "interfaces": state["status"]["interfaces"]});
         serde_json::from_value(

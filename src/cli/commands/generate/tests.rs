@@ -8,6 +8,7 @@ use super::*;
 use crate::{
     api::API_VERSION,
     cli::snapshot::{cluster_state::ClusterState, input},
+    testing::read_recording,
 };
 
 const FAST: &str = "--nic enp1s0 --vfs 4 --subnet 192.0.2.0/24";
@@ -101,11 +102,7 @@ fn fails(flags: &str, known: KnownCluster, said: &str) {
 
 /// Returns the node `a` and the policies at the end of a recording.
 fn recorded(name: &str) -> KnownCluster {
-    let path = format!(
-        "{}/tests/data/recordings/{name}.json",
-        env!("CARGO_MANIFEST_DIR")
-    );
-    let recording: Value = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
+    let recording = read_recording(name);
     let after = &recording["after"];
     let mut state = custom("SriovNetworkNodeState", "a", &after["nodeState"]["spec"]);
     state["status"] = after["nodeState"]["status"].clone();

@@ -9,15 +9,14 @@ use super::*;
 use crate::{
     cli::{output::Report, snapshot::installation::ensure_installed},
     k8s::fake_api::FakeApi,
+    testing::read_recording,
 };
 
 const STATES: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";
 
 /// Returns the node state at the end of a recording.
 fn recorded(name: &str) -> Value {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/recordings");
-    let text = fs::read_to_string(folder.join(format!("{name}.json"))).unwrap();
-    serde_json::from_str::<Value>(&text).unwrap()["after"]["nodeState"].take()
+    read_recording(name)["after"]["nodeState"].take()
 }
 
 /// Returns a cluster with these nodes. A node with the state `null` has no node state.

@@ -1,21 +1,17 @@
 //! Lists the VFs of a fake API server.
 
 use http::StatusCode;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::*;
-use crate::{cli::output::Report, k8s::fake_api::FakeApi};
+use crate::{cli::output::Report, k8s::fake_api::FakeApi, testing::read_recording};
 
 const OWN: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov";
 
 /// Returns a cluster with the recorded node `a`, a node `b` that offers nothing, and a node without VFs.
 fn cluster() -> FakeApi {
     let api = FakeApi::default();
-    let path = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/data/recordings/09-second-policy.json"
-    );
-    let recording: Value = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
+    let recording = read_recording("09-second-policy");
     let mut allocatable = recording["after"]["allocatable"].clone();
     allocatable["openshift.io/gpu"] = "1".into();
     allocatable["example.com/example"] = "9".into();

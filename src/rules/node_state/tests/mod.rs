@@ -18,22 +18,14 @@ mod refusals;
 use serde_json::{Value, json};
 
 use super::{NodePlan, NodeView, plan};
-use crate::rules::model::{Cluster, ParsedPolicy, supported_nics::NicIds};
-
-const NAMESPACE: &str = "sriov-network-operator";
+use crate::{
+    rules::model::{Cluster, ParsedPolicy, supported_nics::NicIds},
+    testing::{NAMESPACE, world_objects},
+};
 
 /// The recorded nodes.
 fn world() -> Cluster {
-    cluster_of(&recorded())
-}
-
-fn recorded() -> Vec<Value> {
-    let path = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/data/conformance/world.json"
-    );
-    let world: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
-    world["objects"].as_array().unwrap().clone()
+    cluster_of(&world_objects())
 }
 
 fn cluster_of(objects: &[Value]) -> Cluster {

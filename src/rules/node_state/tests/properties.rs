@@ -102,7 +102,7 @@ proptest! {
     #[test]
     fn the_order_of_the_objects_does_not_matter(policies in some_policies(), turn in 0usize..20) {
         let learnt = |turn: usize, reversed: bool| {
-            let mut objects = recorded();
+            let mut objects = world_objects();
             objects.extend(policies.iter().map(|policy| {
                 let mut policy = policy.clone();
                 policy["kind"] = "SriovNetworkNodePolicy".into();

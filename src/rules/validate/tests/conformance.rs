@@ -2,8 +2,11 @@
 
 use serde_json::Value;
 
-use super::support::{TestObject, recorded, rules, world, world_objects};
-use crate::rules::validate::{ResourceKind, default_node_policy};
+use super::support::{TestObject, rules, world};
+use crate::{
+    rules::validate::{ResourceKind, default_node_policy},
+    testing::{read_conformance, world_objects},
+};
 
 /// Sets the defaults of the CRD, as the API server does before it calls the webhooks.
 fn apply_schema_defaults(kind: ResourceKind, object: &mut Value) {
@@ -54,7 +57,7 @@ fn object_of(case: &Value) -> TestObject {
 fn run(file: &str) {
     let cluster = world();
     let mut wrong = Vec::new();
-    let cases = recorded(file);
+    let cases = read_conformance(file);
     for case in cases.as_array().unwrap() {
         let id = case["id"].as_str().unwrap();
         let expect = &case["expect"];

@@ -1,31 +1,15 @@
 //! The recorded cluster, and functions that validate an object and check the result.
 
-use std::path::PathBuf;
-
 use serde_json::{Value, json};
 
-use crate::rules::{
-    model::{Cluster, ClusterView},
-    validate::{ResourceKind, Validation, ValidationSettings, ValidationSubject, validate},
+pub(crate) use crate::testing::NAMESPACE;
+use crate::{
+    rules::{
+        model::{Cluster, ClusterView},
+        validate::{ResourceKind, Validation, ValidationSettings, ValidationSubject, validate},
+    },
+    testing::world_objects,
 };
-
-pub(crate) const NAMESPACE: &str = "sriov-network-operator";
-
-/// Reads a file of `tests/data/conformance`.
-pub(crate) fn recorded(file: &str) -> Value {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/data/conformance")
-        .join(file);
-    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
-}
-
-/// Returns the objects of the recorded cluster.
-pub(crate) fn world_objects() -> Vec<Value> {
-    recorded("world.json")["objects"]
-        .as_array()
-        .unwrap()
-        .clone()
-}
 
 /// Creates a cluster from valid objects.
 pub(crate) fn cluster_of<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Cluster {

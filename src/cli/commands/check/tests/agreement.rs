@@ -15,7 +15,7 @@ fn check_and_server_agree_on_every_recorded_case() {
         "policy.json",
         "pool.json",
     ] {
-        for case in recorded(file).as_array().unwrap() {
+        for case in read_conformance(file).as_array().unwrap() {
             let (object, expect) = (&case["object"], &case["expect"]);
             let is_pod = object["kind"] == "Pod";
             // The command checks neither deletions nor the schema of pods.
@@ -80,8 +80,8 @@ proptest! {
         let checked = check(&mut checker(), &object);
 
         let mut cluster = Cluster::default();
-        for object in recorded("world.json")["objects"].as_array().unwrap() {
-            cluster.insert_object(object, NAMESPACE);
+        for object in world_objects() {
+            cluster.insert_object(&object, NAMESPACE);
         }
         let subject = ValidationSubject::new(ResourceKind::NodePolicy, &object, None);
         let validation = validate::validate(&subject, (&cluster).into(), &ValidationSettings {
@@ -100,13 +100,10 @@ proptest! {
 #[test]
 fn only_changed_objects_are_validated() {
     let mut checker = checker();
-    let stored = recorded("world.json")["objects"]
-        .as_array()
-        .unwrap()
-        .iter()
+    let stored = world_objects()
+        .into_iter()
         .find(|object| object["kind"] == "SriovNetworkNodePolicy")
-        .unwrap()
-        .clone();
+        .unwrap();
     assert!(
         check(&mut checker, &stored).allowed,
         "an unchanged object is not validated"

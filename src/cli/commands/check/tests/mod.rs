@@ -1,7 +1,5 @@
 //! Tests the command from its input to its report.
 
-use std::path::{Path, PathBuf};
-
 use clap::Parser;
 use proptest::{collection::vec, option, prelude::*, sample::select};
 use serde_json::{Value, json};
@@ -18,6 +16,7 @@ use crate::{
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
     },
     settings::{GivenSettings, Settings},
+    testing::{NAMESPACE, data_path, read_conformance, world_objects},
 };
 
 mod agreement;
@@ -28,19 +27,6 @@ mod repository;
 mod shown;
 mod unusable;
 
-const NAMESPACE: &str = "sriov-network-operator";
-
-fn data(file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/data")
-        .join(file)
-}
-
-fn recorded(file: &str) -> Value {
-    let path = data("conformance").join(file);
-    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
-}
-
 /// Returns the settings of an operator with these flags.
 fn settings(flags: &[&str]) -> Settings {
     let given = GivenSettings(flags.iter().map(Into::into).collect());
@@ -50,8 +36,8 @@ fn settings(flags: &[&str]) -> Settings {
 /// Returns a checker for new and changed objects in the recorded cluster.
 fn checker() -> Checker {
     let mut state = ClusterState::new(settings(&[]));
-    for object in recorded("world.json")["objects"].as_array().unwrap() {
-        state.insert(object);
+    for object in world_objects() {
+        state.insert(&object);
     }
     Checker::new(state)
 }
@@ -83,7 +69,7 @@ fn run(documents: &[Value], arguments: &[&str]) -> Result<bool> {
         .iter()
         .map(|it| serde_saphyr::to_string(it).unwrap());
     std::fs::write(&file, texts.collect::<Vec<_>>().join("---\n"))?;
-    let seed = format!("--cluster-state={}", data("seed.yaml").display());
+    let seed = format!("--cluster-state={}", data_path("seed.yaml").display());
     let file = file.display().to_string();
     let mut line = vec!["check", &seed, &file];
     line.extend(arguments);
@@ -102,7 +88,7 @@ fn command(line: &[&str]) -> CheckCommand {
 /// Returns the report about these documents in the cluster of the tests.
 fn report(documents: &[Value]) -> CheckReport {
     let mut state = ClusterState::new(settings(&["--resource-prefix=example.com"]));
-    for document in input::read(&[data("seed.yaml")], FileLimit::Dump).unwrap() {
+    for document in input::read(&[data_path("seed.yaml")], FileLimit::Dump).unwrap() {
         state.insert(&document.object);
     }
     let documents: Vec<Document> = documents.iter().map(document).collect();

@@ -110,7 +110,7 @@ fn a_guessed_namespace_causes_no_denial() {
 #[test]
 fn a_dump_shows_the_namespace_of_the_operator() {
     let dump = tempfile::NamedTempFile::new().unwrap();
-    let seed = std::fs::read_to_string(data("seed.yaml")).unwrap();
+    let seed = std::fs::read_to_string(data_path("seed.yaml")).unwrap();
     std::fs::write(dump.path(), seed.replace(NAMESPACE, "vendor")).unwrap();
     let command = command(&[
         "check",

@@ -11,7 +11,7 @@ fn input_that_cannot_be_used_is_an_error() {
     );
     assert!(run(&[policy("p", "ens1f0")], &["/nowhere.yaml"]).is_err());
     assert!(run(&[json!({"no": "kind"})], &[]).is_err());
-    let state = data("seed.yaml").display().to_string();
+    let state = data_path("seed.yaml").display().to_string();
     assert!(
         command(&["check", &state, "--cluster-state=/nowhere.yaml"])
             .check()
@@ -49,7 +49,7 @@ fn input_has_a_size_limit() {
     let large = tempfile::NamedTempFile::new().unwrap();
     large.as_file().set_len((1 << 30) + 1).unwrap();
     let large = large.path().to_str().unwrap();
-    let seed = data("seed.yaml").display().to_string();
+    let seed = data_path("seed.yaml").display().to_string();
     for (arguments, limit) in [
         (["check", large, "--cluster-state", &seed], "64 MiB"),
         (["check", &seed, "--cluster-state", large], "1024 MiB"),

@@ -10,9 +10,9 @@ use crate::{
         ResourceKind, ValidationSettings, ValidationSubject, deletion_warnings, validate,
     },
     settings::GivenSettings,
+    testing::NAMESPACE,
 };
 
-const NAMESPACE: &str = "sriov-network-operator";
 const NODE: &str = "worker-0";
 
 fn recordings() -> Vec<(String, Value)> {
