@@ -6,7 +6,9 @@ use std::{
 };
 
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
+
+use crate::api::API_VERSION;
 
 /// The namespace of the operator in the files of `tests/data`.
 pub(crate) const NAMESPACE: &str = "sriov-network-operator";
@@ -20,6 +22,31 @@ pub(crate) fn object<T: DeserializeOwned>(value: Value) -> T {
 pub(crate) fn merged(mut value: Value, patch: &Value) -> Value {
     json_patch::merge(&mut value, patch);
     value
+}
+
+/// Returns a custom resource without a namespace, as in the file of a user.
+pub(crate) fn custom_resource(kind: &str, name: &str, spec: Value) -> Value {
+    let mut resource = json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}});
+    resource["spec"] = spec;
+    resource
+}
+
+/// Returns a custom resource in a namespace.
+pub(crate) fn custom_resource_in(namespace: &str, kind: &str, name: &str, spec: Value) -> Value {
+    let mut resource = custom_resource(kind, name, spec);
+    resource["metadata"]["namespace"] = namespace.into();
+    resource
+}
+
+/// Returns the spec of a policy that creates 4 VFs of the resource `fast` on one PF of all nodes. `patch` is a merge patch of the spec.
+pub(crate) fn policy_spec(pf_name: &str, patch: &Value) -> Value {
+    let spec = json!({
+        "resourceName": "fast",
+        "numVfs": 4,
+        "nodeSelector": {},
+        "nicSelector": {"pfNames": [pf_name]},
+    });
+    merged(spec, patch)
 }
 
 /// Returns the path of a file in `tests/data`.

@@ -3,7 +3,10 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use super::*;
-use crate::k8s::{fake_api::FakeApi, reflectors::Reflectors, shared_call};
+use crate::{
+    k8s::{fake_api::FakeApi, reflectors::Reflectors, shared_call},
+    testing::custom_resource_in,
+};
 
 const NS: &str = "sriov";
 const NODES: &str = "/api/v1/nodes";
@@ -60,16 +63,12 @@ fn nic_ids(lines: &[&str]) -> Value {
 }
 
 fn policy(name: &str, pf: &str) -> Value {
-    json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1",
-        "kind": "SriovNetworkNodePolicy",
-        "metadata": { "name": name, "namespace": NS },
-        "spec": {
-            "resourceName": name, "numVfs": 8, "nodeSelector": { "role": "bm" },
-            "nicSelector": { "pfNames": [pf] },
-            "deviceType": "netdevice", "priority": 99, "isRdma": false,
-        },
-    })
+    let spec = json!({
+        "resourceName": name, "numVfs": 8, "nodeSelector": { "role": "bm" },
+        "nicSelector": { "pfNames": [pf] },
+        "deviceType": "netdevice", "priority": 99, "isRdma": false,
+    });
+    custom_resource_in(NS, "SriovNetworkNodePolicy", name, spec)
 }
 
 fn world() -> FakeApi {

@@ -206,7 +206,6 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::API_VERSION,
         rules::{
             model::rollout_settings::CANARY_NODES,
             rollout::{
@@ -214,6 +213,7 @@ mod tests {
                 stored::{AWAY_UNTIL, KEEP_UNTIL},
             },
         },
+        testing::{custom_resource_in, policy_spec},
     };
 
     /// Returns the held nodes of a cluster in which `a` is a canary that has not finished, and `b` and `c` have a change.
@@ -221,16 +221,15 @@ mod tests {
         let settings = operator_settings::assume("sriov", &GivenSettings::default());
         let mut state = ClusterState::new(settings.unwrap());
         let object = |kind: &str, name: &str, annotations: &Value, spec: Value| {
-            let metadata = json!({"name": name, "namespace": "sriov", "annotations": annotations});
-            json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec})
+            let mut object = custom_resource_in("sriov", kind, name, spec);
+            object["metadata"]["annotations"] = annotations.clone();
+            object
         };
         let (none, selector) = (json!({}), json!({"sriov": "on"}));
         let config = json!({"configDaemonNodeSelector": selector});
         let canaries = json!({CANARY_NODES: "1"});
         state.insert(&object("SriovOperatorConfig", "default", &canaries, config));
-        let policy = json!({
-            "resourceName": "fast", "numVfs": 4, "nodeSelector": selector, "nicSelector": {"pfNames": ["ens1"]},
-        });
+        let policy = policy_spec("ens1", &json!({"nodeSelector": selector}));
         state.insert(&object("SriovNetworkNodePolicy", "fast", &none, policy));
         let nic = json!({"name": "ens1", "pciAddress": "0000:18:00.0", "totalvfs": 8});
         for (name, annotations, sync_status) in [

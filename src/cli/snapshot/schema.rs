@@ -254,13 +254,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::testing::custom_resource;
 
     fn policy(spec: Value) -> Value {
-        let mut object = json!({
-            "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodePolicy",
-            "metadata": {"name": "p", "labels": {"a": "b"}},
-        });
-        object["spec"] = spec;
+        let mut object = custom_resource("SriovNetworkNodePolicy", "p", spec);
+        object["metadata"]["labels"] = json!({"a": "b"});
         object
     }
 

@@ -179,9 +179,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::rules::{
-        model::NodeSummary,
-        rollout::judge::{JudgeSettings, NodeHistory},
+    use crate::{
+        rules::{
+            model::NodeSummary,
+            rollout::judge::{JudgeSettings, NodeHistory},
+        },
+        testing::policy_spec,
     };
 
     /// Returns the conditions that are True for the policy `fast`, and the message of `Ready`. Its only node has finished `seconds` ago.
@@ -190,7 +193,7 @@ mod tests {
         allocatable: &Value,
         seconds: i64,
     ) -> (Vec<&'static str>, String) {
-        let spec = json!({"resourceName": "fast", "numVfs": 4, "nodeSelector": {}, "nicSelector": {"pfNames": ["ens1"]}});
+        let spec = policy_spec("ens1", &json!({}));
         let policy = serde_json::from_value(json!({"metadata": {"name": "fast"}, "spec": spec}));
         let policy = ParsedPolicy::new(&policy.unwrap()).unwrap();
         let group = json!({"policyName": owner, "resourceName": owner, "vfRange": "0-3"});

@@ -6,9 +6,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    api::API_VERSION,
     cli::snapshot::{cluster_state::ClusterState, input},
-    testing::read_recording,
+    testing::{custom_resource_in, read_recording},
 };
 
 const FAST: &str = "--nic enp1s0 --vfs 4 --subnet 192.0.2.0/24";
@@ -28,7 +27,7 @@ fn settings() -> crate::settings::Settings {
 }
 
 fn custom(kind: &str, name: &str, spec: &Value) -> Value {
-    json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name, "namespace": "sriov"}, "spec": spec})
+    custom_resource_in("sriov", kind, name, spec.clone())
 }
 
 /// Returns an Intel NIC with the name `enp1s0`, and with these changes.

@@ -6,18 +6,21 @@ use super::{
     ModeChoice, ModeInput, MoveFacts, MoveWait, NO_DRIVER, can_begin, choose_mode, is_unused,
     next_step,
 };
-use crate::rules::{
-    model::{
-        Cluster, NodeSummary,
-        allocation::{
-            ALLOCATION_PROBLEM,
-            AllocationMode::{self, DevicePlugin, Dra},
-            DEVICE_ALLOCATION, MoveStep, NodeAllocation,
+use crate::{
+    rules::{
+        model::{
+            Cluster, NodeSummary,
+            allocation::{
+                ALLOCATION_PROBLEM,
+                AllocationMode::{self, DevicePlugin, Dra},
+                DEVICE_ALLOCATION, MoveStep, NodeAllocation,
+            },
+            installation::Installation,
+            pool::Pool,
         },
-        installation::Installation,
-        pool::Pool,
+        rollout::stored::NodeStateSummary,
     },
-    rollout::stored::NodeStateSummary,
+    testing::{custom_resource, merged, policy_spec},
 };
 
 fn decode<T: serde::de::DeserializeOwned>(value: &Value) -> T {
@@ -54,9 +57,8 @@ fn choose(current: AllocationMode, change: &Value) -> (AllocationMode, String) {
         ..Installation::default()
     });
     for (name, change) in input["policies"].as_object().unwrap() {
-        let mut spec = json!({ "resourceName": "fast", "numVfs": 4, "nicSelector": { "pfNames": ["ens1"] }, "nodeSelector": { "rack": name } });
-        json_patch::merge(&mut spec, change);
-        let policy = json!({ "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodePolicy", "metadata": { "name": name }, "spec": spec });
+        let spec = policy_spec("ens1", &json!({ "nodeSelector": { "rack": name } }));
+        let policy = custom_resource("SriovNetworkNodePolicy", name, merged(spec, change));
         cluster.insert_policy(&decode(&policy)).unwrap();
     }
     let config = json!({ "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig", "metadata": {}, "spec": input["config"] });

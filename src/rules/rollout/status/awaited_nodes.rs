@@ -142,7 +142,10 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::rules::{model::node_policy::WAIT_FOR_NODES, rollout::status::SelectedNodes};
+    use crate::{
+        rules::{model::node_policy::WAIT_FOR_NODES, rollout::status::SelectedNodes},
+        testing::policy_spec,
+    };
 
     /// Returns the conditions as text. Each node has a name, and the status of its node state if it has one.
     fn conditions(
@@ -150,10 +153,7 @@ mod tests {
         nodes: &[(&str, Option<Value>)],
         (fault, missing_vfs): (Option<&str>, Option<&str>),
     ) -> Vec<String> {
-        let spec = json!({
-            "resourceName": "fast", "numVfs": 4, "nodeSelector": {}, "nicSelector": {"pfNames": ["ens1"]},
-            "externallyManaged": is_external,
-        });
+        let spec = policy_spec("ens1", &json!({"externallyManaged": is_external}));
         let (policy, _) = ParsedPolicy::parse("fast", &serde_json::from_value(spec).unwrap());
         let policy = policy.with_wait_for_nodes(annotation);
         let mut cluster = Cluster::default();

@@ -1,6 +1,6 @@
 //! The recorded cluster, and functions that validate an object and check the result.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 pub(crate) use crate::testing::NAMESPACE;
 use crate::{
@@ -8,7 +8,7 @@ use crate::{
         model::{Cluster, ClusterView},
         validate::{ResourceKind, Validation, ValidationSettings, ValidationSubject, validate},
     },
-    testing::world_objects,
+    testing::{custom_resource_in, world_objects},
 };
 
 /// Creates a cluster from valid objects.
@@ -42,15 +42,9 @@ pub(crate) struct TestObject {
 
 impl TestObject {
     pub(crate) fn create(kind: ResourceKind, name: &str, spec: Value) -> Self {
-        let mut object = json!({
-            "apiVersion": "sriovnetwork.openshift.io/v1",
-            "kind": kind.as_str(),
-            "metadata": {"name": name, "namespace": NAMESPACE},
-        });
-        object["spec"] = spec;
         Self {
             kind,
-            object,
+            object: custom_resource_in(NAMESPACE, kind.as_str(), name, spec),
             old: None,
         }
     }

@@ -1,14 +1,12 @@
 //! Tests the errors of an apply, and their places. `tests/cluster/commands/kubectl.rs` compares the results with those of kubectl.
 
 use super::*;
+use crate::testing::merged;
 
 fn network(metadata: &Value, spec: &Value) -> Value {
-    let mut network = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetwork",
-        "metadata": {"name": "net", "namespace": NAMESPACE}, "spec": {"resourceName": "fast"},
-    });
-    json_patch::merge(&mut network, &json!({"metadata": metadata, "spec": spec}));
-    network
+    let fast = json!({"resourceName": "fast"});
+    let network = custom_resource_in(NAMESPACE, "SriovNetwork", "net", fast);
+    merged(network, &json!({"metadata": metadata, "spec": spec}))
 }
 
 /// Applies files to a cluster with one object. Returns the errors, and the spec afterwards.

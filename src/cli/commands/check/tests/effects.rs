@@ -12,10 +12,8 @@ fn pool(annotations: &Value) -> Value {
 
 #[test]
 fn a_pod_can_use_the_networks_of_the_files() {
-    let network = json!({
-        "apiVersion": API_VERSION, "kind": "SriovNetwork", "metadata": {"name": "new"},
-        "spec": {"resourceName": "fast", "networkNamespace": "default"},
-    });
+    let spec = json!({"resourceName": "fast", "networkNamespace": "default"});
+    let network = custom_resource("SriovNetwork", "new", spec);
     let plain = json!({"kind": "NetworkAttachmentDefinition", "metadata": {"name": "plain"}});
     let pod = json!({
         "apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "app"}]},
@@ -81,10 +79,8 @@ fn only_the_annotations_of_the_last_file_are_removed() {
 #[test]
 fn a_network_that_the_operator_ignores_gets_a_warning() {
     let state = ClusterState::new(settings(&["--networks-in-all-namespaces=false"]));
-    let network = json!({
-        "apiVersion": API_VERSION, "kind": "SriovNetwork",
-        "metadata": {"name": "new", "namespace": "team"}, "spec": {"resourceName": "fast"},
-    });
+    let spec = json!({"resourceName": "fast"});
+    let network = custom_resource_in("team", "SriovNetwork", "new", spec);
     let checked = Checker::new(state).replace(&network);
     assert!(
         checked.warnings.concat().contains("has no effect"),

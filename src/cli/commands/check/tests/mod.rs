@@ -16,7 +16,10 @@ use crate::{
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
     },
     settings::{GivenSettings, Settings},
-    testing::{NAMESPACE, data_path, read_conformance, world_objects},
+    testing::{
+        NAMESPACE, custom_resource, custom_resource_in, data_path, policy_spec, read_conformance,
+        world_objects,
+    },
 };
 
 mod agreement;
@@ -51,14 +54,9 @@ fn document(object: &Value) -> Document {
 }
 
 fn policy(name: &str, pf_name: &str) -> Value {
-    json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodePolicy",
-        "metadata": {"name": name},
-        "spec": {
-            "resourceName": "fast", "nodeSelector": {"node-role.kubernetes.io/worker": ""}, "numVfs": 8,
-            "nicSelector": {"pfNames": [pf_name]},
-        },
-    })
+    let workers = json!({"node-role.kubernetes.io/worker": ""});
+    let spec = policy_spec(pf_name, &json!({"nodeSelector": workers, "numVfs": 8}));
+    custom_resource("SriovNetworkNodePolicy", name, spec)
 }
 
 /// Runs `check` with a file of these documents against the seed of the tests.

@@ -73,10 +73,7 @@ fn a_pod_can_use_networks_that_are_not_in_the_files() {
 #[test]
 fn a_guessed_namespace_causes_no_denial() {
     let object = |kind: &str, name: &str, namespace: &str, spec: Value| {
-        let metadata = json!({"name": name, "namespace": namespace});
-        document(
-            &json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}),
-        )
+        document(&custom_resource_in(namespace, kind, name, spec))
     };
     let config = object(
         "SriovOperatorConfig",
@@ -123,10 +120,8 @@ fn a_dump_shows_the_namespace_of_the_operator() {
 
 #[test]
 fn policies_show_the_namespace_and_no_warning_is_about_an_invented_node() {
-    let pool = json!({
-        "apiVersion": API_VERSION, "kind": "SriovNetworkPoolConfig", "metadata": {"name": "rdma"},
-        "spec": {"rdmaMode": "exclusive", "nodeSelector": {}},
-    });
+    let spec = json!({"rdmaMode": "exclusive", "nodeSelector": {}});
+    let pool = custom_resource("SriovNetworkPoolConfig", "rdma", spec);
     let documents =
         [policy("a", "ens1f0#0-3"), policy("b", "ens1f0#3-7"), pool].map(|mut object| {
             object["metadata"]["namespace"] = "openshift-sriov-network-operator".into();

@@ -70,10 +70,8 @@ fn an_injector_that_is_off_injects_nothing() {
         "metadata": {"name": "p", "annotations": {"k8s.v1.cni.cncf.io/networks": "fast"}},
     });
     for is_on in [true, false] {
-        let config = json!({
-            "apiVersion": crate::api::API_VERSION, "kind": "SriovOperatorConfig",
-            "metadata": {"name": "default"}, "spec": {"enableInjector": is_on},
-        });
+        let spec = json!({"enableInjector": is_on});
+        let config = custom_resource("SriovOperatorConfig", "default", spec);
         let report = with_seed(&[config, pod.clone()], &[]).unwrap();
         let pod = &report.objects[1];
         assert_eq!(pod.patch.is_some(), is_on, "{pod:?}");

@@ -34,14 +34,11 @@ fn the_virtual_functions_of_a_policy_are_a_table() {
 
 #[test]
 fn the_node_states_for_policies_and_pools_are_shown() {
-    let other = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkPoolConfig",
-        "metadata": {"name": "pool"},
-        "spec": {
-            "rdmaMode": "exclusive",
-            "nodeSelector": {"matchLabels": {"kubernetes.io/hostname": "worker-0"}},
-        },
+    let spec = json!({
+        "rdmaMode": "exclusive",
+        "nodeSelector": {"matchLabels": {"kubernetes.io/hostname": "worker-0"}},
     });
+    let other = custom_resource("SriovNetworkPoolConfig", "pool", spec);
     let of_three = report(&[
         policy("a", "ens1f0#0-3"),
         policy("b", "ens1f0#4-7"),
@@ -80,11 +77,8 @@ fn the_node_states_for_policies_and_pools_are_shown() {
 
 #[test]
 fn the_nad_of_a_network_is_shown() {
-    let network = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetwork",
-        "metadata": {"name": "net"},
-        "spec": {"resourceName": "fast", "networkNamespace": "apps", "vlan": 7},
-    });
+    let spec = json!({"resourceName": "fast", "networkNamespace": "apps", "vlan": 7});
+    let network = custom_resource("SriovNetwork", "net", spec);
     let mut denied = network.clone();
     denied["spec"]["ipam"] = "{".into();
     let report = report(&[network, denied]);

@@ -16,6 +16,7 @@ use crate::{
     k8s::fake_api::FakeApi,
     rules::drain::{DrainRequest, VfResources},
     settings::GivenSettings,
+    testing::{NAMESPACE, custom_resource, custom_resource_in, merged, policy_spec},
 };
 
 /// Returns the plan as JSON, after these objects are applied.
@@ -54,16 +55,10 @@ fn plan_of(state: ClusterState, command: &PlanCommand, objects: &[Value]) -> Res
 }
 
 fn policy(change: &Value) -> Value {
-    let mut policy = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodePolicy",
-        "metadata": {"name": "fast", "namespace": "sriov-network-operator"},
-        "spec": {
-            "resourceName": "fast_nics", "nodeSelector": {"node-role.kubernetes.io/worker": ""},
-            "numVfs": 4, "nicSelector": {"pfNames": ["ens1f0"]},
-        },
-    });
-    json_patch::merge(&mut policy["spec"], change);
-    policy
+    let workers = json!({"node-role.kubernetes.io/worker": ""});
+    let usual = json!({"resourceName": "fast_nics", "nodeSelector": workers});
+    let spec = merged(policy_spec("ens1f0", &usual), change);
+    custom_resource_in(NAMESPACE, "SriovNetworkNodePolicy", "fast", spec)
 }
 
 fn effects(plan: &Value) -> Vec<String> {
@@ -103,12 +98,8 @@ fn a_changed_policy_drains_and_restarts_nodes_in_the_order_of_the_pool() {
 
 #[test]
 fn pools_and_the_config_restart_nodes() {
-    let object = |kind: &str, name: &str, spec: Value| {
-        json!({
-            "apiVersion": "sriovnetwork.openshift.io/v1", "kind": kind,
-            "metadata": {"name": name, "namespace": "sriov-network-operator"}, "spec": spec,
-        })
-    };
+    let object =
+        |kind: &str, name: &str, spec: Value| custom_resource_in(NAMESPACE, kind, name, spec);
     let labels = json!({"matchLabels": {"node-role.kubernetes.io/worker": ""}});
     let pool = json!({"rdmaMode": "exclusive", "maxUnavailable": 0, "nodeSelector": labels});
     let blocked = plan(&[object("SriovNetworkPoolConfig", "workers", pool)]).unwrap();
@@ -128,11 +119,8 @@ fn a_node_that_the_config_no_longer_selects_is_in_the_plan() {
     let node = json!({
         "apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1", "labels": labels},
     });
-    let config = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig",
-        "metadata": {"name": "default", "namespace": "sriov-network-operator"},
-        "spec": {"configDaemonNodeSelector": {"rack": "b"}},
-    });
+    let spec = json!({"configDaemonNodeSelector": {"rack": "b"}});
+    let config = custom_resource_in(NAMESPACE, "SriovOperatorConfig", "default", spec);
     let plan = plan(&[node, config]).unwrap();
     assert_eq!(effects(&plan), ["worker-1 configure"]);
 }
@@ -221,10 +209,8 @@ fn the_plan_names_a_drain_that_has_begun() {
 
 #[test]
 fn with_disable_drain_a_node_restarts_without_a_drain() {
-    let config = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig",
-        "metadata": {"name": "default"}, "spec": {"disableDrain": true},
-    });
+    let spec = json!({"disableDrain": true});
+    let config = custom_resource("SriovOperatorConfig", "default", spec);
     let plan = plan(&[config, policy(&json!({"numVfs": 16}))]).unwrap();
     assert_eq!(effects(&plan)[0], "worker-0 restart");
     assert_eq!(plan["drains"], json!([]));
@@ -274,10 +260,8 @@ fn a_deletion_must_name_a_policy_or_a_pool_that_exists() {
 
 #[test]
 fn a_change_of_only_the_device_plugin_is_in_the_plan() {
-    let config = json!({
-        "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig",
-        "metadata": {"name": "default"}, "spec": {"useCDI": true},
-    });
+    let spec = json!({"useCDI": true});
+    let config = custom_resource("SriovOperatorConfig", "default", spec);
     for object in [policy(&json!({"needVhostNet": true})), config] {
         let node = plan(&[object]).unwrap()["nodes"][0].take();
         assert_eq!(

@@ -4,13 +4,12 @@ use serde_json::{Value, json};
 
 use super::{command, plan_of};
 use crate::{
-    api::API_VERSION,
     cli::snapshot::{cluster_state::ClusterState, operator_settings},
     rules::validate::{
         ResourceKind, ValidationSettings, ValidationSubject, deletion_warnings, validate,
     },
     settings::GivenSettings,
-    testing::NAMESPACE,
+    testing::{NAMESPACE, custom_resource_in},
 };
 
 const NODE: &str = "worker-0";
@@ -39,13 +38,8 @@ fn recording(number: &str) -> Value {
     all.find(|(name, _)| name.starts_with(number)).unwrap().1
 }
 
-fn object(kind: &str, name: &str, spec: &Value) -> Value {
-    let metadata = json!({"name": name, "namespace": NAMESPACE});
-    json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec})
-}
-
 fn policy(name: &str, spec: &Value) -> Value {
-    object("SriovNetworkNodePolicy", name, spec)
+    custom_resource_in(NAMESPACE, "SriovNetworkNodePolicy", name, spec.clone())
 }
 
 /// Returns the cluster at a moment in the format of `before` and `after`.
@@ -62,7 +56,12 @@ fn cluster(moment: &Value) -> ClusterState {
     state.insert(
         &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}),
     );
-    let mut node_state = object("SriovNetworkNodeState", NODE, &recorded["spec"]);
+    let mut node_state = custom_resource_in(
+        NAMESPACE,
+        "SriovNetworkNodeState",
+        NODE,
+        recorded["spec"].clone(),
+    );
     node_state["status"] = recorded["status"].clone();
     // The recordings omit the times and most messages of conditions.
     for condition in node_state["status"]["conditions"]
