@@ -49,6 +49,40 @@ pub(crate) fn policy_spec(pf_name: &str, patch: &Value) -> Value {
     merged(spec, patch)
 }
 
+/// Returns a Node with these labels.
+pub(crate) fn node(name: &str, labels: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}})
+}
+
+/// Returns a node state with this spec and this status.
+pub(crate) fn node_state(namespace: &str, name: &str, spec: &Value, status: &Value) -> Value {
+    let mut state = custom_resource_in(namespace, "SriovNetworkNodeState", name, spec.clone());
+    state["status"] = status.clone();
+    state
+}
+
+/// Returns the Intel NIC `ens1f0` as the status of a node state lists it. The NIC supports 64 VFs. `patch` is a merge patch of the NIC.
+pub(crate) fn reported_nic(patch: &Value) -> Value {
+    let nic = json!({
+        "name": "ens1f0",
+        "pciAddress": "0000:18:00.0",
+        "vendor": "8086",
+        "deviceID": "158b",
+        "totalvfs": 64,
+    });
+    merged(nic, patch)
+}
+
+/// Returns the pod `p` with one container `c`. `networks` is the value of its annotation for Multus.
+pub(crate) fn pod_with_networks(networks: &str) -> Value {
+    json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "p", "annotations": {"k8s.v1.cni.cncf.io/networks": networks}},
+        "spec": {"containers": [{"name": "c"}]},
+    })
+}
+
 /// Returns the path of a file in `tests/data`.
 pub(crate) fn data_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -5,7 +5,7 @@ use tokio::time::{sleep, timeout};
 use super::*;
 use crate::{
     k8s::{fake_api::FakeApi, reflectors::Reflectors, shared_call},
-    testing::custom_resource_in,
+    testing::{custom_resource_in, reported_nic},
 };
 
 const NS: &str = "sriov";
@@ -40,15 +40,13 @@ fn state(name: &str) -> Value {
     let vfs: Vec<Value> = (0..8)
         .map(|id| json!({ "vfID": id, "pciAddress": format!("0000:3b:02.{id}") }))
         .collect();
+    let nic = reported_nic(&json!({ "pciAddress": "0000:3b:00.0", "numVfs": 8, "Vfs": vfs }));
     json!({
         "metadata": { "name": name, "namespace": NS },
         "spec": { "interfaces": [] },
         "status": {
             "syncStatus": "Succeeded",
-            "interfaces": [{
-                "name": "ens1f0", "pciAddress": "0000:3b:00.0", "vendor": "8086", "deviceID": "158b",
-                "totalvfs": 64, "numVfs": 8, "Vfs": vfs,
-            }],
+            "interfaces": [nic],
         },
     })
 }

@@ -213,7 +213,7 @@ mod tests {
                 stored::{AWAY_UNTIL, KEEP_UNTIL},
             },
         },
-        testing::{custom_resource_in, policy_spec},
+        testing::{custom_resource_in, node, policy_spec},
     };
 
     /// Returns the held nodes of a cluster in which `a` is a canary that has not finished, and `b` and `c` have a change.
@@ -238,7 +238,7 @@ mod tests {
             ("c", &none, "Succeeded"),
         ] {
             let labels = if name == "a" { &none } else { &selector };
-            state.insert(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}}));
+            state.insert(&node(name, labels));
             let mut node_state = object("SriovNetworkNodeState", name, annotations, json!({}));
             node_state["status"] = json!({"syncStatus": sync_status, "interfaces": [nic]});
             state.insert(&node_state);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     cli::snapshot::{cluster_state::ClusterState, input},
-    testing::{custom_resource_in, read_recording},
+    testing::{custom_resource_in, node_state, read_recording},
 };
 
 const FAST: &str = "--nic enp1s0 --vfs 4 --subnet 192.0.2.0/24";
@@ -55,10 +55,9 @@ fn cluster(nodes: &[Value], more: &[Value]) -> KnownCluster {
     let data = json!({"a": "8086 10c9 10ca", "b": "15b3 1017 1018"});
     known.insert(&json!({"kind": "ConfigMap", "metadata": {"name": "supported-nic-ids", "namespace": "sriov"}, "data": data}));
     for (name, nics) in ["a", "b", "c"].into_iter().zip(nodes) {
-        let mut state = custom("SriovNetworkNodeState", name, &json!({}));
-        state["status"] = json!({"interfaces": nics, "syncStatus": "Succeeded"});
+        let status = json!({"interfaces": nics, "syncStatus": "Succeeded"});
         known.insert(&node(name));
-        known.insert(&state);
+        known.insert(&node_state("sriov", name, &json!({}), &status));
     }
     for object in more {
         known.insert(object);
@@ -103,8 +102,8 @@ fn fails(flags: &str, known: KnownCluster, said: &str) {
 fn recorded(name: &str) -> KnownCluster {
     let recording = read_recording(name);
     let after = &recording["after"];
-    let mut state = custom("SriovNetworkNodeState", "a", &after["nodeState"]["spec"]);
-    state["status"] = after["nodeState"]["status"].clone();
+    let state = &after["nodeState"];
+    let state = node_state("sriov", "a", &state["spec"], &state["status"]);
     let mut worker = node("a");
     worker["metadata"]["labels"]["kubernetes.io/hostname"] = "worker-0".into();
     let mut objects = vec![worker, state];

@@ -3,13 +3,11 @@
 use serde_json::json;
 
 use super::*;
+use crate::testing::{object, reported_nic};
 
 fn nic() -> Nic {
-    serde_json::from_value(json!({
-        "name": "ens1f0", "altNames": ["lan-a", "enp24s0f0"], "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b",
-        "totalvfs": 64, "netFilter": "openstack/NetworkID:1",
-    }))
-    .unwrap()
+    let patch = json!({"altNames": ["lan-a", "enp24s0f0"], "netFilter": "openstack/NetworkID:1"});
+    object(reported_nic(&patch))
 }
 
 fn query(selector: serde_json::Value) -> NicQuery {

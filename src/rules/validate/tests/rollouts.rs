@@ -3,9 +3,12 @@
 use serde_json::{Value, json};
 
 use super::support::{NAMESPACE, TestObject, rules, world};
-use crate::rules::{
-    model::{Cluster, daemon_settings::DaemonSettings},
-    validate::{ResourceKind, deletion_warnings},
+use crate::{
+    rules::{
+        model::{Cluster, daemon_settings::DaemonSettings},
+        validate::{ResourceKind, deletion_warnings},
+    },
+    testing::{merged, reported_nic},
 };
 
 /// Returns a cluster whose nodes have one NIC with eight virtual functions each. The fields of `nic` replace those of the NIC.
@@ -16,11 +19,8 @@ fn cluster(nodes: usize, nic: impl Fn(usize) -> Value) -> Cluster {
         let name = format!("node-{number}");
         let rack = if number == 0 { "a" } else { "b" };
         cluster.insert_node(&name, [("role", "bm"), ("rack", rack)], "");
-        let mut interface = json!({
-            "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b",
-            "totalvfs": 64, "numVfs": 8, "mtu": 1500, "linkType": "ETH",
-        });
-        json_patch::merge(&mut interface, &nic(number));
+        let usual = reported_nic(&json!({"numVfs": 8, "mtu": 1500, "linkType": "ETH"}));
+        let interface = merged(usual, &nic(number));
         let state = json!({"interfaces": [interface], "syncStatus": "Succeeded"});
         cluster.insert_state(&name, serde_json::from_value(state).unwrap());
     }

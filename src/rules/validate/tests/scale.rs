@@ -4,9 +4,12 @@
 use serde_json::{Value, json};
 
 use super::support::{TestObject, assert_allowed, assert_denied, rules, world};
-use crate::rules::{
-    model::{Cluster, ClusterView, work},
-    validate::ResourceKind,
+use crate::{
+    rules::{
+        model::{Cluster, ClusterView, work},
+        validate::ResourceKind,
+    },
+    testing::reported_nic,
 };
 
 const SELECTED: usize = 125;
@@ -28,7 +31,10 @@ fn cluster(size: usize) -> Cluster {
             "",
         );
         let interfaces: Vec<_> = (0..4)
-            .map(|pf| json!({"name": format!("ens1f{pf}"), "pciAddress": format!("0000:18:00.{pf}"), "vendor": "8086", "deviceID": "158b", "totalvfs": 64}))
+            .map(|pf| {
+                let (name, address) = (format!("ens1f{pf}"), format!("0000:18:00.{pf}"));
+                reported_nic(&json!({"name": name, "pciAddress": address}))
+            })
             .collect();
         cluster.insert_state(
             &name,

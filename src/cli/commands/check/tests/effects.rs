@@ -1,7 +1,7 @@
 //! Tests how the objects of the files change the cluster.
 
 use super::*;
-use crate::api::API_VERSION;
+use crate::{api::API_VERSION, testing::node};
 
 fn pool(annotations: &Value) -> Value {
     json!({
@@ -42,7 +42,7 @@ fn the_config_daemon_stays_on_the_nodes_of_its_daemon_set() {
     let worker = [("node-role.kubernetes.io/worker", "")];
     state.cluster.insert_node("worker", worker, "");
     let linux = json!({"kubernetes.io/os": "linux"});
-    state.insert(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "plain", "labels": linux}}));
+    state.insert(&node("plain", &linux));
     let has_daemon = |state: &ClusterState| NodeStatePlanner::new(state).plan("plain").is_some();
     assert!(!has_daemon(&state));
     state.insert(&json!({

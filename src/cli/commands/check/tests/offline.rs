@@ -1,7 +1,7 @@
 //! Tests the command without a cluster.
 
 use super::*;
-use crate::api::API_VERSION;
+use crate::{api::API_VERSION, testing::pod_with_networks};
 
 fn offline(documents: &[Value]) -> CheckReport {
     let documents: Vec<Document> = documents.iter().map(document).collect();
@@ -57,14 +57,7 @@ fn nodes_in_the_files_are_used() {
 
 #[test]
 fn a_pod_can_use_networks_that_are_not_in_the_files() {
-    let pod = |networks: &str| {
-        json!({
-            "apiVersion": "v1", "kind": "Pod",
-            "metadata": {"name": "p", "annotations": {"k8s.v1.cni.cncf.io/networks": networks}},
-            "spec": {"containers": [{"name": "c"}]},
-        })
-    };
-    let report = offline(&[pod("fast"), pod("a/b/c")]);
+    let report = offline(&[pod_with_networks("fast"), pod_with_networks("a/b/c")]);
     assert!(report.objects[0].allowed);
     assert_eq!(report.objects[0].warnings.len(), 1);
     assert!(!report.objects[1].allowed);

@@ -1,7 +1,10 @@
 //! Tests the files of a whole repository: those of other programs, and partial manifests.
 
 use super::*;
-use crate::cli::snapshot::checker::INJECTOR_OFF;
+use crate::{
+    cli::snapshot::checker::INJECTOR_OFF,
+    testing::{node, pod_with_networks},
+};
 
 #[test]
 fn a_file_of_another_program_hides_no_verdict() {
@@ -44,7 +47,7 @@ fn with_seed(objects: &[Value], flags: &[&str]) -> Result<CheckReport> {
 
 #[test]
 fn a_partial_manifest_is_merged_into_the_stored_object() {
-    let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-0", "labels": {"row": "7"}}});
+    let node = node("worker-0", &json!({"row": "7"}));
     let nics = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "data": {"own": "1234 5678 9abc"},
         "metadata": {"name": "supported-nic-ids", "namespace": NAMESPACE},
@@ -65,10 +68,7 @@ fn a_dump_of_another_namespace_is_an_error() {
 
 #[test]
 fn an_injector_that_is_off_injects_nothing() {
-    let pod = json!({
-        "apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "c"}]},
-        "metadata": {"name": "p", "annotations": {"k8s.v1.cni.cncf.io/networks": "fast"}},
-    });
+    let pod = pod_with_networks("fast");
     for is_on in [true, false] {
         let spec = json!({"enableInjector": is_on});
         let config = custom_resource("SriovOperatorConfig", "default", spec);

@@ -1,6 +1,7 @@
 //! Tests the report as text and as JSON.
 
 use super::*;
+use crate::testing::pod_with_networks;
 
 #[test]
 fn the_virtual_functions_of_a_policy_are_a_table() {
@@ -104,11 +105,7 @@ fn pods_use_the_networks_in_the_same_files() {
         "apiVersion": "k8s.cni.cncf.io/v1", "kind": "NetworkAttachmentDefinition",
         "metadata": {"name": "own", "namespace": "default", "annotations": {"k8s.v1.cni.cncf.io/resourceName": "a/b"}},
     });
-    let pod = json!({
-        "apiVersion": "v1", "kind": "Pod",
-        "metadata": {"name": "p", "annotations": {"k8s.v1.cni.cncf.io/networks": "own"}},
-        "spec": {"containers": [{"name": "c"}]},
-    });
+    let pod = pod_with_networks("own");
     assert!(run(&[pod.clone(), nad], &[]).unwrap());
     assert!(
         !run(std::slice::from_ref(&pod), &[]).unwrap(),

@@ -12,7 +12,7 @@ use crate::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::testing::{NODE, Recording},
     },
-    testing::object,
+    testing::{object, reported_nic},
 };
 
 const WORKER: &str = "node-role.kubernetes.io/worker";
@@ -29,10 +29,7 @@ pub(super) fn facts() -> NodeFacts {
     let group = json!({"resourceName": "fast", "vfRange": "0-3", "policyName": "fast"});
     let nic =
         json!({"name": "ens1f0", "pciAddress": "0000:18:00.0", "numVfs": 4, "vfGroups": [group]});
-    let reported = json!({
-        "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b", "numVfs": 4,
-        "totalvfs": 64, "mtu": 1500, "linkType": "ETH",
-    });
+    let reported = reported_nic(&json!({"numVfs": 4, "mtu": 1500, "linkType": "ETH"}));
     let plugin_config = json!({"resourceList": [{"resourceName": "fast"}]});
     let mut facts = NodeFacts {
         judged: None,

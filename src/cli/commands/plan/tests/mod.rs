@@ -16,7 +16,7 @@ use crate::{
     k8s::fake_api::FakeApi,
     rules::drain::{DrainRequest, VfResources},
     settings::GivenSettings,
-    testing::{NAMESPACE, custom_resource, custom_resource_in, merged, policy_spec},
+    testing::{NAMESPACE, custom_resource, custom_resource_in, merged, node, policy_spec},
 };
 
 /// Returns the plan as JSON, after these objects are applied.
@@ -116,9 +116,7 @@ fn pools_and_the_config_restart_nodes() {
 fn a_node_that_the_config_no_longer_selects_is_in_the_plan() {
     let labels =
         json!({"kubernetes.io/os": "linux", "sriovnetwork.openshift.io/device-plugin": "Enabled"});
-    let node = json!({
-        "apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1", "labels": labels},
-    });
+    let node = node("worker-1", &labels);
     let spec = json!({"configDaemonNodeSelector": {"rack": "b"}});
     let config = custom_resource_in(NAMESPACE, "SriovOperatorConfig", "default", spec);
     let plan = plan(&[node, config]).unwrap();

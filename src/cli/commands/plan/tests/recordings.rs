@@ -9,7 +9,7 @@ use crate::{
         ResourceKind, ValidationSettings, ValidationSubject, deletion_warnings, validate,
     },
     settings::GivenSettings,
-    testing::{NAMESPACE, custom_resource_in},
+    testing::{NAMESPACE, custom_resource_in, node_state},
 };
 
 const NODE: &str = "worker-0";
@@ -56,13 +56,7 @@ fn cluster(moment: &Value) -> ClusterState {
     state.insert(
         &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}),
     );
-    let mut node_state = custom_resource_in(
-        NAMESPACE,
-        "SriovNetworkNodeState",
-        NODE,
-        recorded["spec"].clone(),
-    );
-    node_state["status"] = recorded["status"].clone();
+    let mut node_state = node_state(NAMESPACE, NODE, &recorded["spec"], &recorded["status"]);
     // The recordings omit the times and most messages of conditions.
     for condition in node_state["status"]["conditions"]
         .as_array_mut()

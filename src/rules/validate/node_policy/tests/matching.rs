@@ -3,15 +3,18 @@
 use serde_json::{Value, json};
 
 use super::{add_node, new_policy, replace_fields, validated, validated_in};
-use crate::rules::{
-    model::{Cluster, ClusterView},
-    validate::{
-        ResourceKind, claims,
-        node_policy::ParsedPolicy,
-        tests::support::{
-            TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+use crate::{
+    rules::{
+        model::{Cluster, ClusterView},
+        validate::{
+            ResourceKind, claims,
+            node_policy::ParsedPolicy,
+            tests::support::{
+                TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+            },
         },
     },
+    testing::reported_nic,
 };
 
 #[test]
@@ -154,16 +157,8 @@ fn nodes_without_reported_nics_are_no_reason_for_a_denial() {
         }
         validated_in(&cluster, json!({"nodeSelector": {"pool": "new"}}))
     };
-    let fits = || {
-        Some(
-            json!([{"name": "ens1f0", "vendor": "8086", "deviceID": "158b", "pciAddress": "0000:18:00.0", "totalvfs": 64}]),
-        )
-    };
-    let other = || {
-        Some(
-            json!([{"name": "eth0", "vendor": "8086", "deviceID": "158b", "pciAddress": "0000:18:00.0", "totalvfs": 64}]),
-        )
-    };
+    let fits = || Some(json!([reported_nic(&json!({}))]));
+    let other = || Some(json!([reported_nic(&json!({"name": "eth0"}))]));
     let silent = || Some(json!([]));
     let stateless = || None;
 
@@ -237,7 +232,7 @@ fn num_vfs_is_limited_by_the_nic() {
 fn an_error_names_three_nodes_and_counts_the_others() {
     let mut cluster = world();
     for i in 0..40 {
-        let nic = json!([{"name": "ens1f0", "vendor": "8086", "deviceID": "158b", "pciAddress": "0000:18:00.0", "totalvfs": 2}]);
+        let nic = json!([reported_nic(&json!({"totalvfs": 2}))]);
         add_node(&mut cluster, &format!("new-{i:02}"), Some(nic));
     }
     let validation = validated_in(&cluster, json!({"nodeSelector": {"pool": "new"}}));

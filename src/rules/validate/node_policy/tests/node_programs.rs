@@ -3,14 +3,17 @@
 use serde_json::{Value, json};
 
 use super::{add_node, replace_fields, spec, validated, validated_in, world_with};
-use crate::rules::{
-    model::{Cluster, daemon_settings::DaemonSettings, installation::Installation},
-    validate::{
-        ResourceKind,
-        tests::support::{
-            TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+use crate::{
+    rules::{
+        model::{Cluster, daemon_settings::DaemonSettings, installation::Installation},
+        validate::{
+            ResourceKind,
+            tests::support::{
+                TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+            },
         },
     },
+    testing::reported_nic,
 };
 
 /// Returns a change that selects the Mellanox NIC of `bm-1`, which has 2 of 127 VFs.
@@ -91,10 +94,7 @@ fn a_limit_of_a_nic_applies_wherever_nobody_can_raise_it() {
 #[test]
 fn an_externally_managed_nic_must_already_have_the_mode() {
     let mut cluster = world();
-    let nic = json!({
-        "name": "ens1f0", "vendor": "8086", "deviceID": "158b", "pciAddress": "0000:18:00.0",
-        "totalvfs": 64, "numVfs": 4, "eSwitchMode": "switchdev",
-    });
+    let nic = reported_nic(&json!({"numVfs": 4, "eSwitchMode": "switchdev"}));
     add_node(&mut cluster, "new-0", Some(json!([nic])));
     let with = |mode: Value| {
         let change = json!({"nodeSelector": {"pool": "new"}, "externallyManaged": true, "eSwitchMode": mode});
