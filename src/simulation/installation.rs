@@ -17,7 +17,7 @@ use super::{
 use crate::base::time;
 
 const API_VERSION: &str = "sriovnetwork.openshift.io/v1";
-const BUDGETS: &str = "/apis/policy/v1/namespaces/apps/poddisruptionbudgets";
+pub(super) const BUDGETS: &str = "/apis/policy/v1/namespaces/apps/poddisruptionbudgets";
 const ADMIN: &str = "kubectl";
 
 /// Creates the cluster and the installation. The Nodes have been ready for hours.

@@ -10,6 +10,7 @@
 //! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs, which `recordings` compares with a real node |
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `checks`, `activity`, `journal` | the checks, their memory, and the output |
+//! | `timers` | scripted tests of the timers of the operator, with exact limits |
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
 //!
@@ -41,6 +42,7 @@ mod recordings;
 mod seed;
 mod server;
 mod summary;
+mod timers;
 mod world;
 
 use std::{env, ops::Range, time::Duration};

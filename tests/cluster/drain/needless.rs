@@ -13,50 +13,6 @@ async fn has_daemon(admin: &User, name: &str) -> Result<bool> {
 }
 
 #[tokio::test]
-async fn a_config_daemon_that_does_not_end_its_drain_is_restarted_once() -> Result<()> {
-    let scene = configured(&["one"], &[SHORT_WAIT]).await?;
-    let admin = scene.admin();
-    admin.create(&component_pod("old", "one", DAEMON)).await?;
-    report(
-        admin,
-        "one",
-        "InProgress",
-        &json!({ "linkAdminState": "down" }),
-    )
-    .await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
-    let stays = async |name: &str| {
-        throughout(A_WHILE, "the config daemon to stay", async || {
-            ensure!(has_daemon(admin, name).await?);
-            is(admin, "one", COMPLETE, true).await
-        })
-        .await
-    };
-    stays("old").await?;
-
-    report(
-        admin,
-        "one",
-        "InProgress",
-        &json!({ "linkAdminState": "up" }),
-    )
-    .await?;
-    has_event(
-        admin,
-        "one",
-        "Normal",
-        "ConfigDaemonRestarted",
-        "its pod old",
-    )
-    .await?;
-    ensure!(!has_daemon(admin, "old").await?);
-    admin.create(&component_pod("new", "one", DAEMON)).await?;
-    stays("new").await?;
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
 async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     let scene = configured(&["one"], &[SHORT_WAIT]).await?;
     let admin = scene.admin();
@@ -83,6 +39,7 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
         "its pod old",
     )
     .await?;
+    ensure!(!has_daemon(admin, "old").await?);
     // The DaemonSet replaces the pod. If the cancellation has met another write, its retry needs a config daemon.
     admin.create(&component_pod("new", "one", DAEMON)).await?;
     becomes(admin, "one", IDLE, false).await?;

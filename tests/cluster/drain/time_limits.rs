@@ -24,9 +24,14 @@ async fn pool(admin: &User, timeout: &str, action: Option<&str>) -> Result<()> {
     admin.create(&pool).await.map(drop)
 }
 
-/// Creates a pod that a disruption budget protects.
+/// Creates a running pod that a disruption budget protects.
 pub(super) async fn guarded_pod(admin: &User, node: &str) -> Result<()> {
-    selected_pod(admin, "guarded", node).await?;
+    admin.create(&pod("guarded", node)).await?;
+    let running = json!({
+        "phase": "Running",
+        "conditions": [{ "type": "Ready", "status": "True" }],
+    });
+    admin.merge_status(POD, "default/guarded", &running).await?;
     let budget = json!({
         "apiVersion": DISRUPTION_BUDGET.api_version,
         "kind": DISRUPTION_BUDGET.name,
@@ -34,19 +39,6 @@ pub(super) async fn guarded_pod(admin: &User, node: &str) -> Result<()> {
         "spec": { "minAvailable": 1, "selector": { "matchLabels": { "app": "guarded" } } },
     });
     admin.create(&budget).await.map(drop)
-}
-
-/// Creates a running pod that the disruption budget of [`guarded_pod`] selects.
-async fn selected_pod(admin: &User, name: &str, node: &str) -> Result<()> {
-    let mut pod = pod(name, node);
-    pod["metadata"]["labels"]["app"] = "guarded".into();
-    admin.create(&pod).await?;
-    let running = json!({
-        "phase": "Running",
-        "conditions": [{ "type": "Ready", "status": "True" }],
-    });
-    let name = format!("default/{name}");
-    admin.merge_status(POD, &name, &running).await.map(drop)
 }
 
 #[tokio::test]
@@ -86,62 +78,6 @@ async fn a_late_drain_is_reported_and_can_delete_protected_pods() -> Result<()> 
     let state = admin.must_get(NODE_STATE, "one").await?;
     ensure!(annotation(&state, STARTED) == started, "{state}");
     scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn a_drain_that_is_given_up_lets_another_node_drain() -> Result<()> {
-    let scene = scene().await?;
-    let admin = scene.admin();
-    join(admin, "one", &json!({})).await?;
-    join(admin, "two", &json!({})).await?;
-    guarded_pod(admin, "one").await?;
-    pool(admin, "4s", Some("give-up")).await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", DRAINING, true).await?;
-    ask(admin, "two", DRAIN).await?;
-    // Only one node drains at a time, so the second one needs the place of the first one.
-    becomes(admin, "two", COMPLETE, true).await?;
-    is(admin, "one", IDLE, false).await?;
-    has_event(
-        admin,
-        "one",
-        "Warning",
-        "DrainGivenUp",
-        "pod default/guarded",
-    )
-    .await?;
-    let waits = "the operator gave up the drain of the node at";
-    has_event(admin, "one", "Warning", "DrainBlocked", waits).await?;
-    ensure!(!is_deleted(admin, "guarded").await?, "the pod was deleted");
-
-    // The operator tries again when the second node has finished.
-    ask(admin, "two", IDLE).await?;
-    becomes(admin, "two", IDLE, false).await?;
-    admin.delete(DISRUPTION_BUDGET, "default/guard").await?;
-    becomes(admin, "one", COMPLETE, true).await?;
-    ask(admin, "one", IDLE).await?;
-    becomes(admin, "one", IDLE, false).await?;
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn blocked_nodes_that_take_turns_let_a_later_node_drain() -> Result<()> {
-    let scene = scene().await?;
-    let admin = scene.admin();
-    for node in ["a", "b", "c", "free"] {
-        join(admin, node, &json!({})).await?;
-    }
-    guarded_pod(admin, "a").await?;
-    for node in ["b", "c"] {
-        selected_pod(admin, node, node).await?;
-    }
-    pool(admin, "3s", Some("give-up")).await?;
-    for node in ["a", "b", "c"] {
-        ask(admin, node, DRAIN).await?;
-    }
-    has_event(admin, "a", "Warning", "DrainGivenUp", "guarded").await?;
-    ask(admin, "free", DRAIN).await?;
-    becomes(admin, "free", COMPLETE, true).await
 }
 
 #[tokio::test]
@@ -189,6 +125,8 @@ async fn a_new_request_does_not_wait_for_a_drain_that_was_given_up() -> Result<(
     pool(admin, "4s", Some("give-up")).await?;
     ask(admin, "one", DRAIN).await?;
     has_event(admin, "one", "Warning", "DrainGivenUp", "guarded").await?;
+    let waits = "the operator gave up the drain of the node at";
+    has_event(admin, "one", "Warning", "DrainBlocked", waits).await?;
     admin
         .merge(POOL, "all", &annotations("1h", Some("give-up")))
         .await?;
@@ -200,5 +138,6 @@ async fn a_new_request_does_not_wait_for_a_drain_that_was_given_up() -> Result<(
     })
     .await?;
     ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", DRAINING, true).await
+    becomes(admin, "one", DRAINING, true).await?;
+    scene.was_allowed_everything()
 }

@@ -1,0 +1,305 @@
+//! Scripted tests of the timers of the operator, with their default durations and exact limits.
+//!
+//! `tests/cluster` checks the flags and the annotations of these timers against the real API server. A test that fails here prints each
+//! write with its virtual time.
+
+use std::{rc::Rc, sync::Arc, time::Duration};
+
+use futures::StreamExt as _;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{
+    cluster::{self, in_virtual_time},
+    installation::BUDGETS,
+    intent::{Intent, NicSettings, NodeChoice, Policy, Pool},
+    journal::Detail,
+    nic::Nic,
+    objects::{
+        CONFIG_DAEMON, CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE, ObjectFields, POLICIES, POOLS,
+        STATES, annotation_patch,
+    },
+    operator::Platform,
+    random::Random,
+    server::{Server, ServerFault, ServerPace},
+    world::World,
+};
+
+const SETTLE_TIME: Duration = minutes(5);
+/// A pool has no default, so [`give_up_drains`] sets this value.
+const DRAIN_TIMEOUT: Duration = minutes(10);
+
+/// Annotations and conditions store whole seconds, and a controller collects changes for one second.
+const TOLERANCE: Duration = Duration::from_secs(3);
+/// A time that is longer than each timer.
+const LONG: Duration = minutes(40);
+
+const POLICY: &str = "p0";
+const POOL: &str = "all";
+const ADMIN: &str = "kubectl";
+
+const fn minutes(count: u64) -> Duration {
+    Duration::from_secs(count * 60)
+}
+
+/// Starts a cluster whose nodes have four VFs on their first NIC, and a pod with a VF. `prepare` adds pools and budgets.
+async fn ready_cluster(nodes: u64, prepare: impl FnOnce(&mut Intent)) -> Rc<World> {
+    let mut intent = Intent::default();
+    let mut servers = Vec::new();
+    for index in 0..nodes {
+        let pace = ServerPace {
+            boot: Duration::from_secs(85),
+            network_start: Duration::ZERO,
+            driver_start: Duration::ZERO,
+            reaction: Duration::from_secs(2),
+            per_nic: Duration::from_secs(15),
+        };
+        let nics = [1, 2].map(|bus| Nic::new(bus, format!("ens{bus}"), false));
+        let name = format!("n{index}");
+        intent.zones.insert(name.clone(), "a");
+        servers.push(Server::new(name, nics.into(), pace, Random::new(index)));
+    }
+    let policy = Policy {
+        nodes: NodeChoice::All,
+        nic: Some("ens1"),
+        settings: NicSettings {
+            num_vfs: 4,
+            mtu: None,
+            is_vfio: false,
+            resource: "fast".to_owned(),
+        },
+    };
+    intent.policies.insert(0, policy);
+    prepare(&mut intent);
+    let (platform, random) = (Platform::default(), Random::new(nodes));
+    let world = Rc::new(World::new(
+        platform,
+        servers,
+        intent,
+        random,
+        Detail::Printed,
+    ));
+    cluster::start(&world, |_, _, _| {});
+    sleep(minutes(10)).await;
+    assert!(is_rolled_out(&world), "the first rollout must end");
+    world
+}
+
+fn add_pool(intent: &mut Intent, max_unavailable: usize) {
+    let pool = Pool {
+        max_unavailable: Some(max_unavailable),
+        ..Pool::default()
+    };
+    intent.pools.insert(POOL, pool);
+}
+
+/// Returns true as soon as `is_true` does, or false after [`LONG`].
+async fn becomes_true(world: &World, is_true: impl Fn() -> bool) -> bool {
+    let mut changes = world.api.observe();
+    let waited = timeout(LONG, async {
+        while !is_true() {
+            changes.next().await;
+        }
+    });
+    waited.await.is_ok()
+}
+
+/// Returns the time of the write that makes `is_true` true.
+async fn wait_for(world: &World, what: &str, is_true: impl Fn() -> bool) -> Instant {
+    let has_happened = becomes_true(world, is_true).await;
+    assert!(has_happened, "failed to wait for {what}");
+    Instant::now()
+}
+
+/// Like [`wait_for`], but the write must come `limit` after `start`, and neither earlier nor later.
+async fn wait_exactly(
+    world: &World,
+    (start, limit): (Instant, Duration),
+    what: &str,
+    is_true: impl Fn() -> bool,
+) -> Instant {
+    let at = wait_for(world, what, is_true).await;
+    let waited = at.duration_since(start);
+    assert!(
+        waited.abs_diff(limit) <= TOLERANCE,
+        "{what} took {waited:?}, but must take {limit:?}"
+    );
+    at
+}
+
+/// Checks that `is_true` stays true for [`LONG`].
+async fn assert_stays(world: &World, what: &str, is_true: impl Fn() -> bool) {
+    let has_ended = becomes_true(world, || !is_true()).await;
+    assert!(!has_ended, "{what} must stay");
+}
+
+/// Sets an annotation, and lets the operator see it. `name` has no prefix.
+async fn annotate(world: &World, (collection, object): (&str, &str), name: &str, value: &str) {
+    let patch = annotation_patch(&format!("sriovnetwork.openshift.io/{name}"), value);
+    world.api.writer(ADMIN).merge(collection, object, &patch);
+    sleep(TOLERANCE).await;
+}
+
+fn request_eight_vfs(world: &World) {
+    let patch = json!({ "spec": { "numVfs": 8 } });
+    world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
+}
+
+/// Writes a report for a config daemon that idles or hangs. `change` makes the first NIC differ from the truth.
+fn report(world: &World, server: &Server, sync_status: &str, change: impl FnOnce(&mut Nic)) {
+    let mut nics: Vec<Nic> = server.truth().found_nics().cloned().collect();
+    change(&mut nics[0]);
+    let nics: Vec<Value> = nics.iter().map(Nic::report).collect();
+    let status = json!({ "syncStatus": sync_status, "interfaces": nics });
+    let writer = world.api.writer("config-daemon");
+    writer.merge_status(STATES, &server.name, status);
+}
+
+fn policy(world: &World) -> Arc<Value> {
+    world.api.read(POLICIES, POLICY).unwrap()
+}
+
+/// Returns true if this version of the policy is ready on all nodes.
+fn is_rolled_out(world: &World) -> bool {
+    let policy = policy(world);
+    policy.is("Ready")
+        && !policy.is("Degraded")
+        && policy.condition("Ready")["observedGeneration"] == policy.generation()
+        && policy["status"]["readyNodeCount"] == world.servers.len()
+}
+
+fn has_message(object: &Value, type_: &str, text: &str) -> bool {
+    object.condition(type_)["message"].text().contains(text)
+}
+
+fn is_drained(world: &World, server: &Server) -> bool {
+    world.state(server).annotation(CURRENT_STATE) == DRAIN_COMPLETE
+        && world.node(server).is_cordoned()
+}
+
+fn is_idle(world: &World, server: &Server) -> bool {
+    world.state(server).annotation(CURRENT_STATE) == IDLE && !world.node(server).is_cordoned()
+}
+
+/// Returns the name of the pod with this label `app`, unless the pod is being deleted.
+fn find_pod(world: &World, server: &Server, app: &str) -> Option<String> {
+    let mut pods = world.pods_on(&server.name).into_iter();
+    pods.find(|pod| pod.label("app") == app && pod["metadata"]["deletionTimestamp"].is_null())
+        .map(|pod| pod.name().to_owned())
+}
+
+async fn wait_for_event(world: &World, server: &Server, (type_, reason): (&str, &str), text: &str) {
+    let exists = || {
+        world.api.list(EVENTS).iter().any(|event| {
+            event["involvedObject"]["name"] == server.name
+                && event["type"] == type_
+                && event["reason"] == reason
+                && event["message"].text().contains(text)
+        })
+    };
+    wait_for(world, reason, exists).await;
+}
+
+/// Starts a pool that drains one node at a time, and gives up after [`DRAIN_TIMEOUT`]. Budgets protect the pods of the first nodes.
+async fn give_up_drains(nodes: u64, protected: usize) -> Rc<World> {
+    let world = ready_cluster(nodes, |intent| {
+        add_pool(intent, 1);
+        intent.protected = intent.zones.keys().take(protected).cloned().collect();
+    })
+    .await;
+    annotate(&world, (POOLS, POOL), "drain-timeout", "10m").await;
+    annotate(&world, (POOLS, POOL), "drain-timeout-action", "give-up").await;
+    world
+}
+
+/// Takes a NIC down, so that the config daemon requests a drain within 30 seconds.
+fn cause_drain(server: &Server) {
+    server.change_host(|truth| truth.nics[0].is_up = false);
+}
+
+#[test]
+fn a_drain_that_is_given_up_lets_another_node_drain_and_begins_again() {
+    in_virtual_time(async {
+        let world = give_up_drains(2, 1).await;
+        let (blocked, other) = (&world.servers[0], &world.servers[1]);
+        let pod = find_pod(&world, blocked, &blocked.name).unwrap();
+        let drains = || world.state(blocked).is_in_drain();
+        cause_drain(blocked);
+        let began = wait_for(&world, "the drain", drains).await;
+        wait_for(&world, "the cordon", || world.node(blocked).is_cordoned()).await;
+        cause_drain(other);
+        let limit = (began, DRAIN_TIMEOUT);
+        let given_up = wait_exactly(&world, limit, "the end of the drain", || !drains()).await;
+
+        // Only one node drains at a time, so the second one needs the place of the first one.
+        assert!(is_idle(&world, other));
+        wait_for(&world, "the other drain", || is_drained(&world, other)).await;
+        assert!(is_idle(&world, blocked));
+        let cause = format!("pod apps/{pod}");
+        wait_for_event(&world, blocked, ("Warning", "DrainGivenUp"), &cause).await;
+        let cause = "the operator gave up the drain of the node at";
+        let names_cause = || has_message(&world.state(blocked), "DrainDegraded", cause);
+        wait_for(&world, "the cause of the wait", names_cause).await;
+        assert_eq!(find_pod(&world, blocked, &blocked.name), Some(pod));
+
+        wait_for(&world, "a free place", || is_idle(&world, other)).await;
+        world.api.delete(BUDGETS, &blocked.name);
+        let limit = (given_up, DRAIN_TIMEOUT);
+        wait_exactly(&world, limit, "the next attempt", drains).await;
+        wait_for(&world, "the evictions", || is_drained(&world, blocked)).await;
+        wait_for(&world, "the uncordon", || is_idle(&world, blocked)).await;
+    });
+}
+
+#[test]
+fn a_later_node_drains_after_one_attempt_of_each_blocked_node() {
+    in_virtual_time(async {
+        let world = give_up_drains(4, 3).await;
+        let (first, free) = (&world.servers[0], &world.servers[3]);
+        cause_drain(first);
+        wait_for(&world, "the drain", || world.state(first).is_in_drain()).await;
+        for server in &world.servers[1..3] {
+            cause_drain(server);
+        }
+        wait_for_event(&world, first, ("Warning", "DrainGivenUp"), "pod apps/").await;
+        cause_drain(free);
+        let limit = (Instant::now(), DRAIN_TIMEOUT * 2);
+        let drains = || world.state(free).is_in_drain();
+        wait_exactly(&world, limit, "the turn of the later node", drains).await;
+        wait_for(&world, "the evictions", || is_drained(&world, free)).await;
+    });
+}
+
+#[test]
+fn a_config_daemon_that_keeps_a_needless_drain_is_restarted_once_after_5_minutes() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        let daemon = || find_pod(&world, server, CONFIG_DAEMON);
+        let keeps = |pod: &str| daemon().as_deref() == Some(pod) && is_drained(&world, server);
+        let report_eight_vfs = || {
+            report(&world, server, "InProgress", |nic| {
+                assert!(nic.configure(&json!({ "numVfs": 8 })));
+            });
+        };
+        let old = daemon().unwrap();
+        server.change(|truth| truth.fault = Some(ServerFault::Hangs));
+        request_eight_vfs(&world);
+        wait_for(&world, "the drain", || is_drained(&world, server)).await;
+        assert_stays(&world, "a config daemon with work", || keeps(&old)).await;
+
+        // The operator compares the node every 5 minutes, and a new report must begin this time again.
+        sleep(minutes(2)).await;
+        report_eight_vfs();
+        let limit = (Instant::now(), SETTLE_TIME);
+        wait_exactly(&world, limit, "the restart", || daemon().is_none()).await;
+        let note = format!("its pod {old}");
+        wait_for_event(&world, server, ("Normal", "ConfigDaemonRestarted"), &note).await;
+
+        let has_reported = || world.state(server)["status"]["interfaces"][0]["numVfs"] == 4;
+        wait_for(&world, "the new config daemon", has_reported).await;
+        let new = daemon().unwrap();
+        report_eight_vfs();
+        assert_stays(&world, "the new config daemon", || keeps(&new)).await;
+    });
+}
