@@ -14,10 +14,10 @@ use super::{
     installation::BUDGETS,
     intent::{Intent, NicSettings, NodeChoice, Policy, Pool},
     journal::Detail,
-    nic::Nic,
+    nic::{Nic, NicGlitch},
     objects::{
-        CONFIG_DAEMON, CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE, ObjectFields, POLICIES, POOLS,
-        STATES, annotation_patch,
+        CONFIG_DAEMON, CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE, KEEP_UNTIL, NODES,
+        ObjectFields, POLICIES, POOLS, STATES, annotation_patch,
     },
     operator::Platform,
     random::Random,
@@ -25,7 +25,9 @@ use super::{
     world::World,
 };
 
+const PROGRESS_TIMEOUT: Duration = minutes(30);
 const SETTLE_TIME: Duration = minutes(5);
+const CLEANUP_DELAY: Duration = minutes(30);
 /// A pool has no default, so [`give_up_drains`] sets this value.
 const DRAIN_TIMEOUT: Duration = minutes(10);
 
@@ -301,5 +303,121 @@ fn a_config_daemon_that_keeps_a_needless_drain_is_restarted_once_after_5_minutes
         let new = daemon().unwrap();
         report_eight_vfs();
         assert_stays(&world, "the new config daemon", || keeps(&new)).await;
+    });
+}
+
+#[test]
+fn a_node_that_hangs_blocks_only_its_own_slot_and_is_degraded_after_30_minutes() {
+    in_virtual_time(async {
+        let world = ready_cluster(4, |intent| add_pool(intent, 2)).await;
+        let find_draining = || {
+            world
+                .servers
+                .iter()
+                .find(|it| world.state(it).is_in_drain())
+        };
+        request_eight_vfs(&world);
+        wait_for(&world, "a drain", || find_draining().is_some()).await;
+        let server = find_draining().unwrap();
+        server.change(|truth| truth.fault = Some(ServerFault::Hangs));
+        let drained = wait_for(&world, "the evictions", || is_drained(&world, server)).await;
+        let are_others_ready = || has_message(&policy(&world), "Ready", "3 of 4");
+        wait_for(&world, "the other nodes", are_others_ready).await;
+        for other in &world.servers {
+            let expected = if other.name == server.name { 4 } else { 8 };
+            assert_eq!(other.truth().nics[0].num_vfs(), expected);
+        }
+
+        let limit = (drained, PROGRESS_TIMEOUT);
+        let is_degraded = || world.state(server).is("Degraded");
+        wait_exactly(&world, limit, "a degraded node", is_degraded).await;
+        let names_node = || is_degraded_by(&world, server);
+        wait_exactly(&world, limit, "a degraded policy", names_node).await;
+        let advice = format!("explain node/{}", server.name);
+        assert!(has_message(&world.state(server), "Degraded", &advice));
+
+        // The conditions do not count as progress of the config daemon.
+        let is_stalled =
+            || is_degraded() && has_message(&world.state(server), "Degraded", "no progress");
+        assert_stays(&world, "the condition Degraded", is_stalled).await;
+        server.change(|truth| truth.fault = None);
+        wait_for(&world, "the end of the rollout", || is_rolled_out(&world)).await;
+    });
+}
+
+#[test]
+fn a_success_without_the_settings_is_degraded_after_30_minutes() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        report(&world, server, "Succeeded", Nic::reset);
+        let limit = (Instant::now(), PROGRESS_TIMEOUT);
+        let is_degraded = || world.state(server).is("Degraded");
+        wait_exactly(&world, limit, "a degraded node", is_degraded).await;
+        assert!(has_message(
+            &world.state(server),
+            "Degraded",
+            "numVfs: 0 -> 4"
+        ));
+        let names_node = || is_degraded_by(&world, server);
+        wait_exactly(&world, limit, "a degraded policy", names_node).await;
+    });
+}
+
+fn is_degraded_by(world: &World, server: &Server) -> bool {
+    let policy = policy(world);
+    policy.is("Degraded") && has_message(&policy, "Degraded", &server.name)
+}
+
+#[test]
+fn the_spec_follows_a_report_without_a_nic_after_5_minutes_of_an_idle_config_daemon() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        let generation = world.state(server).generation();
+        let is_kept = || {
+            let node = world.node(server);
+            world.state(server).generation() == generation
+                && node.label("sriovnetwork.openshift.io/device-plugin") == "Enabled"
+        };
+
+        // The time does not count while the node is down.
+        server.change(|truth| {
+            truth.is_unplugged = true;
+            truth.nics[0].glitch = Some(NicGlitch::Missing);
+        });
+        server.reboot();
+        wait_for(&world, "the outage", || !world.node(server).is("Ready")).await;
+        report(&world, server, "Succeeded", |_| {});
+        assert_stays(&world, "the spec of a node that is down", is_kept).await;
+        server.change(|truth| truth.is_unplugged = false);
+        for sync_status in ["InProgress", "Succeeded"] {
+            let is_reported = || world.state(server)["status"]["syncStatus"] == sync_status;
+            wait_for(&world, sync_status, is_reported).await;
+        }
+
+        // A config daemon that hangs does not look at the NICs again.
+        sleep(minutes(2)).await;
+        report(&world, server, "InProgress", |_| {});
+        assert_stays(&world, "the spec of a stalled node", is_kept).await;
+        report(&world, server, "Succeeded", |_| {});
+        let limit = (Instant::now(), SETTLE_TIME);
+        wait_exactly(&world, limit, "the new spec", || !is_kept()).await;
+        assert!(world.state(server)["spec"]["interfaces"][0].is_null());
+    });
+}
+
+#[test]
+fn the_state_of_a_deleted_node_stays_for_30_minutes_although_the_leader_stops() {
+    in_virtual_time(async {
+        let world = ready_cluster(2, |_| {}).await;
+        let server = &world.servers[1];
+        world.api.delete(NODES, &server.name);
+        let limit = (Instant::now(), CLEANUP_DELAY);
+        sleep(CLEANUP_DELAY / 2).await;
+        assert!(world.state(server).has_annotation(KEEP_UNTIL));
+        world.operator.stop();
+        let is_deleted = || world.state(server).is_null();
+        wait_exactly(&world, limit, "the deletion", is_deleted).await;
     });
 }

@@ -1,4 +1,4 @@
-//! A config daemon that leaves its node for some minutes, and a report that lacks a NIC.
+//! A config daemon that leaves its node for some minutes.
 
 use super::{configured::*, *};
 use crate::support::config_daemons::set_ready;
@@ -63,29 +63,4 @@ async fn no_other_node_replaces_a_canary_whose_config_daemon_is_away() -> Result
     .await?;
     admin.delete(NODE_STATE, "one").await?;
     has_spec(admin, "two", "/numVfs", &json!(8)).await
-}
-
-#[tokio::test]
-async fn the_spec_follows_a_report_without_a_nic_only_if_the_report_lasts() -> Result<()> {
-    let scene = configured(&["one"], &["--node-progress-timeout=1s"]).await?;
-    let admin = scene.admin();
-    let before = admin.must_get(NODE_STATE, "one").await?;
-    let is_kept = async || {
-        let state = admin.must_get(NODE_STATE, "one").await?;
-        ensure!(state["metadata"]["generation"] == before["metadata"]["generation"]);
-        let node = admin.must_get(NODE, "one").await?;
-        ensure!(node["metadata"]["labels"]["sriovnetwork.openshift.io/device-plugin"] == "Enabled");
-        Ok(())
-    };
-    // The time does not count while the node is down.
-    set_ready(admin, "one", false).await?;
-    let other = json!({ "name": "ens2", "pciAddress": "0000:19:00.0" });
-    report(admin, "one", "InProgress", &other).await?;
-    throughout(A_WHILE, "the spec and the device plugin to stay", is_kept).await?;
-    // A config daemon that hangs does not look at the NICs again.
-    set_ready(admin, "one", true).await?;
-    throughout(A_WHILE, "the spec of a stalled node to stay", is_kept).await?;
-    report(admin, "one", "Succeeded", &other).await?;
-    has_spec(admin, "one", "/numVfs", &Value::Null).await?;
-    scene.was_allowed_everything()
 }

@@ -367,15 +367,6 @@ async fn the_state_of_a_deleted_node_stays_for_a_while() -> Result<()> {
         keep_until().await?.is_none(),
         "the node state still has the annotation {KEEP_UNTIL}"
     );
-
-    // The node is deleted. The stored time counts, also for a new process.
-    scene.operator.stop().await?;
-    admin.delete(NODE, "node-1").await?;
-    let soon = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(6);
-    let soon = json!({ "metadata": { "annotations": { KEEP_UNTIL: soon.strftime("%Y-%m-%dT%H:%M:%SZ").to_string() } } });
-    admin.merge(NODE_STATE, "node-1", &soon).await?;
-    scene.operator.start()?;
-    is_deleted(admin, "node-1").await?;
     scene.was_allowed_everything()
 }
 

@@ -21,13 +21,10 @@ const WORKER: &str = "node-role.kubernetes.io/worker";
 const NIC: &str = "0000:18:00.0";
 
 /// Starts an operator without webhooks, and joins workers.
-async fn scene(nodes: &[&str], arguments: &[&str]) -> Result<Scene> {
+async fn scene(nodes: &[&str]) -> Result<Scene> {
     let mut scene = Scene::empty().await?;
     let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
     scene.configure(&without_webhooks).await?;
-    for argument in arguments {
-        scene.operator.argument(argument);
-    }
     scene.operator.start()?;
     let admin = scene.admin();
     for node in nodes {
@@ -119,7 +116,7 @@ fn kubectl(scene: &Scene, arguments: &str) -> Result<Command> {
 
 #[tokio::test]
 async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
-    let mut scene = scene(&["w-1", "w-2"], &[]).await?;
+    let mut scene = scene(&["w-1", "w-2"]).await?;
     let admin = &scene.admin().clone();
     let ready = "wait --for=condition=Ready sriovnetworknodepolicy/fast --timeout=90s";
     for vfs in [4, 8] {
@@ -188,7 +185,7 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
 #[tokio::test]
 async fn a_policy_is_ready_only_if_its_node_is_up_has_answered_and_offers_the_resource()
 -> Result<()> {
-    let scene = scene(&["w-1"], &[]).await?;
+    let scene = scene(&["w-1"]).await?;
     let (admin, fast) = (scene.admin(), (POLICY, "fast"));
     set_ready(admin, "w-1", true).await?;
     admin.create(&policy(4)).await?;
@@ -242,32 +239,8 @@ async fn a_policy_is_ready_only_if_its_node_is_up_has_answered_and_offers_the_re
 }
 
 #[tokio::test]
-async fn a_node_without_progress_degrades_its_policies() -> Result<()> {
-    let scene = scene(&["w-1", "w-2"], &["--node-progress-timeout=4s"]).await?;
-    let admin = scene.admin();
-    admin.create(&policy(4)).await?;
-    apply(admin, "w-1", 4).await?;
-    report(admin, "w-2", "InProgress", 0).await?;
-    let node = (NODE_STATE, "w-2");
-    has(admin, node, ("Degraded", "True"), "explain node/w-2").await?;
-    has(admin, (POLICY, "fast"), ("Degraded", "True"), "w-2").await?;
-    // The conditions do not count as progress of the config daemon.
-    tokio::time::sleep(Duration::from_secs(3)).await;
-    has(admin, node, ("Degraded", "True"), "no progress").await?;
-    apply(admin, "w-2", 4).await?;
-    has(admin, (POLICY, "fast"), ("Degraded", "False"), "").await?;
-    has(admin, (POLICY, "fast"), ("Ready", "True"), "2 of 2").await?;
-
-    // The config daemon reports success, but the NIC does not have the settings.
-    report(admin, "w-2", "Succeeded", 0).await?;
-    has(admin, node, ("Degraded", "True"), "numVfs: 0 -> 4").await?;
-    has(admin, (POLICY, "fast"), ("Degraded", "True"), "w-2").await?;
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
 async fn conditions_of_other_field_managers_survive() -> Result<()> {
-    let scene = scene(&["w-1"], &[]).await?;
+    let scene = scene(&["w-1"]).await?;
     let admin = scene.admin();
     let node = (NODE_STATE, "w-1");
     has(admin, node, ("Ready", "True"), "").await?;
@@ -313,7 +286,7 @@ async fn conditions_of_other_field_managers_survive() -> Result<()> {
 
 #[tokio::test]
 async fn a_policy_is_not_ready_while_the_node_selector_of_the_config_is_invalid() -> Result<()> {
-    let scene = scene(&["one"], &[]).await?;
+    let scene = scene(&["one"]).await?;
     let admin = scene.admin();
     let selector = |labels| json!({ "configDaemonNodeSelector": labels });
     scene.reconfigure(&selector(json!({ "a": "b c" }))).await?;
@@ -329,7 +302,7 @@ async fn a_policy_is_not_ready_while_the_node_selector_of_the_config_is_invalid(
 #[tokio::test]
 async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload() -> Result<()> {
     let nodes = ["w-1", "w-2", "w-3", "w-4", "w-5"];
-    let scene = scene(&nodes, &[]).await?;
+    let scene = scene(&nodes).await?;
     let admin = scene.admin();
     for node in nodes {
         report(admin, node, "Failed", 0).await?;
@@ -359,7 +332,7 @@ async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload
 
 #[tokio::test]
 async fn a_policy_that_the_webhook_would_deny_says_why_and_harms_nothing() -> Result<()> {
-    let scene = scene(&["w-1"], &[]).await?;
+    let scene = scene(&["w-1"]).await?;
     let admin = scene.admin();
     admin.apply(&policy(4)).await?;
     apply(admin, "w-1", 4).await?;

@@ -461,29 +461,6 @@ async fn no_further_node_begins_a_change_with_which_one_reboots_in_a_loop() -> R
 }
 
 #[tokio::test]
-async fn a_node_that_never_finishes_blocks_only_its_own_slot() -> Result<()> {
-    let mut rollout = Rollout::with_nodes(20, &["--node-progress-timeout=5s"]).await?;
-    let limit = json!({ "spec": { "maxUnavailable": 2 } });
-    rollout.admin.merge(POOL, "workers", &limit).await?;
-    rollout
-        .daemons
-        .set_behavior("w-0", DaemonBehavior::HangWith(8));
-    rollout.change(8).await?;
-    let mut expected = [8; 20];
-    expected[0] = 4;
-    rollout.until(&expected).await?;
-    rollout
-        .run_until("the policy must name the node", async |rollout| {
-            let policy = rollout.admin.must_get(POLICY, "fast").await?;
-            Ok(condition(&policy, "Degraded").is_ok_and(|degraded| {
-                degraded["status"] == "True" && text(&degraded, "/message").contains("w-0")
-            }))
-        })
-        .await?;
-    rollout.scene.was_allowed_everything()
-}
-
-#[tokio::test]
 async fn a_revert_after_the_canary_drains_only_the_nodes_that_have_changed() -> Result<()> {
     let mut rollout = Rollout::start().await?;
     for node in &NODES[1..] {
