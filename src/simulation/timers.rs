@@ -16,8 +16,8 @@ use super::{
     journal::Detail,
     nic::{Nic, NicGlitch},
     objects::{
-        CONFIG_DAEMON, CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE, KEEP_UNTIL, NODES,
-        ObjectFields, POLICIES, POOLS, STATES, annotation_patch,
+        CANARY_SINCE, CONFIG_DAEMON, CONFIGS, CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE,
+        KEEP_UNTIL, NODES, ObjectFields, POLICIES, POOLS, STATES, annotation_patch,
     },
     operator::Platform,
     random::Random,
@@ -27,6 +27,8 @@ use super::{
 
 const PROGRESS_TIMEOUT: Duration = minutes(30);
 const SETTLE_TIME: Duration = minutes(5);
+const CANARY_READY_FOR: Duration = minutes(10);
+const AWAY_TIME: Duration = minutes(30);
 const CLEANUP_DELAY: Duration = minutes(30);
 /// A pool has no default, so [`give_up_drains`] sets this value.
 const DRAIN_TIMEOUT: Duration = minutes(10);
@@ -172,6 +174,11 @@ fn is_rolled_out(world: &World) -> bool {
 
 fn has_message(object: &Value, type_: &str, text: &str) -> bool {
     object.condition(type_)["message"].text().contains(text)
+}
+
+/// Returns the number of VFs in the spec of a node state.
+fn wanted_vfs(world: &World, server: &Server) -> u64 {
+    world.state(server)["spec"]["interfaces"][0]["numVfs"].number()
 }
 
 fn is_drained(world: &World, server: &Server) -> bool {
@@ -419,5 +426,71 @@ fn the_state_of_a_deleted_node_stays_for_30_minutes_although_the_leader_stops() 
         world.operator.stop();
         let is_deleted = || world.state(server).is_null();
         wait_exactly(&world, limit, "the deletion", is_deleted).await;
+    });
+}
+
+#[test]
+fn the_others_follow_a_canary_after_10_minutes_although_the_leader_stops() {
+    const READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
+    in_virtual_time(async {
+        let world = ready_cluster(3, |intent| add_pool(intent, 1)).await;
+        let (canary, others) = (&world.servers[0], &world.servers[1..]);
+        annotate(&world, (POOLS, POOL), "rollout-canary-nodes", "1").await;
+        request_eight_vfs(&world);
+        let is_ready = || world.state(canary).has_annotation(READY_SINCE);
+        let ready = wait_for(&world, "a ready canary", is_ready).await;
+        assert_eq!(canary.truth().nics[0].num_vfs(), 8);
+
+        sleep(CANARY_READY_FOR / 2).await;
+        for server in others {
+            let state = world.state(server);
+            assert_eq!(state.reason("Progressing"), "WaitingForCanary");
+            assert!(has_message(&state, "Progressing", "ready for 10m"));
+            assert!(!state.has_annotation(CANARY_SINCE));
+        }
+        world.operator.stop();
+        let limit = (ready, CANARY_READY_FOR);
+        let has_one = || others.iter().any(|it| wanted_vfs(&world, it) != 4);
+        wait_exactly(&world, limit, "the first release", has_one).await;
+        let have_all = || others.iter().all(|it| wanted_vfs(&world, it) == 8);
+        wait_exactly(&world, limit, "the last release", have_all).await;
+        wait_for(&world, "the end of the rollout", || is_rolled_out(&world)).await;
+        for server in &world.servers {
+            assert!(!world.state(server).has_annotation(CANARY_SINCE));
+        }
+    });
+}
+
+/// Starts a rollout on two nodes without a pool. The first one is the canary, and has just lost the label of the config daemon.
+async fn lose_canary() -> Rc<World> {
+    let world = ready_cluster(2, |_| {}).await;
+    annotate(&world, (CONFIGS, "default"), "rollout-canary-nodes", "1").await;
+    request_eight_vfs(&world);
+    let canary = &world.servers[0];
+    wait_for(&world, "the canary", || wanted_vfs(&world, canary) == 8).await;
+    canary.change(|truth| truth.is_excluded = true);
+    world
+}
+
+#[test]
+fn another_node_replaces_a_canary_whose_config_daemon_is_away_for_30_minutes() {
+    in_virtual_time(async {
+        let world = lose_canary().await;
+        let limit = (Instant::now(), AWAY_TIME);
+        let is_released = || wanted_vfs(&world, &world.servers[1]) == 8;
+        wait_exactly(&world, limit, "the next canary", is_released).await;
+    });
+}
+
+#[test]
+fn the_deletion_of_its_node_state_ends_the_wait_for_a_canary_that_is_away() {
+    in_virtual_time(async {
+        let world = lose_canary().await;
+        sleep(AWAY_TIME / 2).await;
+        assert_eq!(wanted_vfs(&world, &world.servers[1]), 4);
+        world.api.delete(STATES, &world.servers[0].name);
+        let limit = (Instant::now(), Duration::ZERO);
+        let is_released = || wanted_vfs(&world, &world.servers[1]) == 8;
+        wait_exactly(&world, limit, "the next canary", is_released).await;
     });
 }

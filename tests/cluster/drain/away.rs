@@ -45,22 +45,3 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
     becomes(admin, "two", IDLE, false).await?;
     scene.was_allowed_everything()
 }
-
-#[tokio::test]
-async fn no_other_node_replaces_a_canary_whose_config_daemon_is_away() -> Result<()> {
-    let mut scene = configured(&["one", "two"], &[]).await?;
-    let admin = &scene.admin().clone();
-    stop_when_ready(&mut scene, &["one", "two"]).await?;
-    annotate_config(admin, "rollout-canary-nodes", "1").await?;
-    change_policy(admin, &json!({ "numVfs": 8 })).await?;
-    scene.operator.start()?;
-    has_spec(admin, "one", "/numVfs", &json!(8)).await?;
-    set_driver(admin, "one", "loading").await?;
-    throughout(A_WHILE * 2, "the other node to wait", async || {
-        ensure!(spec(admin, "two", "/numVfs").await? == 4);
-        Ok(())
-    })
-    .await?;
-    admin.delete(NODE_STATE, "one").await?;
-    has_spec(admin, "two", "/numVfs", &json!(8)).await
-}

@@ -323,28 +323,18 @@ async fn a_held_node_keeps_its_settings_although_its_node_state_is_deleted() -> 
 }
 
 #[tokio::test]
-async fn the_others_follow_a_canary_although_the_leader_is_killed() -> Result<()> {
+async fn status_shows_the_nodes_that_wait_for_a_canary() -> Result<()> {
     let mut rollout = Rollout::start().await?;
     rollout
-        .annotate(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "30s" }))
+        .annotate(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1h" }))
         .await?;
     rollout.until_ready().await?;
     rollout.change(8).await?;
     rollout.until(&[8, 4, 4, 4, 4]).await?;
     rollout
-        .is_shown(&NODES[1..], "WaitingForCanary", "30s")
+        .is_shown(&NODES[1..], "WaitingForCanary", "1h")
         .await?;
     ensure!(rollout.canaries().await? == ["w-0"]);
-
-    rollout.scene.operator.kill();
-    rollout.scene.operator.start()?;
-    rollout.keeps(&[8, 4, 4, 4, 4]).await?;
-    rollout.until(&[8; 5]).await?;
-    rollout
-        .run_until("the marks must be removed", async |rollout| {
-            Ok(rollout.canaries().await?.is_empty())
-        })
-        .await?;
     rollout.scene.was_allowed_everything()
 }
 
