@@ -54,7 +54,10 @@ impl Activity {
             if before["status"]["nodeInfo"] != after["status"]["nodeInfo"] {
                 node.boots.extend(now);
             }
-            if before.label(DAEMON_LABEL) != after.label(DAEMON_LABEL) {
+            // The deletion of a Node is the way to end the wait for it.
+            if before.is_null() {
+                node.last_label_change = None;
+            } else if before.label(DAEMON_LABEL) != after.label(DAEMON_LABEL) {
                 node.last_label_change = now;
             }
         } else if kind == "sriovnetworknodestates" {

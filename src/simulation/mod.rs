@@ -52,10 +52,28 @@ use crate::base::time;
 
 /// The seeds of `make test`.
 const FIXED_SEEDS: Range<u64> = 0..40;
+/// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
+const RARE_SEEDS: [u64; 5] = [
+    // A canary gets other hardware.
+    1_798_545_974_303,
+    // A node whose policy is deleted fails during a pause.
+    1_798_545_971_946,
+    // The first report of a node comes outside its maintenance window.
+    1_798_545_972_710,
+    // A failing node leaves its pool during its drain.
+    1_798_545_972_836,
+    // A policy becomes unusable while the drain of a node is blocked.
+    1_798_545_974_950,
+];
 
 #[test]
 fn fixed_seeds_pass_all_checks() {
     Summary::of_seeds(FIXED_SEEDS, Duration::MAX).assert_passed();
+}
+
+#[test]
+fn seeds_that_have_found_a_rare_fault_pass_all_checks() {
+    Summary::of_seeds(RARE_SEEDS.into_iter(), Duration::MAX).assert_passed();
 }
 
 #[test]

@@ -1,9 +1,6 @@
 //! Runs many seeds, and reports their counts and their failures.
 
-use std::{
-    collections::BTreeMap, env, num::NonZero, ops::Range, panic::catch_unwind, thread,
-    time::Duration,
-};
+use std::{collections::BTreeMap, env, num::NonZero, panic::catch_unwind, thread, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -58,7 +55,7 @@ pub(super) struct Summary {
 
 impl Summary {
     /// Runs the seeds until they or the real time end. A failure stops no other seed.
-    pub(super) fn of_seeds(seeds: Range<u64>, limit: Duration) -> Self {
+    pub(super) fn of_seeds(seeds: impl Iterator<Item = u64> + Send, limit: Duration) -> Self {
         let cpus = thread::available_parallelism().map_or(1, NonZero::get);
         let threads = env::var("SIM_THREADS").map_or(cpus, |text| text.parse().unwrap());
         let (started, seeds, summary) = (
