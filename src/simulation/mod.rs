@@ -53,7 +53,9 @@ use crate::base::time;
 /// The seeds of `make test`.
 const FIXED_SEEDS: Range<u64> = 0..40;
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
-const RARE_SEEDS: [u64; 5] = [
+const RARE_SEEDS: [u64; 6] = [
+    // A failing node waits for a drain with a report in which a NIC has another name.
+    11534,
     // A canary gets other hardware.
     1_798_545_974_303,
     // A node whose policy is deleted fails during a pause.

@@ -45,8 +45,7 @@ pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
         queue.decide_soon();
     }
     // The verdict decides if the time of an incomplete report counts.
-    let has_gaps = change.concerns(|node| node.state.written.nics.has_gaps(&node.state.nics));
-    if has_gaps && change.has_changed(|verdict| (verdict.phase, verdict.report.clone())) {
+    if change.concerns(|node| node.state.written.nics.has_gaps(&node.state.nics)) {
         queue.add(PolicyKey::Node(change.name.into()));
     }
 }

@@ -4,9 +4,13 @@ use tokio::time::Instant;
 
 use super::PolicyController;
 use crate::rules::{
+    model::Cluster,
     node::config_daemon::settle_time,
     node_state::DoubtedReport,
-    rollout::{status::NodePhase, stored::NodeStateSummary},
+    rollout::{
+        status::{DrainPhase, NodePhase},
+        stored::NodeStateSummary,
+    },
 };
 
 impl PolicyController {
@@ -19,18 +23,32 @@ impl PolicyController {
         let is_down = self.nodes.get("", name).is_some_and(|node| node.is_down);
         // A config daemon does not look at the NICs again before its attempt ends. Failed attempts can be the effect of the kept
         // settings, and each one renews the report.
-        let judged = self.table.get(name);
-        let has_failed = judged.is_some_and(|node| node.verdict.phase == NodePhase::Failing);
-        let is_busy = state.is_in_progress && !has_failed;
+        let is_retrying = self.is_retrying(name);
+        let is_busy = state.is_in_progress && !is_retrying;
         // A canary that has lost a NIC must not pass with a spec that lacks it.
         let must_wait = is_down || is_busy || state.written.canary.is_some();
-        let (time, now) = (
-            settle_time(self.progress_timeout),
-            Instant::now().into_std(),
-        );
+        // The pause between two attempts grows to 17 minutes.
+        let time = if is_retrying {
+            self.progress_timeout
+        } else {
+            settle_time(self.progress_timeout)
+        };
+        let now = Instant::now().into_std();
         let mut reports = self.reports.lock();
         let reports = reports.entry(name.into()).or_default();
         reports.record(&state.nics, &state.written.nics, must_wait, time, now)
+    }
+
+    /// Returns true if a config daemon has failed, and waits for no drain before its next attempt.
+    fn is_retrying(&self, name: &str) -> bool {
+        let skips_drains = self.cluster.read(Cluster::daemon_settings).disables_drain;
+        self.table.get(name).is_some_and(|node| {
+            let waits = match node.verdict.drain {
+                DrainPhase::Requested => !skips_drains,
+                drain => drain == DrainPhase::Draining,
+            };
+            node.verdict.phase == NodePhase::Failing && !waits
+        })
     }
 
     /// Returns true if the report of a node lacks nothing, so that the policies and the report alone decide about its spec.
