@@ -53,9 +53,13 @@ use crate::base::time;
 /// The seeds of `make test`.
 const FIXED_SEEDS: Range<u64> = 0..40;
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
-const RARE_SEEDS: [u64; 6] = [
+const RARE_SEEDS: [u64; 8] = [
     // A failing node waits for a drain with a report in which a NIC has another name.
     11534,
+    // A node that keeps losing a setting reboots during a pause.
+    17265,
+    // A node that is not ready yet is switched off.
+    17364,
     // A canary gets other hardware.
     1_798_545_974_303,
     // A node whose policy is deleted fails during a pause.

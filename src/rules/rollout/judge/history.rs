@@ -83,10 +83,10 @@ impl NodeHistory {
         since: Option<Timestamp>,
     ) -> Self {
         let (phase, stored_since) = state.stored_phase().unzip();
-        // The node can have booted while no replica was the leader.
+        // The node can have booted while no replica was the leader. But one that is down also changes between False and Unknown.
         let has_booted = state.times.conditions.is_some()
             && node.ready_changed_at > state.times.conditions
-            && phase.is_some_and(NodePhase::is_changing);
+            && phase.is_some_and(|it| it.is_changing() && it != NodePhase::Down);
         let since = match stored_since.flatten() {
             Some(stored) if !has_booted => Some(stored),
             _ => since,

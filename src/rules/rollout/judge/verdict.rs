@@ -164,7 +164,8 @@ impl NodeVerdict {
             NodePhase::Failing if self.report.error().is_none() => with(": ", differences),
             NodePhase::RebootLoop => with(": ", Some(&details.reboot_causes.remedy())),
             NodePhase::DrainLoop => {
-                let text = with(": ", lost_settings.or(differences));
+                // The report comes first, because a new leader knows only that.
+                let text = with(": ", differences.or(lost_settings));
                 format!("{text}; stop the program that changes them, such as a network manager")
                     .into()
             }
