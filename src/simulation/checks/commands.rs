@@ -13,6 +13,7 @@ use crate::{
         installation, machine_pool,
         objects::{
             ALLOCATION_PROBLEM, DAEMON_LABEL, NAMESPACE, ObjectFields, POLICIES, POOLS, STATES,
+            interface,
         },
         server::Server,
         world::World,
@@ -79,7 +80,14 @@ fn is_all_well(world: &World) -> bool {
                 nics.iter()
                     .filter_map(|nic| Some(intent.wanted(&server.name, nic)?.0)),
             );
-            if !intent.is_feasible(&server.name, nics) {
+            // The operator learns of new firmware only from the next report.
+            let mut reported = nics.clone();
+            for nic in &mut reported {
+                let state = world.state(server);
+                let total = interface(&state["status"], &nic.address())["totalvfs"].as_u64();
+                nic.total_vfs = total.unwrap_or(nic.total_vfs);
+            }
+            if !intent.is_feasible(&server.name, nics) || intent.exceeds(&server.name, &reported) {
                 return false;
             }
         }
