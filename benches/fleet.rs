@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
 use kube::{Api, api::Patch};
 use serde_json::{Value, json};
@@ -41,6 +41,9 @@ const QUIET: Duration = Duration::from_secs(12);
 const LEADS: Duration = Duration::from_secs(30);
 /// The time limit until the operator has finished.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
+/// The series that counts the reconciles of the controller of policies.
+const RECONCILES: &str =
+    r#"controller_runtime_reconcile_time_seconds_count{controller="sriovnetworknodepolicy"}"#;
 
 pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -> Result<()> {
     report.section("Node policies");
@@ -133,12 +136,10 @@ async fn measure_idle(
     written.settled(scene, Instant::now(), 0).await?;
     let process = scene.operator.process_id()?;
     let started = cpu(process)?;
-    // A controller takes its keys at the beginning of a period. In the first period, its caches can still be empty.
-    tokio::time::sleep(idle).await;
+    // A controller takes its keys at the beginning of a period. In the first period, its caches are still empty.
+    let first = IdleWork::measure(scene, idle).await?;
     written.count(scene)?;
-    let before = cpu(process)?;
-    tokio::time::sleep(idle).await;
-    let round = cpu(process)? - before;
+    let second = IdleWork::measure(scene, idle).await?;
     let mut calls = scene.cluster.calls_from(&mut written.offset)?;
     // The operator renews its watches and its Lease all the time.
     calls.retain(|call| call.verb != "watch" && !call.uri.contains("/leases"));
@@ -146,10 +147,46 @@ async fn measure_idle(
     report.figure(name, count(calls.len()), "calls", Limit::AtMost(0.0));
     if idle == PERIOD {
         report.add_without_limit("processor time of the start", started / 1e3, "ms");
+        let name = "processor time of an idle period, compared to the start";
+        report.add_without_limit(name, second.cpu / started, "times");
+        // Both periods have the same probes and renewals of the Lease, so only the reconciles make the difference.
+        let more = second.reconciles - first.reconciles;
+        ensure!(
+            more > first.reconciles,
+            "the periods have {} and {} reconciles, which does not show their cost",
+            first.reconciles,
+            second.reconciles
+        );
+        let round = (second.cpu - first.cpu) / more * second.reconciles;
         let name = "processor time of a periodic round, compared to the start";
         report.figure(name, round / started, "times", Limit::AtMost(0.25));
     }
     Ok(())
+}
+
+/// The work of an operator while the cluster does not change.
+struct IdleWork {
+    /// The processor time in microseconds.
+    cpu: f64,
+    /// The number of reconciles of the controller of policies.
+    reconciles: f64,
+}
+
+impl IdleWork {
+    async fn measure(scene: &Scene, time: Duration) -> Result<Self> {
+        let operator = &scene.operator;
+        let reconciles = async || {
+            let count = operator.metric(RECONCILES).await?;
+            count.context("the operator counts no reconciles")
+        };
+        let (process, earlier) = (operator.process_id()?, reconciles().await?);
+        let before = cpu(process)?;
+        tokio::time::sleep(time).await;
+        Ok(Self {
+            cpu: cpu(process)? - before,
+            reconciles: reconciles().await? - earlier,
+        })
+    }
 }
 
 /// Returns the seconds in which a client without any logic changes the MTU in all node states, with the same writes as the operator. The
