@@ -87,8 +87,8 @@ struct Rows {
 struct Row {
     /// The last version that the table has seen. The cache can have a later one, but the history needs all versions in order.
     state: Arc<Cached<NodeStateSummary>>,
-    /// `None` while there is no Node, and before the first list of the config.
-    judged: Option<(NodeHistory, Arc<NodeVerdict>)>,
+    /// `None` while there is no Node, and before the first list of the config. The box saves memory, because the map is half empty.
+    judged: Option<(Box<NodeHistory>, Arc<NodeVerdict>)>,
     /// The node may have rebooted before this replica became the leader.
     needs_events: bool,
 }
@@ -282,7 +282,7 @@ impl NodeTable {
         let mut history = match known {
             Some((history, _)) => history,
             // Without a stored time, the phase begins now. The times of the objects can be old for many harmless reasons.
-            None => NodeHistory::recover(&node, state, Some(time::whole_second(now))),
+            None => NodeHistory::recover(&node, state, Some(time::whole_second(now))).into(),
         };
         let settings = JudgeSettings {
             timeout: Some(self.timeout),

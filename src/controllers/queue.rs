@@ -4,7 +4,7 @@
 //! The `Controller` of kube is not sufficient, because it does not reconcile deleted objects.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     hash::Hash,
     sync::Arc,
     time::Duration,
@@ -52,9 +52,9 @@ struct SharedQueue<K> {
 }
 
 struct QueueState<K> {
-    /// The due time of each waiting key, in order of time and by key.
+    /// The due time of each waiting key, in order of time and by key. Unlike hash maps, trees shrink after a burst.
     order: BTreeSet<(Instant, K)>,
-    due: HashMap<K, Instant>,
+    due: BTreeMap<K, Instant>,
     /// The keys whose reconcile runs, and when they are due again if they were added meanwhile.
     running: HashMap<K, Option<Instant>>,
     failures: HashMap<K, u32>,
@@ -71,7 +71,7 @@ impl<K> Queue<K> {
     pub fn new(longest_retry: Duration) -> Self {
         let state = QueueState {
             order: BTreeSet::new(),
-            due: HashMap::new(),
+            due: BTreeMap::new(),
             running: HashMap::new(),
             failures: HashMap::new(),
         };
