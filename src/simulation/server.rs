@@ -90,6 +90,7 @@ pub(super) struct ServerTruth {
 
 /// The work of the config daemon on one spec.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct SpecWork {
     /// The uid and the generation of the node state.
     pub(super) spec: (String, u64),
