@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
-    base::{json_scan, text::shorten},
+    base::{json_scan, names::MAX_SUBDOMAIN, text::shorten},
     rules::{
         drain::{
             CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED,
@@ -44,8 +44,6 @@ pub(crate) const AWAY_UNTIL: &str = "sriovnetwork.openshift.io/config-daemon-awa
 
 /// The longest request that is kept. A compromised node can write a megabyte.
 const MAX_REQUEST_BYTES: usize = 64;
-/// The longest name of an object.
-const MAX_NAME_BYTES: usize = 253;
 
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -232,7 +230,7 @@ impl DrainAnnotations {
             started: annotation(DRAIN_STARTED).is_some(),
             started_at: time(DRAIN_STARTED),
             given_up_at: time(DRAIN_GIVEN_UP),
-            left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_NAME_BYTES).into()),
+            left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_SUBDOMAIN).into()),
         }
     }
 }
