@@ -67,15 +67,13 @@ fn own_step(change: &ObjectChange) -> Option<String> {
 }
 
 fn recorded_node() -> Rc<World> {
-    let pace = ServerPace {
-        boot: Duration::from_secs(85),
-        network_start: Duration::ZERO,
-        driver_start: Duration::ZERO,
-        reaction: Duration::from_secs(2),
-        per_nic: Duration::from_secs(15),
-    };
     let nics = [1, 2].map(|bus| Nic::new(bus, format!("enp{bus}s0"), false));
-    let server = Server::new(NODE.to_owned(), nics.into(), pace, Random::new(1));
+    let server = Server::new(
+        NODE.to_owned(),
+        nics.into(),
+        ServerPace::RECORDED,
+        Random::new(1),
+    );
     let mut intent = Intent::default();
     intent.zones.insert(NODE.to_owned(), "a");
     Rc::new(World::new(

@@ -43,6 +43,17 @@ pub(super) struct ServerPace {
     pub(super) per_nic: Duration,
 }
 
+impl ServerPace {
+    /// The times of the server in the recordings.
+    pub(super) const RECORDED: Self = Self {
+        boot: Duration::from_secs(85),
+        network_start: Duration::ZERO,
+        driver_start: Duration::ZERO,
+        reaction: Duration::from_secs(2),
+        per_nic: Duration::from_secs(15),
+    };
+}
+
 /// A lasting defect of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ServerFault {

@@ -51,17 +51,15 @@ async fn ready_cluster(nodes: u64, prepare: impl FnOnce(&mut Intent)) -> Rc<Worl
     let mut intent = Intent::default();
     let mut servers = Vec::new();
     for index in 0..nodes {
-        let pace = ServerPace {
-            boot: Duration::from_secs(85),
-            network_start: Duration::ZERO,
-            driver_start: Duration::ZERO,
-            reaction: Duration::from_secs(2),
-            per_nic: Duration::from_secs(15),
-        };
         let nics = [1, 2].map(|bus| Nic::new(bus, format!("ens{bus}"), false));
         let name = format!("n{index}");
         intent.zones.insert(name.clone(), "a");
-        servers.push(Server::new(name, nics.into(), pace, Random::new(index)));
+        servers.push(Server::new(
+            name,
+            nics.into(),
+            ServerPace::RECORDED,
+            Random::new(index),
+        ));
     }
     let policy = Policy {
         nodes: NodeChoice::All,
