@@ -33,6 +33,14 @@ pub struct SriovNetworkNodeStateSpec {
 }
 
 impl SriovNetworkNodeStateSpec {
+    /// Returns true if the spec configures a NIC or the RDMA mode. A bridge needs a NIC.
+    pub(crate) fn has_settings(&self) -> bool {
+        self.interfaces
+            .as_ref()
+            .is_some_and(|nics| !nics.is_empty())
+            || self.rdma_mode().is_some()
+    }
+
     /// Returns the groups of all physical functions.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &VfGroup> {
         self.interfaces.iter().flatten().flat_map(Interface::groups)

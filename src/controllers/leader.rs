@@ -105,6 +105,18 @@ pub async fn run<C: Controller>(
 /// Like [`run`]. Without a period, only changes trigger reconciles.
 pub(super) async fn run_with_period<C: Controller>(
     context: C::Context,
+    leadership: watch::Receiver<Leadership>,
+    metrics: Arc<Metrics>,
+    shutdown: CancellationToken,
+    period: Option<Duration>,
+) {
+    let start = |inputs: &mut _| C::start(&context, inputs);
+    run_started_by::<C>(start, leadership, metrics, shutdown, period).await;
+}
+
+/// Like [`run_with_period`]. `start` creates the controller for each leadership.
+pub(super) async fn run_started_by<C: Controller>(
+    start: impl Fn(&mut ControllerInputs<C::Key>) -> C,
     mut leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
     shutdown: CancellationToken,
@@ -117,7 +129,7 @@ pub(super) async fn run_with_period<C: Controller>(
             Either::Left(_) | Either::Right((Err(_), _)) => return,
         }
         let mut inputs = ControllerInputs::new(C::LONGEST_RETRY, C::DUTY);
-        let controller = C::start(&context, &mut inputs);
+        let controller = start(&mut inputs);
         let mut lost = leadership.clone();
         let lost = lost.wait_for(|leadership| *leadership != Leadership::Leading);
         tokio::select! {

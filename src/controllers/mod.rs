@@ -15,7 +15,7 @@
 //! A reconcile can end at any point, so the cluster contains everything that the next one needs. A reconcile without a change sends
 //! no request.
 //!
-//! To add a controller: add a folder here, implement [`Controller`], and add it to [`tasks`].
+//! To add a controller: add a folder here, implement [`Controller`], and add it to `tasks_with_period`.
 
 mod calls;
 pub mod config;
@@ -43,7 +43,10 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::leader::PERIOD;
-use self::leader::run_with_period;
+use self::{
+    config::ConfigController,
+    leader::{run_started_by, run_with_period},
+};
 pub use self::{
     controller::{Controller, ControllerContext, Error},
     inputs::{ControllerInputs, FirstLists},
@@ -53,16 +56,29 @@ pub use self::{
 };
 use crate::k8s::lease::Leadership;
 
-/// The controllers, each with its name and the task that runs it until `shutdown`.
+/// The controllers, each with its name and the task that runs it until `shutdown`. If the
+/// cluster has another installation, only the controller of the config runs.
 pub fn tasks(
     context: &ControllerContext,
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
 ) -> Vec<(&'static str, BoxFuture<'static, ()>)> {
-    tasks_with_period(context, leadership, shutdown, Some(PERIOD))
+    let (others, guarded) = watch::channel(Leadership::Following);
+    let mut tasks = tasks_with_period(context, &guarded, shutdown, Some(PERIOD));
+    let metrics = Arc::clone(&context.metrics);
+    let context = context.clone();
+    let config = run_started_by::<ConfigController>(
+        move |inputs| ConfigController::start(&context, inputs).guarding(others.clone()),
+        leadership.clone(),
+        metrics,
+        shutdown.clone(),
+        Some(PERIOD),
+    );
+    tasks.insert(0, (ConfigController::NAME, config.boxed()));
+    tasks
 }
 
-/// Like [`tasks`]. Without a period, only changes trigger reconciles.
+/// Returns the [`tasks`] except that of the config. Without a period, only changes trigger reconciles.
 pub(crate) fn tasks_with_period(
     context: &ControllerContext,
     leadership: &watch::Receiver<Leadership>,
@@ -80,7 +96,6 @@ pub(crate) fn tasks_with_period(
     }
     let arguments = (context, leadership, shutdown, period);
     let mut tasks = vec![
-        task::<config::ConfigController>(arguments),
         task::<policies::PolicyController>(arguments),
         task::<networks::NetworkController>(arguments),
         task::<pools::PoolController>(arguments),

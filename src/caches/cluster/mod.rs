@@ -214,8 +214,10 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
                     state.report,
                     DaemonReport::Applied | DaemonReport::Differing(_)
                 );
+                // The last report of a config daemon that is gone would deny `disableDrain` forever.
+                let has_daemon = state.written.keep_until.is_none() || state.is_daemon_away();
                 cluster.update(|cluster| {
-                    cluster.set_nics(name, &state.nics, state.is_in_progress);
+                    cluster.set_nics(name, &state.nics, state.is_in_progress && has_daemon);
                     cluster.set_succeeded(name, has_succeeded);
                 });
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {

@@ -1,18 +1,22 @@
 //! Reconciles the keys while there is a config: checks the installation, issues the certificates, and deploys the components.
 
-use std::{ops::ControlFlow, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use tracing::{Instrument, info_span};
 
 use super::{
-    ConfigController, ConfigKey, finalizer, key::add_all, owner_of_secrets, report::KeyReport,
+    ConfigController, ConfigKey, finalizer, guard::InstallationVerdict, key::add_all,
+    node_release::NodeRelease, owner_of_secrets, report::KeyReport,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
     base::{finalizers::FinalizerChange, time},
     controllers::Error,
-    k8s::apply::ObjectRef,
-    rules::render::{Component, inventory},
+    k8s::apply::is_controlled_by,
+    rules::{
+        drain::DRAIN_COMPLETE,
+        render::{CONFIG_DAEMON, Component},
+    },
 };
 
 /// The time for which the operator waits for the first lists before the condition `Ready` names those that are missing.
@@ -67,48 +71,58 @@ impl ConfigController {
         if let Some(uid) = &config.metadata.uid {
             self.applier.set_config_uid(uid);
         }
-        if self.check_only_installation(&mut report).await.is_break() {
-            return Ok(report);
-        }
-        let before = {
-            let mut progress = self.progress.lock();
-            std::mem::replace(&mut progress.accepted_config, config.metadata.uid.clone())
-        };
-        if before != config.metadata.uid {
-            add_all(&self.queue);
+        match self.guard.verdict(config.metadata.uid.as_deref()) {
+            Some(InstallationVerdict::Alone) => self.accept(config, &mut report).await,
+            Some(InstallationVerdict::Second(other)) => report.add_lasting_error("operator", other),
+            Some(InstallationVerdict::Unknown(error)) => {
+                report.add_lasting_error("operator", error)
+            }
+            // The verdict triggers another reconcile.
+            None => {}
         }
         Ok(report)
     }
 
-    /// Returns `Continue` if no operator in another namespace owns cluster-scoped objects. The check runs once in each leadership, because
-    /// a later installation finds the objects of this one and deploys nothing.
-    async fn check_only_installation(&self, report: &mut KeyReport) -> ControlFlow<()> {
-        if self.progress.lock().is_alone {
-            return ControlFlow::Continue(());
+    /// Lets the other keys deploy the components of a config.
+    async fn accept(&self, config: &SriovOperatorConfig, report: &mut KeyReport) {
+        if self.progress.lock().can_deploy(config) {
+            return;
         }
-        let cluster_type = self.context.settings.components.cluster_type;
-        for object in Component::ALL
-            .into_iter()
-            .flat_map(|component| ObjectRef::all(inventory::objects(component, cluster_type)))
-            // The watch of an object shows when the other installation is deleted.
-            .filter(|object| !object.kind.namespaced && object.kind.is_watched())
-        {
-            match self.applier.other_installation(&object).await {
-                Ok(None) => {}
-                Ok(Some(error)) => {
-                    report.add_lasting_error("operator", error);
-                    return ControlFlow::Break(());
-                }
-                // The component of the object reports the missing right.
-                Err(error) if error.is_forbidden() => {}
-                Err(error) => {
-                    report.add_error("operator", error);
-                    return ControlFlow::Break(());
-                }
+        if self.may_have_outdated_drains(config) {
+            let namespace = self.context.caches.namespace();
+            let release = NodeRelease::new(&self.context.client, namespace, false);
+            if let Some(error) = Box::pin(release.reset_outdated_drains())
+                .await
+                .errors
+                .first()
+            {
+                report.add_error("nodes", error);
+                return;
             }
         }
-        self.progress.lock().is_alone = true;
-        ControlFlow::Continue(())
+        let mut progress = self.progress.lock();
+        progress.accepted_config.clone_from(&config.metadata.uid);
+        progress.has_nodes = true;
+        add_all(&self.queue);
+    }
+
+    /// Returns true if this config has no config daemon yet, and a node state can be drained.
+    fn may_have_outdated_drains(&self, config: &SriovOperatorConfig) -> bool {
+        let caches = &self.context.caches;
+        let uid = config.metadata.uid.as_deref().unwrap_or_default();
+        let daemon = caches.daemon_sets().get(caches.namespace(), CONFIG_DAEMON);
+        let is_deployed = daemon
+            .as_ref()
+            .and_then(|daemon| daemon.as_daemon_set())
+            .is_some_and(|daemon| is_controlled_by(&daemon.metadata, uid));
+        if is_deployed {
+            return false;
+        }
+        let states = caches.node_states();
+        !states.health().is_filled()
+            || !states
+                .find_names(|state| state.drain_progress() == Some(DRAIN_COMPLETE))
+                .is_empty()
     }
 
     /// Reconciles the certificates. If the result has changed, triggers a reconcile of the webhook components.

@@ -11,8 +11,8 @@
 //! Each key is reconciled on its own, so that a slow or failing component delays no other one. A reconcile without a change sends no
 //! request, because the caches show the live objects.
 //!
-//! When the config is deleted, each key deletes what it created: first the components, then the certificates. `Config` comes last and
-//! removes the finalizer.
+//! When the config is deleted, each key deletes what it created: first the components, then the certificates. `Config` comes last. It
+//! releases the nodes and removes the finalizer.
 
 mod caches;
 mod certificates;
@@ -20,7 +20,10 @@ mod component;
 mod deploy;
 mod events;
 mod finalizer;
+mod guard;
 mod key;
+mod node_release;
+mod other_installation;
 mod pods;
 mod progress;
 mod remove;
@@ -41,11 +44,16 @@ use self::{
     certificates::CertificateReconciler,
     component::ComponentDeployer,
     events::ConfigEvents,
+    guard::InstallationGuard,
     key::add_all,
     pods::ComponentPods,
     progress::ConfigProgress,
     status::ConfigStatusWriter,
     webhooks::WebhookPlanner,
+};
+pub(crate) use self::{
+    node_release::{NodeRelease, ReleaseOutcome, list_states},
+    other_installation::find_other_installation,
 };
 use super::{
     controller::{Controller, ControllerContext, Error},
@@ -54,7 +62,10 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    k8s::apply::{Applier, ObjectRef},
+    k8s::{
+        apply::{Applier, ObjectRef},
+        lease::Leadership,
+    },
     rules::render::{Component, inventory},
     settings::{ComponentSettings, Settings},
 };
@@ -71,6 +82,7 @@ pub struct ConfigController {
     /// The lists that the operator needs before it deploys a component.
     lists: FirstLists,
     applier: Arc<Applier>,
+    guard: InstallationGuard,
     certificates: CertificateReconciler,
     deployer: ComponentDeployer,
     status: ConfigStatusWriter,
@@ -80,6 +92,12 @@ pub struct ConfigController {
 }
 
 impl ConfigController {
+    /// Passes the leadership on to `others` while the cluster has no other installation.
+    pub(super) fn guarding(mut self, others: watch::Sender<Leadership>) -> Self {
+        self.guard.others = others;
+        self
+    }
+
     /// Writes the conditions while the components are deployed.
     async fn report(&self, config: &SriovOperatorConfig) -> Result<ReconcileOutcome, Error> {
         let (mut report, missing, since) = self.progress.lock().summarize(config);
@@ -169,6 +187,7 @@ impl Controller for ConfigController {
             caches: config_caches,
             lists: inputs.lists().clone(),
             applier,
+            guard: InstallationGuard::new(context),
             events,
             progress: Mutex::new(ConfigProgress::new()),
             queue,
@@ -183,6 +202,7 @@ impl Controller for ConfigController {
             self.queue.add(ConfigKey::Status);
         };
         tokio::join!(
+            self.guard.follow(|| self.queue.add(ConfigKey::Config)),
             self.applier.follow_kinds(),
             self.certificates
                 .follow(|| self.queue.add(ConfigKey::Certificates)),

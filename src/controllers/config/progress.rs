@@ -21,8 +21,11 @@ fn generation(config: &SriovOperatorConfig) -> ConfigGeneration {
 /// The progress of one leadership.
 pub(crate) struct ConfigProgress {
     began: Instant,
-    /// True if the cluster has no other installation of the operator.
-    pub(crate) is_alone: bool,
+    /// True from the acceptance of a config until the nodes are released. The config can disappear
+    /// without its finalizer, as it does with its namespace.
+    pub(crate) has_nodes: bool,
+    /// True if this leader has seen a config that was not being deleted.
+    pub(crate) has_seen_config: bool,
     /// The uid of the config that passed the checks of [`ConfigKey::Config`].
     pub(crate) accepted_config: Option<String>,
     /// The certificates with which the webhook configurations can be registered. None before the first reconcile of
@@ -41,7 +44,8 @@ impl ConfigProgress {
         let now = Instant::now();
         Self {
             began: now,
-            is_alone: false,
+            has_nodes: false,
+            has_seen_config: false,
             accepted_config: None,
             issued: None,
             reports: BTreeMap::new(),
@@ -62,12 +66,12 @@ impl ConfigProgress {
 
     /// Records that a key deploys something.
     pub(crate) fn begin_deployment(&mut self, key: ConfigKey) {
+        self.has_seen_config = true;
         self.deleted.remove(&key);
     }
 
     /// Forgets the checks and the certificates of a deleted config, so that the next config starts like a new installation.
     pub(crate) fn forget_config(&mut self) {
-        self.is_alone = false;
         self.accepted_config = None;
         self.issued = None;
     }

@@ -1,11 +1,17 @@
-//! Reconciles the keys while the config is being deleted: deletes the components, then the certificates, and removes the finalizer last.
+//! Reconciles the keys while the config is being deleted: deletes the components, then the certificates, releases
+//! the nodes, and removes the finalizer last.
+
+use std::time::Duration;
 
 use tracing::{info, warn};
 
-use super::{ConfigController, ConfigKey, finalizer, owner_of_secrets, report::KeyReport};
+use super::{
+    ConfigController, ConfigKey, finalizer, guard::InstallationVerdict, node_release::NodeRelease,
+    owner_of_secrets, report::KeyReport,
+};
 use crate::{
-    api::SriovOperatorConfig,
-    base::finalizers::FinalizerChange,
+    api::{SriovOperatorConfig, event_reason::Reason},
+    base::{finalizers::FinalizerChange, text::ShortList},
     controllers::Error,
     k8s::{
         apply::{ObjectRef, teardown},
@@ -13,6 +19,11 @@ use crate::{
     },
     rules::render::inventory,
 };
+
+/// The interval at which the operator checks if the config daemons of drained nodes have stopped.
+const STOP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The advice for a config that an earlier installation has left. Applying it again had no effect.
+const LEFT_TERMINATING: &str = "the SriovOperatorConfig was already terminating when this operator started, and is now deleted; to use the operator, create the config again: apply your manifests again, or run helm upgrade";
 
 impl ConfigController {
     /// Deletes what a key has created. Returns `None` if it has to wait for another key, which triggers it.
@@ -54,10 +65,10 @@ impl ConfigController {
                     &mut ConfigKey::components().chain([ConfigKey::Certificates]),
                 ) =>
             {
-                if let Some(config) = config {
-                    finalizer::change(&self.context.client, config, FinalizerChange::Remove)
-                        .await?;
-                    info!("deleted all managed objects and removed the finalizer");
+                if self.release_nodes(config, &mut report).await
+                    && let Some(config) = config
+                {
+                    self.remove_finalizer(config).await?;
                 }
                 return Ok(Some(report));
             }
@@ -69,5 +80,62 @@ impl ConfigController {
             self.queue.add(next);
         }
         Ok(Some(report))
+    }
+
+    /// Releases the nodes if they belong to this installation. Returns true if the finalizer can go.
+    async fn release_nodes(
+        &self,
+        config: Option<&Cached<SriovOperatorConfig>>,
+        report: &mut KeyReport,
+    ) -> bool {
+        let release =
+            NodeRelease::new(&self.context.client, self.context.caches.namespace(), false);
+        let outcome = if let Some(config) = config {
+            // The permission to remove the finalizer ends in a few seconds, so the nodes come later.
+            if self
+                .caches
+                .namespace()
+                .is_some_and(|namespace| namespace.is_terminating())
+            {
+                return true;
+            }
+            match self.guard.verdict(Some(&config.uid)) {
+                Some(InstallationVerdict::Alone) => Box::pin(release.release()).await,
+                Some(InstallationVerdict::Second(_)) => Box::pin(release.keep_states()).await,
+                Some(InstallationVerdict::Unknown(error)) => {
+                    report.add_lasting_error("operator", error);
+                    return false;
+                }
+                None => return false,
+            }
+        } else if self.progress.lock().has_nodes && self.caches.config.installed().is_none() {
+            Box::pin(release.release()).await
+        } else {
+            return true;
+        };
+        if let Some(error) = outcome.errors.first() {
+            warn!(%error, errors = outcome.errors.len(), "failed to release the nodes");
+            report.add_error("nodes", error);
+            return false;
+        }
+        if !outcome.stopping.is_empty() {
+            let nodes = outcome.stopping.iter().collect::<ShortList>().join(", ");
+            report.wait_for("nodes", format!("the config daemon to stop on {nodes}"));
+            report.requeue_within(STOP_CHECK_INTERVAL);
+            return false;
+        }
+        self.progress.lock().has_nodes = false;
+        true
+    }
+
+    async fn remove_finalizer(&self, config: &SriovOperatorConfig) -> Result<(), Error> {
+        finalizer::change(&self.context.client, config, FinalizerChange::Remove).await?;
+        info!("deleted all managed objects and removed the finalizer");
+        if !self.progress.lock().has_seen_config && config.metadata.deletion_timestamp.is_some() {
+            warn!("{LEFT_TERMINATING}");
+            self.events
+                .record(config, Reason::ComponentDisabled, LEFT_TERMINATING);
+        }
+        Ok(())
     }
 }

@@ -413,12 +413,10 @@ impl PolicyController {
         }
         match placement {
             DaemonPlacement::InvalidSelector => Ok(ReconcileOutcome::Done),
-            DaemonPlacement::NoConfig { has_label } => {
+            // The labels can be those of another installation. The finalizer of the config removes ours.
+            DaemonPlacement::NoConfig { .. } => {
                 self.drift.forget(&name.into());
                 self.deleted_states.forget(name);
-                if has_label {
-                    self.remove_label(name).await?;
-                }
                 Ok(ReconcileOutcome::Done)
             }
             DaemonPlacement::Unselected { has_label } => {

@@ -139,6 +139,10 @@ impl PolicyController {
         let Some(node) = self.nodes.get("", name) else {
             return Ok(());
         };
+        // The finalizer of the config may have removed the labels since this reconcile began.
+        if self.config().is_none() {
+            return Ok(());
+        }
         let label = node
             .allocation()
             .label(is_enabled, state.is_some_and(|state| state.has_vfs()));

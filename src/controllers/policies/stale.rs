@@ -1,5 +1,6 @@
 //! Cleans up nodes that are deleted or do not run the config daemon. The operator removes the label and the key in the ConfigMap at once,
-//! and the node state after some time, because the node may come back.
+//! and the node state after some time, because the node may come back. A node state with
+//! settings stays as long as its Node.
 //!
 //! A label of a Node can change for some minutes, for example while a driver container starts after a reboot. So the config daemon of a
 //! node that exists is first *away*: its drain lasts, and other nodes wait for it as a canary. Afterwards it is *gone*.
@@ -31,10 +32,30 @@ enum StaleStep {
     Keep(Timestamp, Option<Timestamp>),
     /// Wait for this time.
     Wait(Duration),
+    /// Leave it until its Node is deleted.
+    Stay,
 }
 
-/// `node` is `None` if the Node is deleted.
+/// Returns the next step. `node` is `None` if the Node is deleted.
 fn next_step(
+    state: &NodeStateSummary,
+    node: Option<&NodeSummary>,
+    now: Timestamp,
+    stale_after: Duration,
+) -> StaleStep {
+    let step = step_by_time(state, node, now, stale_after);
+    if step != StaleStep::Delete || node.is_none() || !state.written.has_settings() {
+        return step;
+    }
+    // The other controllers learn from the annotations that the config daemon is gone.
+    if state.written.keep_until.is_none() || state.is_daemon_away() {
+        return StaleStep::Keep(now, None);
+    }
+    StaleStep::Stay
+}
+
+/// Returns the next step for a node state that may be deleted.
+fn step_by_time(
     state: &NodeStateSummary,
     node: Option<&NodeSummary>,
     now: Timestamp,
@@ -95,6 +116,12 @@ impl PolicyController {
         let Some(state) = state else {
             return Ok(ReconcileOutcome::Done);
         };
+        if state.written.owner != state.written.allowed_owner() {
+            // The change of the node state triggers the next reconcile.
+            let written = state.written.clone();
+            self.writer.change_state(name, state, None, written).await?;
+            return Ok(ReconcileOutcome::Done);
+        }
         let node = self.nodes.get("", name);
         let node = node.as_ref().map(|node| &node.body);
         match next_step(state, node, time::now(), self.stale_after) {
@@ -106,6 +133,11 @@ impl PolicyController {
                 if self.writer.delete_state(name, state).await? == Deletion::Finished {
                     self.states
                         .record_deletion(&self.namespace, name, &state.uid);
+                }
+            }
+            StaleStep::Stay => {
+                if !state.has_vfs() {
+                    self.forget_allocation(name).await?;
                 }
             }
             StaleStep::Wait(left) => return Ok(ReconcileOutcome::RequeueAfter(left)),
@@ -187,6 +219,29 @@ mod tests {
                 step, expected,
                 "{current} {times:?} {is_down} {stale_after}"
             );
+        }
+    }
+
+    #[test]
+    fn a_node_state_with_settings_stays_as_long_as_its_node() {
+        let now = Timestamp::UNIX_EPOCH;
+        let node = NodeSummary::default();
+        let gone = StaleStep::Keep(now, None);
+        for spec in [
+            json!({"interfaces": [{"pciAddress": "0000:18:00.0", "numVfs": 4}]}),
+            json!({"system": {"rdmaMode": "exclusive"}}),
+        ] {
+            for (annotations, stale_after, expected) in [
+                (json!({}), Duration::ZERO, gone),
+                (json!({KEEP_UNTIL: now, AWAY_UNTIL: now}), MAX_AWAY, gone),
+                (json!({KEEP_UNTIL: now}), MAX_AWAY, StaleStep::Stay),
+                (json!({KEEP_UNTIL: now}), Duration::ZERO, StaleStep::Stay),
+            ] {
+                let state = json!({"metadata": {"annotations": annotations}, "spec": spec});
+                let state = NodeStateSummary::of(&state).unwrap();
+                assert_eq!(next_step(&state, Some(&node), now, stale_after), expected);
+                assert_eq!(next_step(&state, None, now, stale_after), StaleStep::Delete);
+            }
         }
     }
 

@@ -107,12 +107,13 @@ impl NodeWriter {
         node: &str,
         state: Option<&Cached<NodeStateSummary>>,
         spec: &SriovNetworkNodeStateSpec,
-        written: WrittenState,
+        mut written: WrittenState,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
         if let Some(state) = state {
             return self.change_state(node, state, Some(spec), written).await;
         }
         let metadata = self.create_state(node, spec, &written).await?;
+        written.owner = written.allowed_owner();
         Ok(Some(cached(metadata, NodeStateSummary::created(written))))
     }
 
@@ -122,13 +123,14 @@ impl NodeWriter {
         node: &str,
         state: &Cached<NodeStateSummary>,
         spec: Option<&SriovNetworkNodeStateSpec>,
-        written: WrittenState,
+        mut written: WrittenState,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
         let Some(patch) = state_patch(&state.uid, &state.written, spec, &written) else {
             return Ok(None);
         };
         debug!(node, "writing the node state");
         let metadata = self.patch_state(node, &patch).await?;
+        written.owner = written.allowed_owner();
         let body = state.with_spec(written, &metadata);
         Ok(Some(cached(metadata, body)))
     }

@@ -11,7 +11,7 @@ use crate::{
     rules::drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
 };
 
-/// Returns the node state to create.
+/// Returns the node state to create. The config owns it only while it has no settings.
 pub(crate) fn new_state(
     node: &str,
     spec: &SriovNetworkNodeStateSpec,
@@ -26,16 +26,19 @@ pub(crate) fn new_state(
             annotations[CANARY_READY_SINCE] = json!(ready_since);
         }
     }
-    json!({
+    let mut state = json!({
         "apiVersion": API_VERSION,
         "kind": "SriovNetworkNodeState",
         "metadata": {
             "name": node,
-            "ownerReferences": [owner_reference(owner)],
             "annotations": annotations,
         },
         "spec": spec,
-    })
+    });
+    if !spec.has_settings() {
+        state["metadata"]["ownerReferences"] = json!([owner_reference(owner)]);
+    }
+    state
 }
 
 /// Returns the merge patch that changes a node state from `before` to `after`, or `None` if nothing differs. Without `spec`, the
@@ -61,8 +64,8 @@ pub(crate) fn state_patch(
         annotations[CANARY_READY_SINCE] = json!(ready_since);
     }
     let annotate = annotations.as_object().is_some_and(|a| !a.is_empty());
-    let owner = after.owner.as_deref().unwrap_or_default();
-    let adopt = before.owner != after.owner;
+    let owner = after.allowed_owner();
+    let adopt = before.owner != owner;
     let spec = spec.filter(|_| before.spec_hash != after.spec_hash);
     if !annotate && !adopt && spec.is_none() {
         return None;
@@ -71,7 +74,7 @@ pub(crate) fn state_patch(
         metadata["annotations"] = annotations;
     }
     if adopt {
-        metadata["ownerReferences"] = json!([owner_reference(owner)]);
+        metadata["ownerReferences"] = json!(owner.map(|owner| [owner_reference(&owner)]));
     }
     let mut patch = json!({ "metadata": metadata });
     if let Some(spec) = spec {
@@ -96,7 +99,7 @@ pub(crate) fn state_patch(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::node_state::hash_spec;
+    use crate::rules::{node_state::hash_spec, rollout::stored::NodeStateSummary};
 
     fn written() -> WrittenState {
         let spec = SriovNetworkNodeStateSpec::default();
@@ -124,6 +127,27 @@ mod tests {
     }
 
     #[test]
+    fn a_node_state_with_settings_loses_each_owner_and_keeps_its_spec() {
+        let spec = json!({"interfaces": [{"pciAddress": "0000:18:00.0", "numVfs": 4}]});
+        let typed = serde_json::from_value(spec.clone()).unwrap();
+        let mut state = new_state("a", &typed, "c", None);
+        let stored = NodeStateSummary::of(&state).unwrap();
+        assert_eq!(patch(&stored.written, spec.clone()), None);
+        for owners in [
+            json!([owner_reference("c")]),
+            json!([owner_reference("c"), owner_reference("former")]),
+            json!([{"kind": "SriovNetworkNodePolicy", "name": "default", "uid": "p"}]),
+        ] {
+            state["metadata"]["ownerReferences"] = owners;
+            let stored = NodeStateSummary::of(&state).unwrap();
+            assert_eq!(
+                patch(&stored.written, spec.clone()),
+                Some(json!({"metadata": {"uid": "u", "ownerReferences": null}}))
+            );
+        }
+    }
+
+    #[test]
     fn a_node_state_without_a_difference_is_not_written() {
         assert_eq!(
             patch(&written(), json!({"bridges": {}, "system": {}})),
@@ -137,7 +161,7 @@ mod tests {
         assert_eq!(
             spec,
             json!({
-                "metadata": {"uid": "u"},
+                "metadata": {"uid": "u", "ownerReferences": null},
                 "spec": {"bridges": {"ovs": null}, "interfaces": null, "system": {"rdmaMode": "shared"}},
             })
         );

@@ -101,9 +101,14 @@ async fn policy_set(admin: &User, set: &Value) -> Result<()> {
     }
     for (node, state) in set["states"].as_object().into_iter().flatten() {
         let actual = admin.must_get(NODE_STATE, node).await?;
+        // Unlike those of the upstream operator, node states with settings outlast the config.
+        let mut state = state.clone();
+        if state["spec"]["interfaces"][0].is_object() {
+            state["metadata"]["ownerReferences"] = Value::Null;
+        }
         same(
-            &subset(&actual, state),
-            state,
+            &subset(&actual, &state),
+            &state,
             &format!("node state {node}"),
         )?;
     }

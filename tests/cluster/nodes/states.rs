@@ -536,7 +536,7 @@ async fn equal_objects_of_the_upstream_operator_and_of_an_older_process_are_not_
     let state = json!({
         "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkNodeState",
         "metadata": {
-            "name": "node-0", "namespace": NAMESPACE, "ownerReferences": owner,
+            "name": "node-0", "namespace": NAMESPACE,
             "annotations": { DESIRED: "Drain_Required", CURRENT: "DrainComplete" },
         },
         "spec": {

@@ -256,12 +256,13 @@ async fn a_pause_in_the_middle_holds_drains_and_changes_until_it_ends() -> Resul
         .await?;
 
     // The operator repairs the rest of a held node state.
-    let strip = json!({ "metadata": { "ownerReferences": null } });
-    rollout.admin.merge(NODE_STATE, "w-4", &strip).await?;
+    let owner = json!({ "apiVersion": NODE_STATE.api_version, "kind": "SriovOperatorConfig", "name": "default", "uid": "former" });
+    let owned = json!({ "metadata": { "ownerReferences": [owner] } });
+    rollout.admin.merge(NODE_STATE, "w-4", &owned).await?;
     rollout
-        .run_until("the owner must be restored", async |rollout| {
+        .run_until("the owner must be removed", async |rollout| {
             let state = rollout.admin.must_get(NODE_STATE, "w-4").await?;
-            Ok(state["metadata"]["ownerReferences"][0]["kind"] == "SriovOperatorConfig")
+            Ok(state["metadata"]["ownerReferences"].is_null())
         })
         .await?;
 

@@ -71,6 +71,10 @@ impl Cleaner {
                 object.name.clone().unwrap_or_default(),
                 object.namespace.clone().unwrap_or_default(),
             );
+            // The other installation manages the networks of all namespaces.
+            if self.is_second && (finalizer == NETWORK_FINALIZER || namespace != self.namespace) {
+                continue;
+            }
             let what = format!("{kind} {namespace}/{name}");
             let api: Api<K> = Api::namespaced(self.client.clone(), &namespace);
             match self.remove_from(&api, &what, object, finalizer).await {

@@ -6,7 +6,8 @@
 //! finalizers that nobody else removes -> labels and annotations of the nodes -> the Lease
 //! ```
 //!
-//! An error delays no other step. The policies, networks and pools of the users stay, as do the CRDs.
+//! An error delays no other step. The policies, networks and pools of the users stay, as do the CRDs
+//! and the node states with settings. A second installation is cleaned only in its own namespace.
 
 mod classes;
 mod finalizers;
@@ -45,6 +46,7 @@ use crate::{
             installation,
         },
     },
+    controllers::config::find_other_installation,
     k8s::{
         apply::{Applier, ObjectRef, patch_params, teardown},
         call::{CallError, call, found, with_uid},
@@ -66,8 +68,9 @@ const SILENT_WAIT: Duration = Duration::from_secs(2);
 /// Delete what the operator deployed, even if no operator runs.
 ///
 /// The command deletes the SriovOperatorConfig named default, the webhook configurations, all components and the certificates. Then it
-/// removes the finalizers, labels and annotations of the operator from other objects. Policies, networks, pools and the CRDs stay. You
-/// can repeat the command. If it fails, it names what is left. It changes nothing if the operator is in another namespace.
+/// removes the finalizers, labels and annotations of the operator from other objects. Policies, networks, pools, the CRDs and the
+/// node states with settings stay. You can repeat the command. If it fails, it names what is left.
+/// It changes nothing if the operator is in another namespace.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator cleanup --dry-run
@@ -111,6 +114,8 @@ impl CleanupCommand {
         if self.cluster.namespace.is_none() {
             output::print_to_stderr(format_args!("the namespace of the operator is {namespace}"));
         }
+        let other =
+            find_other_installation(&client, &namespace, ClusterType::OpenShift, None).await?;
         let secrets = [
             &self.secrets.operator,
             &self.secrets.injector,
@@ -122,6 +127,13 @@ impl CleanupCommand {
             secrets.map(String::clone).into(),
             self.dry_run,
         );
+        if let Some(other) = other {
+            output::print_to_stderr(format_args!(
+                "skipped: the nodes and the networks, because they belong to the operator in namespace {}",
+                other.namespace
+            ));
+            cleaner.is_second = true;
+        }
         Box::pin(cleaner.clean(LeaderElection::defaults()?, self.timeout)).await;
         if !cleaner.problems.is_empty() {
             for problem in &cleaner.problems {
@@ -146,6 +158,8 @@ struct Cleaner {
     /// The Secrets with the serving certificates.
     secrets: Vec<String>,
     dry_run: bool,
+    /// True if everything outside of the namespace belongs to another installation.
+    is_second: bool,
     /// The owner reference to the config. The uid is empty if there is no config.
     owner: OwnerReference,
     /// The steps that were printed. Each is printed once.
@@ -162,6 +176,7 @@ impl Cleaner {
             namespace,
             secrets,
             dry_run,
+            is_second: false,
             owner: OwnerReference::default(),
             steps: BTreeSet::new(),
             problems: Vec::new(),
@@ -169,7 +184,13 @@ impl Cleaner {
     }
 
     async fn clean(&mut self, election: LeaderElection, timeout: Duration) {
+        // The deletion of the config would delete the node states that it still owns.
+        if !self.keep_node_states().await {
+            return;
+        }
         self.delete_config().await;
+        // A running operator of an earlier version restores the owner until its config is deleted.
+        self.keep_node_states().await;
         let (remaining, mut problems) = self.remaining_objects().await;
         if self.dry_run {
             for remaining in remaining {
@@ -180,8 +201,10 @@ impl Cleaner {
         }
         self.problems.extend(problems);
         self.remove_finalizers().await;
-        self.clean_nodes().await;
-        self.delete_classes().await;
+        if !self.is_second {
+            self.clean_nodes(timeout).await;
+            self.delete_classes().await;
+        }
         self.delete_lease().await;
     }
 
@@ -193,7 +216,7 @@ impl Cleaner {
         }
     }
 
-    /// Deletes the config, so that a running operator deploys nothing more. No webhook is called for deletions.
+    /// Deletes the config, so that a running operator deploys nothing more. No webhook denies a deletion.
     async fn delete_config(&mut self) {
         let config = match self.read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME).await {
             Ok(Some(config)) => config,

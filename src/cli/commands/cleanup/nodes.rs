@@ -1,7 +1,10 @@
 //! Removes the changes of the operator from Nodes and MachineConfigPools: a label, annotations, and the cordon or the pause of a drain
 //! that did not end. Without an operator, nobody else removes them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use futures::{StreamExt, TryStreamExt, stream};
 use k8s_openapi::api::core::v1::Node;
@@ -11,17 +14,19 @@ use kube::{
     core::ObjectMeta,
 };
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
-use super::{AT_ONCE, Cleaner};
+use super::{AT_ONCE, CHECK_EVERY, Cleaner, problem::CleanupProblem};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, MACHINE_CONFIG_GROUP, SriovNetworkNodeState},
+    api::{MACHINE_CONFIG_GROUP, SriovNetworkNodeState},
+    controllers::config::{NodeRelease, ReleaseOutcome, list_states},
     k8s::{
         apply::Kind,
         call::{CallError, call},
     },
     rules::{
         drain::{
-            CORDONED_BY, STATE,
+            STATE,
             pause::{PAUSED, fields_to_write},
         },
         model::allocation::{ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION, DRA_DEVICES},
@@ -37,22 +42,13 @@ struct NodePatch {
 }
 
 impl NodePatch {
-    /// None if there is nothing to remove. A node with a node state keeps the state of its drain.
+    /// None if there is nothing to remove. A node with a node state keeps its annotations.
     fn new(node: &ObjectMeta, has_state: bool) -> Option<Self> {
         let has = |map: &Option<BTreeMap<String, String>>, key: &str| {
             map.as_ref().is_some_and(|map| map.contains_key(key))
         };
         let name = node.name.clone()?;
         let (mut patch, mut steps) = (json!({}), Vec::new());
-        if has(&node.labels, DEVICE_PLUGIN_LABEL) {
-            patch["metadata"]["labels"][DEVICE_PLUGIN_LABEL] = Value::Null;
-            steps.push(format!("remove label {DEVICE_PLUGIN_LABEL} of Node {name}"));
-        }
-        if has(&node.annotations, CORDONED_BY) {
-            patch["metadata"]["annotations"][CORDONED_BY] = Value::Null;
-            patch["spec"]["unschedulable"] = false.into();
-            steps.push(format!("remove cordon of Node {name}"));
-        }
         let with_state = [
             STATE,
             FORMER_RESOURCES,
@@ -74,7 +70,8 @@ impl NodePatch {
 
 impl Cleaner {
     /// Removes labels, annotations and cordons of the operator from the Nodes, and ends its pauses of MachineConfigPools.
-    pub(super) async fn clean_nodes(&mut self) {
+    pub(super) async fn clean_nodes(&mut self, timeout: Duration) {
+        self.release_nodes(timeout).await;
         if let Err(error) = self.patch_nodes().await {
             self.problems.push(error.into());
         }
@@ -85,6 +82,50 @@ impl Cleaner {
             // There is no such kind outside of OpenShift.
             Err(error) if error.is_unknown_kind() || error.is_not_found() => {}
             Err(error) => self.problems.push(error.into()),
+        }
+    }
+
+    /// Keeps Kubernetes from deleting the node states with settings. Returns false after an error.
+    pub(super) async fn keep_node_states(&mut self) -> bool {
+        let release = NodeRelease::new(&self.client, &self.namespace, self.dry_run);
+        let outcome = Box::pin(release.keep_states()).await;
+        self.record_release(&outcome);
+        outcome.errors.is_empty()
+    }
+
+    async fn release_nodes(&mut self, timeout: Duration) {
+        let began = Instant::now();
+        loop {
+            let release = NodeRelease::new(&self.client, &self.namespace, self.dry_run);
+            let outcome = Box::pin(release.release()).await;
+            self.record_release(&outcome);
+            if outcome.stopping.is_empty() {
+                return;
+            }
+            if began.elapsed() >= timeout {
+                self.problems
+                    .extend(outcome.stopping.iter().map(|node| CleanupProblem {
+                    text: format!(
+                        "Node {node}: it keeps its drain, because its config daemon has not stopped"
+                    ),
+                    is_forbidden: false,
+                }));
+                return;
+            }
+            self.print_step("waiting for the config daemons of drained nodes to stop");
+            sleep(CHECK_EVERY).await;
+        }
+    }
+
+    fn record_release(&mut self, outcome: &ReleaseOutcome) {
+        for step in &outcome.steps {
+            self.print_step(step);
+        }
+        for error in &outcome.errors {
+            let problem = CleanupProblem::from(error.clone());
+            if !self.problems.contains(&problem) {
+                self.problems.push(problem);
+            }
         }
     }
 
@@ -117,27 +158,24 @@ impl Cleaner {
         Ok(())
     }
 
-    /// Deletes the node states that belong to the config, as Kubernetes does a moment later. Returns the names of the others.
+    /// Deletes the empty node states of the config, as Kubernetes does a moment later. Returns the
+    /// names of the others.
     async fn delete_node_states(&self) -> Result<BTreeSet<String>, CallError> {
         let api: Api<SriovNetworkNodeState> = self.namespaced();
-        let params = ListParams::default();
-        let states = match call("list", "node states", api.list_metadata(&params)).await {
-            Err(error) if error.is_unknown_kind() => return Ok(BTreeSet::new()),
-            states => states?.items,
-        };
+        let states = list_states(&self.client, &self.namespace).await?;
         let is_owned = |metadata: &ObjectMeta| {
             let mut owners = metadata.owner_references.iter().flatten();
             !self.owner.uid.is_empty() && owners.any(|owner| owner.uid == self.owner.uid)
         };
         let (owned, others): (Vec<_>, Vec<_>) = states
             .into_iter()
-            .partition(|state| is_owned(&state.metadata));
+            .partition(|(_, state)| !state.has_settings && is_owned(&state.metadata));
         stream::iter(&owned)
-            .map(|state| self.delete(&api, "SriovNetworkNodeState", &state.metadata))
+            .map(|(_, state)| self.delete(&api, "SriovNetworkNodeState", &state.metadata))
             .buffer_unordered(AT_ONCE)
             .try_collect::<()>()
             .await?;
-        Ok(others.iter().map(ResourceExt::name_any).collect())
+        Ok(others.into_iter().map(|(name, _)| name).collect())
     }
 
     async fn resume_pools(&mut self) {

@@ -57,11 +57,14 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
         let nodes = &cluster.state.cluster;
         let placement = find_placement(name, nodes, config.as_ref(), &pools, rdma_mode, deployed);
         match placement {
-            DaemonPlacement::InvalidSelector => {}
-            DaemonPlacement::NoConfig { .. } => report.add(with_plugin_label(cluster, name, None)),
+            DaemonPlacement::InvalidSelector | DaemonPlacement::NoConfig { .. } => {}
             DaemonPlacement::Unselected { .. } => {
                 report.add(with_plugin_label(cluster, name, None));
                 edits.push(PluginEdit::remove(name));
+                let has_settings = stored.is_some_and(SriovNetworkNodeStateSpec::has_settings);
+                if has_settings && nodes.nodes().get(name).is_some() {
+                    continue;
+                }
                 let state = cluster.live(NODE_STATE, &cluster.connected.namespace, name);
                 report.add(Preview {
                     before: state.cloned(),

@@ -91,7 +91,8 @@ pub struct WrittenState {
     pub resources: ResourceNames,
     /// The RDMA mode of its spec.
     pub rdma_mode: Option<Box<str>>,
-    /// The uid of the config, if the config is the only owner, with the right fields.
+    /// The uid of the config, if the config is the only owner, with the right fields. A node state
+    /// with settings must have no owner, so any owner counts there.
     pub owner: Option<Box<str>>,
     /// The annotation [`KEEP_UNTIL`].
     pub keep_until: Option<Box<str>>,
@@ -169,11 +170,26 @@ impl WrittenState {
             canary: None,
         }
     }
+
+    /// Returns true if the spec configures something. Such a node state lives as long as its Node,
+    /// because a new, empty one would drain the node.
+    pub(crate) fn has_settings(&self) -> bool {
+        self.configures || self.rdma_mode.is_some()
+    }
+
+    /// Returns the owner that the node state may have. Kubernetes deletes an object with its owner.
+    pub(crate) fn allowed_owner(&self) -> Option<Box<str>> {
+        if self.has_settings() {
+            return None;
+        }
+        self.owner.clone()
+    }
 }
 
 impl NodeStateMetadata {
-    fn owner(&self) -> Option<Box<str>> {
+    fn owner(&self, has_settings: bool) -> Option<Box<str>> {
         match self.owner_references.as_slice() {
+            [first, ..] if has_settings => Some(first.uid.clone()),
             [only]
                 if &*only.kind == "SriovOperatorConfig"
                     && &*only.name == DEFAULT_CONFIG_NAME
@@ -251,7 +267,8 @@ impl NodeStateSummary {
     ) -> Result<Self, String> {
         let body: NodeStateBody = serde_json::from_str(text).map_err(|error| error.to_string())?;
         let NodeStateBody { mut metadata, spec } = body;
-        let (spec, owner) = (spec.unwrap_or_default(), metadata.owner());
+        let spec = spec.unwrap_or_default();
+        let owner = metadata.owner(spec.has_settings());
         let text = json_scan::member(text, "status");
         let mut status = ReportedStatus::decode(text).map_err(|error| error.to_string())?;
         let (report, details) = status.compare(&spec, text);
