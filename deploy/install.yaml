@@ -1253,7 +1253,7 @@ spec:
     - expression: size(variables.invalidKeys) == 0
       messageExpression: >-
         'data[' + variables.invalidKeys[0] + ']: must be the PCI ids of the vendor, the PF and the VF, such as "8086 158b 154c"'
-      reason: Invalid
+      reason: Forbidden
 ---
 # Source: sriov-operator/templates/networks/admissionpolicy.yaml
 # A network becomes a NetworkAttachmentDefinition, whose CNI configuration runs as root on the nodes. The operator writes it

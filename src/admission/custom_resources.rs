@@ -93,7 +93,7 @@ impl ValidatingWebhook {
             is_being_deleted: true,
             spec: &Value::Null,
             old_spec: Some(&old_spec),
-            annotations: &Value::Null,
+            annotations: &metadata.annotations,
             old_annotations: None,
         };
         Some(self.stores.deletion_warnings(&subject, &self.settings))
@@ -240,6 +240,9 @@ impl Decision {
         let message = validation.status_message();
         let denial = if validation.is_temporary() {
             Denial::forbidden(message)
+        } else if subject.old_spec.is_some() {
+            // `kubectl apply --force` and Flux delete an object whose update is `Invalid`.
+            Denial::bad_request(message)
         } else {
             Denial::invalid(message)
         };

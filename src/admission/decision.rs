@@ -54,7 +54,7 @@ pub struct Denial {
 }
 
 impl Denial {
-    /// The object is invalid. This denial needs `details`, because kubectl shows nothing else.
+    /// A new object is invalid. This denial needs `details`, because kubectl shows nothing else.
     pub fn invalid(message: impl Into<String>) -> Self {
         Self::new(422, "Invalid", message)
     }

@@ -31,7 +31,7 @@ webhooks:
       {% endfor %}
     sideEffects: None
     timeoutSeconds: 10
-  # Only warns about the drains and reboots after a deletion. Without a server, the deletion continues after the timeout.
+  # Only warns about the effects of a deletion. Without a server, the deletion continues after the timeout.
   - name: deletions.operator-webhook.sriovnetwork.openshift.io
     admissionReviewVersions: [v1]
     clientConfig:
@@ -51,7 +51,7 @@ webhooks:
       - apiGroups: [sriovnetwork.openshift.io]
         apiVersions: [v1]
         operations: [DELETE]
-        resources: [sriovnetworknodepolicies, sriovnetworkpoolconfigs]
+        resources: [sriovnetworknodepolicies, sriovnetworkpoolconfigs, sriovoperatorconfigs]
         scope: "*"
     sideEffects: None
     timeoutSeconds: 2

@@ -28,7 +28,7 @@ pub use self::{
     validation::{StatusCause, Validation},
 };
 use crate::{
-    api::{OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
+    api::{DEFAULT_CONFIG_NAME, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     rules::{model::ClusterView, network::NetworkKind},
 };
 
@@ -92,8 +92,8 @@ pub fn validate(
     validation
 }
 
-/// Returns the warnings about the nodes that the deletion of an object drains or restarts. The subject has the stored spec and no new
-/// one.
+/// Returns the warnings about the effects of a deletion. The subject has the stored spec and
+/// annotations, and no new spec.
 pub(crate) fn deletion_warnings(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
@@ -109,8 +109,12 @@ pub(crate) fn deletion_warnings(
             ResourceKind::PoolConfig => {
                 pool_config::warn_about_restarts(&subject, None, view, &mut validation);
             }
-            _ => {}
+            ResourceKind::OperatorConfig if subject.name == DEFAULT_CONFIG_NAME => {
+                operator_config::warn_about_deletion(view, &mut validation);
+            }
+            _ => return Vec::new(),
         }
+        rollout_annotations::warn_about_deletion(&subject, &mut validation);
     }
     validation.warnings()
 }

@@ -1,21 +1,55 @@
 //! Rules of the annotations that hold a rollout.
 
 use super::{
+    size,
     subject::{ResourceKind, ValidationSubject},
     validation::Validation,
 };
-use crate::rules::model::rollout_settings::RolloutSettings;
+use crate::rules::model::rollout_settings::{
+    CANARY_NODES, CANARY_READY_FOR, PAUSED, RolloutSettings, WINDOW, WINDOW_APPLIES_TO,
+};
 
 /// Validates the annotations of a pool or the config. The API server does not call the webhook if only annotations change, so the
 /// controllers also check them.
 pub(crate) fn validate(subject: &ValidationSubject<'_>, validation: &mut Validation) {
-    let annotation = |key: &str| subject.annotations[key].as_str();
-    let settings = match subject.kind {
-        ResourceKind::PoolConfig => RolloutSettings::of_pool(subject.name, annotation),
-        ResourceKind::OperatorConfig => RolloutSettings::of_config(annotation),
-        _ => return,
+    if let Some(settings) = settings_of(subject) {
+        validation.add_errors(settings.errors);
+    }
+}
+
+/// Warns that a hold ends with its object, because a replacement can lack the annotation.
+pub(super) fn warn_about_deletion(subject: &ValidationSubject<'_>, validation: &mut Validation) {
+    if size::check_annotations(subject.annotations).is_err() {
+        return;
+    }
+    let Some(settings) = settings_of(subject).filter(RolloutSettings::can_hold) else {
+        return;
     };
-    validation.add_errors(settings.errors);
+    let names: Vec<&str> = [
+        PAUSED,
+        WINDOW,
+        WINDOW_APPLIES_TO,
+        CANARY_NODES,
+        CANARY_READY_FOR,
+    ]
+    .into_iter()
+    .filter(|key| subject.annotations[key].is_string())
+    .filter_map(|key| key.rsplit('/').next())
+    .collect();
+    validation.add_warning(format!(
+        "the hold of {} ends, so held nodes can drain; to keep the hold, give the replacement the same annotations: {}",
+        settings.owner(),
+        names.join(", ")
+    ));
+}
+
+fn settings_of(subject: &ValidationSubject<'_>) -> Option<RolloutSettings> {
+    let annotation = |key: &str| subject.annotations[key].as_str();
+    match subject.kind {
+        ResourceKind::PoolConfig => Some(RolloutSettings::of_pool(subject.name, annotation)),
+        ResourceKind::OperatorConfig => Some(RolloutSettings::of_config(annotation)),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -25,7 +59,7 @@ mod tests {
     use super::*;
     use crate::rules::{
         model::Cluster,
-        validate::{ValidationSettings, validate},
+        validate::{ValidationSettings, deletion_warnings, validate},
     };
 
     fn errors(kind: ResourceKind, annotations: &Value, stored: Option<&Value>) -> String {
@@ -43,6 +77,33 @@ mod tests {
         let subject = ValidationSubject::new(kind, &object, stored.as_ref());
         let cluster = Cluster::default();
         validate(&subject, (&cluster).into(), &settings).status_message()
+    }
+
+    #[test]
+    fn the_deletion_of_a_hold_gets_a_warning() {
+        let settings = ValidationSettings {
+            namespace: "sriov".to_owned(),
+            dev_mode: false,
+        };
+        let cluster = Cluster::default();
+        for (namespace, key, value, is_warned) in [
+            ("sriov", PAUSED, "true", true),
+            ("sriov", PAUSED, "invalid", true),
+            ("sriov", WINDOW, "22:00-04:00", true),
+            ("sriov", CANARY_NODES, "1", true),
+            ("sriov", PAUSED, "false", false),
+            ("other", PAUSED, "true", false),
+        ] {
+            let metadata =
+                json!({"name": "default", "namespace": namespace, "annotations": {key: value}});
+            let object = json!({"metadata": metadata, "spec": {}});
+            for kind in [ResourceKind::PoolConfig, ResourceKind::OperatorConfig] {
+                let subject = ValidationSubject::new(kind, &object, Some(&object));
+                let warnings = deletion_warnings(&subject, (&cluster).into(), &settings).join("\n");
+                let name = key.rsplit('/').next().unwrap();
+                assert_eq!(warnings.contains(name), is_warned, "{object}: {warnings}");
+            }
+        }
     }
 
     #[test]

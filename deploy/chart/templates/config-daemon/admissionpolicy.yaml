@@ -112,7 +112,7 @@ spec:
     - expression: size(variables.invalidKeys) == 0
       messageExpression: >-
         'data[' + variables.invalidKeys[0] + ']: must be the PCI ids of the vendor, the PF and the VF, such as "8086 158b 154c"'
-      reason: Invalid
+      reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
