@@ -13,6 +13,7 @@ use super::{
     calls::ApplierCalls,
     copies::{Mark, adoption_with_copies},
     damage::Damage,
+    immutable::{is_immutable_change, with_live_selector},
     known::{KnownObject, KnownObjects},
     ownership::{AdoptedFields, Installation, ObjectOwner, full_adoption, last_other_manager},
 };
@@ -179,14 +180,17 @@ impl Applier {
             guarded["metadata"]["resourceVersion"] = version.into();
         }
         let answer = match (self.calls.apply(object, &guarded).await, &live) {
-            (Err(error), Some(live)) if error.is_immutable() => {
+            (Err(error), Some(live)) if is_immutable_change(&error, &live.data, rendering) => {
+                if let Some(update) = with_live_selector(&live.data, rendering) {
+                    self.calls.check(object, &update).await?;
+                }
                 info!(%object, "recreating the object, because an immutable field differs");
                 self.calls.delete(object, uid(live)).await?;
                 self.calls.apply(object, rendering).await?
             }
             // Fields of others can contradict the rendered ones, and an apply does not remove them.
             (Err(error), Some(live))
-                if error.is_invalid() && self.calls.is_valid(object, rendering).await =>
+                if error.is_invalid() && self.calls.check(object, rendering).await.is_ok() =>
             {
                 let patch = full_adoption(&live.metadata).ok_or(error)?;
                 info!(%object, "removing the fields of other field managers, because they make the object invalid");

@@ -58,23 +58,22 @@ impl ApplierCalls {
         adopted.map(drop)
     }
 
-    /// Returns whether the rendered content is valid without the fields that others have added. Changes nothing.
-    pub(super) async fn is_valid(&self, object: &ObjectRef, rendering: &Value) -> bool {
+    /// Checks that the rendered content is allowed without the fields that others have added. Changes nothing.
+    pub(super) async fn check(&self, object: &ObjectRef, rendering: &Value) -> Result<(), Error> {
         let fields = rendering.as_object().into_iter().flatten();
         let operations: Value = fields
             .filter(|(field, _)| !["apiVersion", "kind", "metadata"].contains(&field.as_str()))
             .map(|(field, value)| json!({"op": "add", "path": format!("/{field}"), "value": value}))
             .collect();
-        let Ok(patch) = serde_json::from_value(operations) else {
-            return false;
-        };
+        let patch = serde_json::from_value(operations)
+            .map_err(|error| CallError::new("check", object, kube::Error::SerdeError(error)))?;
         let params = PatchParams {
             dry_run: true,
             ..patch_params()
         };
         let patch = Patch::Json::<()>(patch);
         let checked = self.patch("check", object, &params, &patch).await;
-        checked.is_ok()
+        checked.map(drop)
     }
 
     async fn patch<P: Serialize + std::fmt::Debug>(

@@ -55,13 +55,15 @@ impl Error {
         matches!(self, Self::Call(error) if error.is_forbidden())
     }
 
-    /// The apply would change an immutable field.
-    pub(super) fn is_immutable(&self) -> bool {
-        matches!(self, Self::Call(error) if error.status().is_some_and(|status| {
-            status.is_invalid()
-                && (status.message.contains("immutable")
-                    || status.message.contains("cannot change roleRef"))
-        }))
+    /// Returns true if a structured cause of the answer names this field as invalid.
+    pub(super) fn is_invalid_field(&self, field: &str) -> bool {
+        let Self::Call(error) = self else {
+            return false;
+        };
+        let details = error.status().and_then(|status| status.details.as_ref());
+        error.is_invalid()
+            && details
+                .is_some_and(|details| details.causes.iter().any(|cause| cause.field == field))
     }
 
     /// The content of the object is invalid.

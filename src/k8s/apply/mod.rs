@@ -15,6 +15,7 @@ mod damage;
 mod defaults;
 mod error;
 mod field_set;
+mod immutable;
 mod kinds;
 mod known;
 mod live;
