@@ -398,6 +398,7 @@ webhooks:
     resources:
     - sriovnetworknodepolicies
     - sriovnetworkpoolconfigs
+    - sriovoperatorconfigs
     scope: "*"
   sideEffects: None
   timeoutSeconds: 2

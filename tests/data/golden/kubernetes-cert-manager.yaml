@@ -199,6 +199,7 @@ webhooks:
     resources:
     - sriovnetworknodepolicies
     - sriovnetworkpoolconfigs
+    - sriovoperatorconfigs
     scope: "*"
   sideEffects: None
   timeoutSeconds: 2

@@ -415,6 +415,7 @@ webhooks:
     resources:
     - sriovnetworknodepolicies
     - sriovnetworkpoolconfigs
+    - sriovoperatorconfigs
     scope: "*"
   sideEffects: None
   timeoutSeconds: 2

@@ -430,6 +430,7 @@ webhooks:
     resources:
     - sriovnetworknodepolicies
     - sriovnetworkpoolconfigs
+    - sriovoperatorconfigs
     scope: "*"
   sideEffects: None
   timeoutSeconds: 2

@@ -198,6 +198,7 @@ webhooks:
     resources:
     - sriovnetworknodepolicies
     - sriovnetworkpoolconfigs
+    - sriovoperatorconfigs
     scope: "*"
   sideEffects: None
   timeoutSeconds: 2
