@@ -29,6 +29,8 @@ reasons! {
     ComponentEnabled: Normal Rollout,
     /// A component was disabled.
     ComponentDisabled: Normal Rollout,
+    /// The operator found its config terminating, and finished the deletion. Create the config again.
+    ConfigDeleted: Warning Rollout,
     /// The operator repaired an object that somebody had changed or deleted.
     DriftRepaired: Warning Repair,
     /// Another field manager keeps changing an object, so the operator repairs it less often.

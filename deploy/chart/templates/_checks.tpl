@@ -17,6 +17,17 @@
 {{- fail "monitoring.resourceUse.enabled needs sriovOperatorConfig.deploy. If you create the SriovOperatorConfig yourself, set its feature gate resourceUseMetrics instead" -}}
 {{- end -}}
 {{- include "sriov-operator.checkInstallations" . -}}
+{{- include "sriov-operator.checkConfig" . -}}
+{{- end -}}
+
+{{/* Fails if Helm would adopt a terminating config. The new operator would finish the deletion, and no config would remain. */}}
+{{- define "sriov-operator.checkConfig" -}}
+{{- if and .Release.IsInstall .Values.sriovOperatorConfig.deploy (.Capabilities.APIVersions.Has "sriovnetwork.openshift.io/v1/SriovOperatorConfig") -}}
+{{- $config := lookup "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" .Release.Namespace "default" -}}
+{{- if dig "metadata" "deletionTimestamp" "" $config -}}
+{{- fail (printf "the SriovOperatorConfig of an earlier installation is still terminating. Run `kubectl sriov cleanup --namespace %s`, and install again. The nodes keep their VFs" .Release.Namespace) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Fails if the cluster has an SR-IOV network operator, because both would use the same webhook configurations and CRDs. */}}

@@ -134,7 +134,7 @@ impl ConfigController {
         if !self.progress.lock().has_seen_config && config.metadata.deletion_timestamp.is_some() {
             warn!("{LEFT_TERMINATING}");
             self.events
-                .record(config, Reason::ComponentDisabled, LEFT_TERMINATING);
+                .record(config, Reason::ConfigDeleted, LEFT_TERMINATING);
         }
         Ok(())
     }

@@ -127,7 +127,7 @@ impl Problems<'_> {
                         format!("sriov-operator cleanup --namespace {}", self.report.namespace)
                     };
                     self.add(
-                        format!("the SriovOperatorConfig is being deleted since {since}, but has the finalizers {finalizers}"),
+                        format!("the SriovOperatorConfig is being deleted since {since}, but has the finalizers {finalizers}; to use the operator, create the config again after the deletion"),
                         remedy,
                     );
                 }
