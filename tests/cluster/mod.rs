@@ -1,5 +1,6 @@
 //! Tests against a real API server, by subject. They run side by side, so no time limit decides them except for patience.
 
+mod accidents;
 pub(crate) mod admission;
 pub(crate) mod certificates;
 mod commands;

@@ -20,6 +20,9 @@ pub(crate) struct Call {
     pub(crate) verb: String,
     /// The path and the query.
     pub(crate) uri: String,
+    /// The name of the caller.
+    #[allow(dead_code, reason = "only the cluster tests ask for it")]
+    pub(crate) user: String,
     /// The HTTP status.
     pub(crate) code: u64,
     /// The `resourceVersion` after a write. Empty for reads, deletions and Secrets.
@@ -80,6 +83,7 @@ pub(crate) fn read(log: &Path, offset: &mut u64) -> Result<Vec<Call>> {
             Ok(Call {
                 verb: text(&event, "/verb").to_owned(),
                 uri: text(&event, "/requestURI").to_owned(),
+                user: text(&event, "/user/username").to_owned(),
                 code: event["responseStatus"]["code"].as_u64().unwrap_or_default(),
                 version: text(&event, "/responseObject/metadata/resourceVersion").to_owned(),
             })

@@ -291,6 +291,11 @@ impl Operator {
         Ok(())
     }
 
+    /// Uses the account of this kubeconfig from the next start on.
+    pub(crate) fn use_kubeconfig(&mut self, path: &Path) {
+        path.clone_into(&mut self.kubeconfig);
+    }
+
     /// Reads the token from this file from the next start on.
     pub(crate) fn token_file(&mut self, path: &Path) -> Result<()> {
         let mut config: serde_json::Value =

@@ -301,5 +301,12 @@ async fn objects_that_the_garbage_collector_deletes_are_created_again() -> Resul
     scene.is_ready().await?;
     backup.report_nics(admin).await?;
     backup.is_managed(admin).await?;
+    for before in backup.of(NODE_STATE) {
+        let now = live(admin, before).await?;
+        ensure!(
+            now["metadata"]["generation"] == 1 && now["spec"] == before["spec"],
+            "{now} was {before}"
+        );
+    }
     follows_changes(&mut scene).await
 }
