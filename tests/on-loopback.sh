@@ -2,6 +2,8 @@
 # Runs a command that listens on port 443 of loopback addresses, where the API server calls webhooks. If this is not allowed or the port
 # is in use, the command runs in its own network namespace.
 set -euo pipefail
+# shellcheck source=tests/linux.sh
+source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
 
 # Returns if this process may listen on port 443. CAP_NET_BIND_SERVICE is bit 10.
 may_bind() {

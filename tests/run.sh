@@ -6,6 +6,8 @@
 #   THREADS   the number of cluster tests that run side by side. The default is two for each core, and at most 8.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# shellcheck source=tests/linux.sh
+source tests/linux.sh
 
 cargo=${CARGO:-cargo}
 subject=${SUBJECT:-}

@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Functions that run the steps of the set-up. A step prints one line to stderr, and its own output goes to a log.
 
+# shellcheck source=tests/linux.sh
+source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
+
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/sriov-operator
 
 has_terminal() { [[ -t 2 && ${TERM:-dumb} != dumb ]]; }

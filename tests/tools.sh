@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Names the missing tools that the build needs, and how to get them.
 set -euo pipefail
+# shellcheck source=tests/linux.sh
+source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
 
 declare -A how=(
   [git]="from the distribution: apt install git, dnf install git"
