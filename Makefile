@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-oldest e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-all test-oldest e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -33,8 +33,11 @@ demo: tools ## show the operator on a real API server; KEEP=1 waits before the e
 	if [[ -n "$${KUBECONFIG_DEMO:-}" ]]; then exec $(CARGO) run --quiet --example demo; fi; \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example demo
 
-test: tools ## run the tests; TIER=unit, offline, cluster or timed for one tier, SUBJECT=drain for the tests with this text in their name
-	@exec tests/run.sh
+test: tools ## run the unit, offline and core cluster tests; TIER=unit, offline, cluster or timed for a whole tier, SUBJECT=drain for all tests with this text in their name
+	@exec tests/run.sh core
+
+test-all: tools ## run all tests of the four tiers
+	@exec tests/run.sh all
 
 # Older API servers accept fewer CEL expressions, and lack ResourceClaims, so the default is the tests of both.
 TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims

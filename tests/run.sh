@@ -1,7 +1,13 @@
 #!/usr/bin/env bash
 # Runs tiers of tests, and prints the time of each step. A step that fails does not stop the others.
 #
-#   TIER      the tiers, separated by spaces: unit, offline, cluster and timed. The default is all of them.
+#   run.sh [all]   runs all tests.
+#   run.sh core    runs the unit tests, the offline tests and the cluster tests of core.txt.
+#   run.sh rest    runs the tests that core leaves out.
+#
+# TIER and SUBJECT select from all tests, whatever the argument is.
+#
+#   TIER      the tiers, separated by spaces: unit, offline, cluster and timed.
 #   SUBJECT   runs only the tests whose names contain this text, such as drain.
 #   THREADS   the number of cluster tests that run side by side. The default is two for each core, and at most 8.
 set -euo pipefail
@@ -11,7 +17,7 @@ source tests/linux.sh
 
 cargo=${CARGO:-cargo}
 subject=${SUBJECT:-}
-read -ra tiers <<<"${TIER:-unit offline cluster timed}"
+part=${1:-all}
 times=()
 status=0
 
@@ -22,13 +28,55 @@ step() {
   times+=("$(printf '%-14s %4d s' "$name" $((SECONDS - started)))")
 }
 
-# Runs the tests of a tier of the suite. The harness joins several filters with "or", so the other tiers are skipped instead.
+# suite THREADS ARGUMENT...: runs the tests of the suite that the arguments select.
 suite() {
+  tests/on-loopback.sh "$cargo" test --test suite -- --test-threads "$@"
+}
+
+# Runs the tests of a tier of the suite. The harness joins several filters with "or", so the other tiers are skipped instead.
+suite_tier() {
   local tier=$1 threads=$2 other skipped=()
   for other in offline cluster timed; do
     [[ $other == "$tier" ]] || skipped+=(--skip "$other::")
   done
-  tests/on-loopback.sh "$cargo" test --test suite -- --test-threads "$threads" "${skipped[@]}" "$subject"
+  suite "$threads" "${skipped[@]}" "$subject"
+}
+
+cluster_tier() {
+  case $part in
+    all) suite_tier cluster "$cluster_threads" ;;
+    core) suite "$cluster_threads" --exact "${core_tests[@]}" ;;
+    rest) suite "$cluster_threads" --exact "${other_cluster_tests[@]}" ;;
+  esac
+}
+
+list_suite() {
+  "$cargo" test --quiet --test suite -- --list "$@" | sed -n 's/: test$//p' | sort
+}
+
+# Sets core_tests, other_cluster_tests and timed_tests. The harness accepts a name that matches no
+# test, so without the check, a renamed test would leave the core unnoticed.
+split_suite() {
+  local listed ignored runnable cluster core unknown name
+  listed=$(list_suite)
+  ignored=$(list_suite --ignored)
+  runnable=$(comm -23 <(echo "$listed") <(echo "$ignored"))
+  cluster=$(grep '^cluster::' <<<"$runnable")
+  core=$(awk 'NF > 0 && !/^#/ { print $1 }' tests/core.txt | sort -u)
+  if [[ -z $core ]]; then
+    echo "tests/core.txt names no test" >&2
+    exit 2
+  fi
+  unknown=$(comm -13 <(echo "$cluster") <(echo "$core"))
+  if [[ -n $unknown ]]; then
+    while read -r name; do
+      echo "tests/core.txt names $name, but this cluster test does not exist or is ignored" >&2
+    done <<<"$unknown"
+    exit 2
+  fi
+  mapfile -t core_tests <<<"$core"
+  mapfile -t other_cluster_tests < <(comm -23 <(echo "$cluster") <(echo "$core"))
+  mapfile -t timed_tests < <(grep '^timed::' <<<"$runnable")
 }
 
 set_up() {
@@ -41,6 +89,18 @@ set_up() {
     export CONTROL_PLANE_ASSETS
 }
 
+if [[ -n ${TIER:-} || -n $subject ]]; then
+  part=all
+fi
+case $part in
+  all) read -ra tiers <<<"${TIER:-unit offline cluster timed}" ;;
+  core) tiers=(unit offline cluster) ;;
+  rest) tiers=(cluster timed) ;;
+  *)
+    echo "the argument is $part, but must be all, core or rest" >&2
+    exit 2
+    ;;
+esac
 for tier in "${tiers[@]}"; do
   if [[ ! $tier =~ ^(unit|offline|cluster|timed)$ ]]; then
     echo "TIER is $tier, but must be unit, offline, cluster or timed" >&2
@@ -51,13 +111,19 @@ cluster_threads=$(tests/threads.sh)
 
 step set-up set_up
 ((status == 0)) || exit 1
+if [[ $part != all ]]; then
+  split_suite
+fi
 for tier in "${tiers[@]}"; do
   case $tier in
     unit) step unit "$cargo" test --no-fail-fast --lib --test fuzz -- "$subject" ;;
-    offline) step offline suite offline "$(nproc)" ;;
-    cluster) step cluster suite cluster "$cluster_threads" ;;
-    timed) step timed suite timed 1 ;;
+    offline) step offline suite_tier offline "$(nproc)" ;;
+    cluster) step cluster cluster_tier ;;
+    timed) step timed suite_tier timed 1 ;;
   esac
 done
 printf 'time of %s\n' "${times[@]}"
+if [[ $part == core ]]; then
+  echo "left to make test-all: ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"
+fi
 exit "$status"

@@ -143,6 +143,9 @@ fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [
         ("THREADS=0 tests/run.sh", "THREADS is 0"),
+        ("tests/run.sh some", "argument is some"),
+        ("OSTYPE=darwin24 tests/tools.sh", "needs Linux"),
+        ("OSTYPE=darwin24 tests/helm/build.sh", "needs Linux"),
         (
             "tests/control-plane/build.sh kubelet",
             "argument is kubelet",
