@@ -62,6 +62,8 @@ pub const PLUGIN_DISABLED: &str = "Disabled";
 pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 /// The annotation with which a pod asks for the CPUs that the workload partitioning of OpenShift reserves.
 pub(crate) const RESERVED_CPUS: &str = "target.workload.openshift.io/management";
+/// The annotation of a device plugin or a DRA driver that started before its node was configured.
+pub(crate) const STARTED_EARLY: &str = "sriovnetwork.openshift.io/started-before-config";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
 /// The label that the pods of this operator have, and those of the upstream operator lack.

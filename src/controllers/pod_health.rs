@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use serde::Deserialize;
 
 use crate::{
-    api::WAIT_FOR_CONFIG,
+    api::{STARTED_EARLY, WAIT_FOR_CONFIG},
     base::{
         json_scan::decode_limited,
         text::{one_line, shorten},
@@ -57,6 +57,8 @@ pub(super) struct ComponentPod {
     pub(super) plugin_since: Option<Timestamp>,
     /// True if it is a pod of the device plugin that waits for the config daemon.
     pub(super) waits_for_daemon: bool,
+    /// True if the operator has ended this wait before the config daemon had finished.
+    pub(super) has_started_early: bool,
 }
 
 impl From<Pod> for ComponentPod {
@@ -68,6 +70,9 @@ impl From<Pod> for ComponentPod {
         Self {
             health: PodHealth::new(&pod),
             waits_for_daemon: is_plugin && pod.annotations().contains_key(WAIT_FOR_CONFIG),
+            has_started_early: is_plugin
+                && pod.annotations().contains_key(STARTED_EARLY)
+                && pod.metadata.deletion_timestamp.is_none(),
             node: pod.spec.and_then(|spec| spec.node_name).map(Box::from),
             plugin_since: pod
                 .metadata

@@ -165,7 +165,7 @@ impl ReadNode {
     pub(crate) fn has_daemon_work(&self) -> bool {
         match self.verdict.phase {
             NodePhase::Starting | NodePhase::Reading | NodePhase::Configuring => true,
-            NodePhase::NotOffered => false,
+            NodePhase::NotOffered | NodePhase::VfsLost => false,
             phase => phase.is_failure(),
         }
     }

@@ -9,10 +9,9 @@ use super::{
 };
 use crate::{
     api::event_reason::Reason,
-    base::time::{self, span},
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
-    rules::{drain::DrainRequest, rollout::stored::NodeStateSummary},
+    rules::{drain::DrainRequest, model::NodeSummary, rollout::stored::NodeStateSummary},
 };
 
 /// The interval at which the controller checks if a request is still for an earlier spec.
@@ -23,6 +22,7 @@ impl DrainController {
     pub(super) async fn begin(
         &self,
         name: &str,
+        node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
         request: DrainRequest,
     ) -> Result<ReconcileOutcome, Error> {
@@ -30,15 +30,18 @@ impl DrainController {
         if let Some(requeue) = self.new_leader.catch_up().await? {
             return Ok(requeue);
         }
+        if self.caches.is_uninstalled(node) {
+            self.caches.record_held(name);
+            let note = "the drain waits, because the SriovOperatorConfig is deleted";
+            self.events
+                .record_cause(name, state, Reason::DrainWaiting, note);
+            return Ok(ReconcileOutcome::Done);
+        }
         if let Some(left) = self.retry_in(name, state) {
             self.caches.release_slot(name);
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
-        let now = time::now();
-        let (hold, changes_at) = self.caches.hold(name, now);
-        // A window that opens or closes changes the reason of each wait.
-        let waits = ReconcileOutcome::Done
-            .requeue_within(changes_at.map(|at| span(now, at).max(BATCH_DELAY)));
+        let (hold, waits) = self.find_hold(name, node, state, request).await?;
         if let Some(hold) = hold {
             self.caches.record_held(name);
             self.events

@@ -1,6 +1,12 @@
 //! The caches that the controller reads, the drain budget that it computes from them, and the keys that a change affects.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
@@ -32,6 +38,8 @@ pub(crate) struct DrainCaches {
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
     /// `None` on other platforms.
     pub(crate) openshift: Option<OpenShiftCaches>,
+    /// True if this leader has seen a config.
+    had_config: Arc<AtomicBool>,
     budget: Arc<Mutex<DrainBudget>>,
     queue: Queue<DrainKey>,
 }
@@ -73,7 +81,10 @@ impl DrainCaches {
             let budget = Arc::clone(&budget);
             move |change, queue| on_state(change, &budget, queue)
         });
-        let config = inputs.watch(caches.config(), |change, queue| {
+        let had_config: Arc<AtomicBool> = Arc::default();
+        let seen = Arc::clone(&had_config);
+        let config = inputs.watch(caches.config(), move |change, queue| {
+            seen.store(true, Ordering::Relaxed);
             queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
             if change
@@ -84,6 +95,7 @@ impl DrainCaches {
         });
         let is_openshift = context.settings.components.cluster_type == ClusterType::OpenShift;
         Arc::new(Self {
+            had_config,
             held: Mutex::default(),
             nodes,
             states,
@@ -110,6 +122,13 @@ impl DrainCaches {
             Some(hold.clone())
         });
         (hold, holds.changes_at())
+    }
+
+    /// Returns true if the config is deleted, so that its finalizer ends the drains. Without any
+    /// config, only the request of a config daemon counts.
+    pub(super) fn is_uninstalled(&self, node: &NodeSummary) -> bool {
+        self.config.installed().is_none()
+            && (self.had_config.load(Ordering::Relaxed) || node.allocation().step.is_some())
     }
 
     /// Records that the drain of a node cannot begin. The node needs neither a share of the drain budget nor a paused MachineConfigPool.
@@ -235,6 +254,9 @@ fn on_state(
 pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &Queue<DrainKey>) {
     if change.concerns(|node| node.verdict.phase.is_failure()) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+    }
+    if change.has_changed(|verdict| verdict.has_lost_vfs) {
+        queue.add(DrainKey::Node(change.name.into()));
     }
     if change.concerns(|node| node.verdict.phase == NodePhase::RebootLoop) {
         queue.add(DrainKey::Held);

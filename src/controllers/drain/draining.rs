@@ -19,6 +19,14 @@ use crate::{
     },
 };
 
+/// Returns true if a drain has not affected its node yet. During the wait for a
+/// MachineConfigPool, the cordon can be that of the pool's update.
+fn is_before_cordon(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    state.view().started_by_operator
+        && !node.is_cordoned_by_operator()
+        && (!node.is_cordoned() || state.drain_started().is_none())
+}
+
 impl DrainController {
     /// Continues the drain of a node.
     pub(super) async fn drain(
@@ -28,6 +36,16 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
         request: DrainRequest,
     ) -> Result<ReconcileOutcome, Error> {
+        let mut waits = ReconcileOutcome::Done;
+        if is_before_cordon(node, state) {
+            let (hold, outcome) = self.find_hold(name, node, state, request).await?;
+            if hold.is_some() {
+                // The request waits again, and the next reconcile names the hold.
+                self.writer.end_drain(name, node, state).await?;
+                return Ok(ReconcileOutcome::Done);
+            }
+            waits = outcome;
+        }
         let pause = self.machine_pools.pause(name, node).await?;
         // The time limit does not count the time for which the node waits for its MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
@@ -40,12 +58,12 @@ impl DrainController {
             PoolPause::Updating(note) => {
                 self.events
                     .record_cause(name, state, Reason::DrainWaiting, &note);
-                return Ok(ReconcileOutcome::Done);
+                return Ok(waits);
             }
             PoolPause::Blocked(note) => {
                 self.events
                     .record_cause(name, state, Reason::DrainBlocked, &note);
-                return Ok(ReconcileOutcome::Done);
+                return Ok(waits);
             }
             PoolPause::Unknown(reason) => {
                 let note = format!("failed to find the MachineConfigPool of the node: {reason}");
@@ -54,8 +72,7 @@ impl DrainController {
                 return Ok(ReconcileOutcome::Retry);
             }
         }
-        let is_only_node = self.caches.nodes.read(|nodes| nodes.len() == 1);
-        if request == DrainRequest::Reboot && is_only_node {
+        if request == DrainRequest::Reboot && self.has_only_one_node() {
             let note = "the operator evicts no pods, because the cluster has no other node";
             return self.complete(name, state, note).await;
         }
@@ -66,6 +83,10 @@ impl DrainController {
         let left = limit.as_ref().map(|limit| limit.remaining(time::now()));
         let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
         let mut evictions = self.take_evictions(name, node, state);
+        if evictions.widen(request) == DrainRequest::Reboot && evictions.has_replica() {
+            let is_late = exceeded.is_some() || evictions.is_slow();
+            evictions.replicas = self.plan_replicas(name, is_late).await;
+        }
         let progress = evictions
             .advance(
                 &self.pod_calls,
@@ -130,7 +151,14 @@ impl DrainController {
         known.unwrap_or_else(|| {
             let earlier = state.drain_started().map(|at| time::span(at, time::now()));
             let earlier = earlier.unwrap_or_default();
-            Evictions::start(&self.client, name, resources, earlier, &self.queue)
+            Evictions::start(
+                &self.client,
+                &self.namespace,
+                name,
+                resources,
+                earlier,
+                &self.queue,
+            )
         })
     }
 
@@ -141,6 +169,7 @@ impl DrainController {
         note: &str,
     ) -> Result<ReconcileOutcome, Error> {
         self.writer.complete_drain(name, state).await?;
+        self.evictions.lock().remove(name);
         self.events
             .record_step(name, state, Reason::DrainCompleted, note);
         Ok(ReconcileOutcome::Done)

@@ -27,6 +27,7 @@ use crate::{
             DrainRequest, VfResources,
             drained_pod::{DrainedPod, PodDeletion},
             pods::{EvictionRounds, should_evict},
+            replicas::ReplicaStep,
         },
         model::drain_timeout::TimeoutAction,
     },
@@ -68,6 +69,12 @@ pub(crate) struct Evictions {
     /// The resources with which the pods were decoded.
     pub(super) resources: VfResources,
     _subscription: Subscription,
+    /// The namespace of the operator.
+    namespace: Box<str>,
+    /// The steps for the operator's own pods, by uid.
+    pub(super) replicas: BTreeMap<Box<str>, ReplicaStep>,
+    /// The largest request of this drain.
+    request: DrainRequest,
     rounds: EvictionRounds,
     /// The last attempt to evict each pod, by uid.
     attempts: HashMap<Box<str>, Instant>,
@@ -87,6 +94,7 @@ impl Evictions {
     /// Starts to watch the pods of a node. The node must be cordoned, so that the first list contains all pods to evict.
     pub(crate) fn start(
         client: &Client,
+        namespace: &str,
         node: &str,
         resources: VfResources,
         earlier: Duration,
@@ -124,6 +132,9 @@ impl Evictions {
             pods,
             resources,
             _subscription: subscription,
+            namespace: namespace.into(),
+            replicas: BTreeMap::new(),
+            request: DrainRequest::Drain,
             rounds: EvictionRounds::default(),
             attempts: HashMap::new(),
             denials: BTreeMap::new(),
@@ -135,6 +146,45 @@ impl Evictions {
         }
     }
 
+    /// Records a request, and returns the largest one so far. A config daemon that ends an earlier
+    /// attempt resets the request that the operator has raised for the next spec.
+    pub(super) fn widen(&mut self, request: DrainRequest) -> DrainRequest {
+        if request == DrainRequest::Reboot && self.request != request {
+            self.request = request;
+            // The pods with VFs can have used up the rounds.
+            self.rounds = EvictionRounds::default();
+        }
+        self.request
+    }
+
+    /// Returns true if a replica of the operator runs on the node.
+    pub(super) fn has_replica(&self) -> bool {
+        self.pods
+            .list()
+            .iter()
+            .any(|pod| self.replica_step(pod).is_some())
+    }
+
+    /// Returns true if this leader has waited long for the pods.
+    pub(super) fn is_slow(&self) -> bool {
+        self.started.elapsed() >= SLOW
+    }
+
+    /// Returns `None` unless a reboot would stop the pod, and the pod is a replica of the operator.
+    fn replica_step(&self, pod: &Cached<DrainedPod>) -> Option<ReplicaStep> {
+        let is_replica = self.request == DrainRequest::Reboot
+            && pod.has_operator_label
+            && pod.namespace == self.namespace
+            && pod.deletion == PodDeletion::None
+            && !pod.view(false).is_finished;
+        let unknown = if self.is_slow() {
+            ReplicaStep::Stay
+        } else {
+            ReplicaStep::Wait
+        };
+        is_replica.then(|| self.replicas.get(&pod.uid).copied().unwrap_or(unknown))
+    }
+
     /// Evicts the pods whose turn it is, and returns the progress. `exceeded` is set if the drain has exceeded its time limit.
     pub(crate) async fn advance(
         &mut self,
@@ -142,6 +192,7 @@ impl Evictions {
         request: DrainRequest,
         exceeded: Option<TimeoutAction>,
     ) -> EvictionProgress {
+        let request = self.widen(request);
         if !self.pods.health().is_filled() {
             return self.progress_of_list();
         }
@@ -202,6 +253,13 @@ impl Evictions {
         let now = Instant::now();
         let mut due = Vec::new();
         for pod in pods {
+            if matches!(
+                self.replica_step(pod),
+                Some(ReplicaStep::Wait | ReplicaStep::Stay)
+            ) {
+                self.attempts.remove(&pod.uid);
+                continue;
+            }
             match (pod.deletion, self.attempts.get(&pod.uid)) {
                 (PodDeletion::Running, _) => {}
                 // The API server may be removing the pod right now.
@@ -214,11 +272,12 @@ impl Evictions {
         }
         // The pods that have waited longest come first, so that each pod gets its turn.
         due.sort_by_key(|pod| self.attempts.get(&pod.uid).copied());
-        let evictions = due.into_iter().map(|pod| async move {
+        let due = due.into_iter().map(|pod| (pod, self.replica_step(pod)));
+        let evictions = due.map(|(pod, step)| async move {
             if now.elapsed() >= EVICTION_TIME {
                 return None;
             }
-            let evicted = if deletes {
+            let evicted = if deletes || step == Some(ReplicaStep::Delete) {
                 calls.delete(pod).await
             } else {
                 calls.evict(pod).await
@@ -256,7 +315,10 @@ impl Evictions {
             }
             let last = self.attempts.get(&pod.uid).copied().unwrap_or(now);
             again = again.min(RETRY_PAUSE.saturating_sub(now.duration_since(last)));
-            if let Some(reason) = self.denials.get(&pod.uid) {
+            // The wait for a replica ends by itself.
+            if let Some(reason) = self.denials.get(&pod.uid)
+                && (is_slow || self.replica_step(pod).is_none())
+            {
                 reasons.add(|| format!("pod {name} is not evicted: {reason}"));
             }
         }
@@ -275,6 +337,9 @@ impl Evictions {
         read_until: Instant,
     ) -> Result<Option<bool>, Error> {
         if !should_evict(pod.view_with_claims(false), request) {
+            return Ok(Some(false));
+        }
+        if self.replica_step(pod) == Some(ReplicaStep::Stay) {
             return Ok(Some(false));
         }
         let Some(has_daemon_set) = self.has_daemon_set(calls, pod, read_until).await? else {
@@ -487,7 +552,7 @@ mod tests {
         let calls = PodCalls::new(&client, &client, &CallSlots::default());
         let queue = Queue::new(Duration::from_secs(30));
         let resources = VfResources::new("openshift.io", ["fast"]);
-        let evictions = Evictions::start(&client, "a", resources, Duration::ZERO, &queue);
+        let evictions = Evictions::start(&client, "sriov", "a", resources, Duration::ZERO, &queue);
         sleep(Duration::from_secs(1)).await;
         (calls, evictions)
     }

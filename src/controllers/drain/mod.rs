@@ -10,7 +10,7 @@
 //! for a pod: it sends the evictions and ends, and the watch of the pods triggers the next reconcile. The config daemons decide if nodes
 //! drain at all (`disableDrain`), because they request the drains.
 //!
-//! An administrator can hold a rollout. Then no drain begins, and a drain that has begun continues.
+//! An administrator can hold a rollout. Then no drain begins, and a drain that has cordoned its node continues.
 //!
 //! A config daemon that makes no progress delays the drains of other nodes. So this controller also reports such nodes.
 
@@ -19,9 +19,11 @@ mod caches;
 mod conditions;
 mod config_status;
 mod draining;
+mod early_plugins;
 mod events;
 mod evictions;
 mod history;
+mod holds;
 mod key;
 mod machine_pools;
 mod moves;
@@ -29,8 +31,11 @@ mod needless;
 mod node;
 mod pod_calls;
 mod reboot_loops;
+mod reboots;
+mod replicas;
 mod stalled;
 mod time_limits;
+mod vf_pods;
 mod waiting_plugins;
 mod writer;
 
@@ -113,7 +118,10 @@ impl Controller for DrainController {
         inputs.subscriptions.push(component_pods.subscribe({
             let queue = inputs.queue().clone();
             move |change| {
-                if change.after.is_some_and(|pod| pod.waits_for_daemon) {
+                if change
+                    .after
+                    .is_some_and(|pod| pod.waits_for_daemon || pod.has_started_early)
+                {
                     queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
                 }
             }
@@ -181,7 +189,11 @@ impl Controller for DrainController {
                 .await
                 .map(|()| ReconcileOutcome::Done),
             DrainKey::Conditions => self.reconcile_conditions().await,
-            DrainKey::DevicePlugins => self.reconcile_plugins().await,
+            DrainKey::DevicePlugins => {
+                let outcome = self.reconcile_plugins().await;
+                self.restart_early_plugins().await?;
+                outcome
+            }
             DrainKey::Held => {
                 self.caches.add_requesting();
                 Ok(ReconcileOutcome::Done)

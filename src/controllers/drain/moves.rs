@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use super::DrainController;
+use super::{DrainController, vf_pods::VfPods};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, event_reason::Reason},
-    base::{text::ShortList, time},
+    base::time,
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
-        drain::{DRAIN_COMPLETE, DrainRequest, IDLE, drained_pod::DrainedPod, pods::should_evict},
+        drain::{DRAIN_COMPLETE, IDLE},
         model::{NodeSummary, allocation::MoveStep},
         rollout::{
             moves::{MoveFacts, MoveWait, allocation_patch, next_step},
@@ -24,23 +24,23 @@ const PAUSE: Duration = Duration::from_secs(3);
 /// The same, if a user has to do something.
 const BLOCKED_PAUSE: Duration = Duration::from_secs(10);
 
-/// The pods that decide about a move.
-#[derive(Default)]
-struct MovePods {
-    /// The pods with a VF.
-    users: ShortList,
-    /// True if a drain evicts one of them.
-    can_evict: bool,
-    /// The name of a pod of the device plugin or of the driver.
-    program: Option<Box<str>>,
-}
-
 /// Returns true if the move of a node can go on, because the node is drained and its config daemon does not use the drain.
 pub(super) fn can_move(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     node.allocation().step.is_some()
         && node.daemon_request() == Some(IDLE)
         && state.drain_progress() == Some(DRAIN_COMPLETE)
         && state.written.keep_until.is_none()
+}
+
+/// Returns true if the config daemon uses the drain of a move.
+fn is_daemon_working(state: &NodeStateSummary, is_late: bool) -> bool {
+    match state.report {
+        DaemonReport::InProgress(_) | DaemonReport::Failed(_) => true,
+        // A spec can need a reboot although the NICs have its settings.
+        DaemonReport::Applied => !is_late && state.drain_request(None).is_some(),
+        // An idle config daemon does not correct each detail of its report.
+        _ => !is_late || state.lacks_vfs(),
+    }
 }
 
 impl DrainController {
@@ -53,8 +53,8 @@ impl DrainController {
         self.evictions.lock().remove(name);
         let allocation = node.allocation();
         let pods = match allocation.step {
-            Some(MoveStep::Start) => MovePods::default(),
-            _ => self.read_move_pods(name, node, state).await?,
+            Some(MoveStep::Start) => VfPods::default(),
+            _ => self.read_vf_pods(name, node, state).await?,
         };
         let is_new_step =
             self.move_steps.lock().insert(name.into(), allocation) != Some(allocation);
@@ -69,23 +69,30 @@ impl DrainController {
         let existing = state.vfs.iter().filter(|(_, count)| *count > 0);
         let offered = existing
             .filter_map(|(resource, _)| node.offered(Some(&self.resource_prefix), resource));
+        let is_late = self
+            .table
+            .get(name)
+            .is_some_and(|node| node.verdict.has_lasted(self.progress_timeout, time::now()));
         let facts = MoveFacts {
             label: node.labels.get(DEVICE_PLUGIN_LABEL),
             has_users: !pods.users.is_empty(),
             has_program: pods.program.is_some(),
             offers_any: offered.clone().any(|count| count > 0),
             offers_all: offered.clone().all(|count| count > 0),
-            is_daemon_working: state.report != DaemonReport::Applied,
-            is_late: self
-                .table
-                .get(name)
-                .is_some_and(|node| node.verdict.has_lasted(self.progress_timeout, time::now())),
+            is_daemon_working: is_daemon_working(state, is_late),
+            is_late,
         };
         let wait = match next_step(allocation, facts) {
             Ok(next) => {
-                self.writer
-                    .annotate_node(name, node, allocation_patch(allocation, next))
-                    .await?;
+                let patch = allocation_patch(allocation, next);
+                if next.step.is_none() && facts.is_daemon_working {
+                    // The end of the drain would let the next node fail in the same way.
+                    self.writer
+                        .hand_over_drain(name, node, state, patch)
+                        .await?;
+                } else {
+                    self.writer.annotate_node(name, node, patch).await?;
+                }
                 let note = next
                     .move_text()
                     .unwrap_or_else(|| format!("the node uses {}", next.mode));
@@ -117,40 +124,5 @@ impl DrainController {
         self.events
             .record_cause(name, state, Reason::DrainBlocked, &note);
         Ok(ReconcileOutcome::RequeueAfter(BLOCKED_PAUSE))
-    }
-
-    /// Lists the pods, because a watch could lack the last one that got a VF.
-    async fn read_move_pods(
-        &self,
-        name: &str,
-        node: &NodeSummary,
-        state: &NodeStateSummary,
-    ) -> Result<MovePods, Error> {
-        let resources = self.vf_resources(name, node, state);
-        let mut pods = MovePods::default();
-        for pod in self.pod_calls.list_on(name, &resources).await? {
-            if pod.view(false).is_finished {
-                continue;
-            }
-            if pod.is_device_plugin && *pod.namespace == *self.namespace {
-                pods.program = Some(pod.name);
-            } else if self.has_vf(&pod).await? {
-                pods.can_evict |= should_evict(
-                    pod.view_with_claims(pod.daemon_set.is_some()),
-                    DrainRequest::Drain,
-                );
-                pods.users.add(|| format!("{}/{}", pod.namespace, pod.name));
-            }
-        }
-        Ok(pods)
-    }
-
-    async fn has_vf(&self, pod: &DrainedPod) -> Result<bool, Error> {
-        for claim in &pod.claims {
-            if self.pod_calls.has_claimed_vf(&pod.namespace, claim).await? {
-                return Ok(true);
-            }
-        }
-        Ok(pod.view(false).has_virtual_functions)
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     base::text::quote,
     controllers::{Error, ReconcileOutcome},
     rules::{
-        drain::{CordonAction, DrainStep, STATE, find_next_step, protocol},
+        drain::{CordonAction, DrainStep, NodeView, STATE, find_next_step, protocol},
         rollout::stored::NodeStateSummary,
     },
 };
@@ -18,7 +18,15 @@ impl DrainController {
             return Ok(ReconcileOutcome::Done);
         };
         let state = self.caches.states.get(&self.namespace, name);
-        let step = find_next_step(node.view(), state.as_ref().map(|state| state.view()));
+        let wanted = match &state {
+            Some(state) if node.daemon_request().is_some() => state.drain_request(Some(&node)),
+            _ => node.drain_request(),
+        };
+        let view = NodeView {
+            wanted,
+            ..node.view()
+        };
+        let step = find_next_step(view, state.as_ref().map(|state| state.view()));
         let Some(state) = &state else {
             self.stop(name);
             if let DrainStep::End { cordon, .. } = step {
@@ -34,8 +42,11 @@ impl DrainController {
             self.writer.record_left_pool(name, state, &pool).await?;
             return Ok(ReconcileOutcome::Done);
         }
+        if self.extend_drain(name, &node, state).await? {
+            return Ok(ReconcileOutcome::Done);
+        }
         match step {
-            DrainStep::Begin(request) => return self.begin(name, state, request).await,
+            DrainStep::Begin(request) => return self.begin(name, &node, state, request).await,
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
             DrainStep::Idle if can_move(&node, state) => {
                 return self.continue_move(name, &node, state).await;
@@ -77,7 +88,7 @@ impl DrainController {
                 self.machine_pools.resume().await?;
                 // This is the last write, so that another replica repeats the others if they are missing.
                 if report {
-                    self.writer.end_drain(name, state).await?;
+                    self.writer.end_drain(name, &node, state).await?;
                     let note = "the drain of the node has ended";
                     self.events
                         .record_step(name, state, Reason::DrainEnded, note);

@@ -9,7 +9,8 @@ use kube::{
 use serde_json::{Value, json};
 
 use crate::{
-    api::WAIT_FOR_CONFIG,
+    api::{OPERATOR_LABEL, OPERATOR_NAME, STARTED_EARLY, WAIT_FOR_CONFIG},
+    base::json_scan::decode_limited,
     controllers::{Error, calls::undecodable},
     k8s::{
         apply::{Kind, patch_params},
@@ -69,7 +70,12 @@ impl PodCalls {
         ignore_missing_pod(self.delete_pod(&pod.namespace, &pod.name, &pod.uid).await)
     }
 
-    async fn delete_pod(&self, namespace: &str, name: &str, uid: &str) -> Result<(), Error> {
+    pub(super) async fn delete_pod(
+        &self,
+        namespace: &str,
+        name: &str,
+        uid: &str,
+    ) -> Result<(), Error> {
         let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
         let (params, object) = (with_uid(uid), format!("Pod {namespace}/{name}"));
         let deleted = self.slots.call("delete", object, api.delete(name, &params));
@@ -98,6 +104,23 @@ impl PodCalls {
         pods.map_err(|error| undecodable(&format!("a pod of node {node}"), error))
     }
 
+    /// Lists the pods of the operator. A pod that cannot be decoded does not count as a replica.
+    pub(super) async fn list_replicas(&self, namespace: &str) -> Result<Vec<Pod>, Error> {
+        let all = Collection::of::<Pod>(Some(namespace))
+            .with_label(OPERATOR_LABEL, OPERATOR_NAME)
+            .in_small_pages();
+        let mut pods: Vec<Pod> = Vec::new();
+        let _slot = self.slots.acquire().await;
+        all.list(&self.client, |page| {
+            pods.extend(
+                page.iter()
+                    .filter_map(|pod| decode_limited::<Pod>(&pod.text).ok()),
+            );
+        })
+        .await?;
+        Ok(pods)
+    }
+
     /// Deletes a pod of a DaemonSet, which then creates a new pod.
     pub(super) async fn restart(&self, pod: &Pod) -> Result<(), Error> {
         let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
@@ -105,15 +128,19 @@ impl PodCalls {
         found(self.delete_pod(&namespace, &name, &uid).await).map(drop)
     }
 
-    /// Removes the annotation for which a pod of the device plugin waits.
+    /// Removes the annotation for which a pod of the device plugin waits. `is_early` is true if the
+    /// config daemon can still change the VFs.
     pub(super) async fn stop_waiting(
         &self,
         namespace: &str,
         name: &str,
         uid: &str,
+        is_early: bool,
     ) -> Result<(), Error> {
         let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
-        let patch = json!({ "metadata": { "uid": uid, "annotations": { WAIT_FOR_CONFIG: null } } });
+        let annotations =
+            json!({ WAIT_FOR_CONFIG: null, STARTED_EARLY: is_early.then_some("true") });
+        let patch = json!({ "metadata": { "uid": uid, "annotations": annotations } });
         let (params, patch) = (patch_params(), Patch::Merge(patch));
         let object = format!("Pod {namespace}/{name}");
         let written = self

@@ -100,8 +100,13 @@ impl StalledNodeFinder {
     pub(super) async fn find(&self, table: &NodeTable) -> StalledNodes {
         let mut found = StalledNodes::default();
         let mut stalled = table.failed();
-        // The config daemon of such a node has finished.
-        stalled.retain(|(_, node)| node.verdict.phase != NodePhase::NotOffered);
+        // The config daemon of such a node has finished, or waits for the operator.
+        stalled.retain(|(_, node)| {
+            !matches!(
+                node.verdict.phase,
+                NodePhase::NotOffered | NodePhase::VfsLost
+            )
+        });
         // List draining and drained nodes first, because other nodes wait for them.
         stalled.sort_by_key(|(_, node)| !node.verdict.drain.has_begun());
         let names: Vec<&str> = stalled.iter().map(|(name, ..)| &**name).collect();

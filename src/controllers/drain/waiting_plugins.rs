@@ -126,6 +126,13 @@ impl DrainController {
             node,
             pod, "letting the device plugin start, because the config daemon waits"
         );
-        self.pod_calls.stop_waiting(&self.namespace, pod, uid).await
+        let is_early = self
+            .caches
+            .states
+            .get(&self.namespace, node)
+            .is_some_and(|state| state.is_in_progress);
+        self.pod_calls
+            .stop_waiting(&self.namespace, pod, uid, is_early)
+            .await
     }
 }

@@ -26,8 +26,8 @@ use crate::{
     rules::{
         drain::{
             CORDONED_BY, CURRENT_STATE, CordonAction, DESIRED_STATE, DRAIN_CANCELED,
-            DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED, DRAINING, IDLE,
-            MachinePool, STATE, pause,
+            DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_REQUIRED, DRAIN_STARTED,
+            DRAINING, IDLE, MachinePool, STATE, pause, reboots::full_drain_annotations,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -154,6 +154,36 @@ impl DrainWriter {
             .await
     }
 
+    /// Makes the config daemon wait until the drain has evicted all pods.
+    pub(crate) async fn drain_all_pods(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<(), Error> {
+        let view = state.view();
+        let annotations =
+            full_drain_annotations(view.current, view.started_by_operator, time::now());
+        self.patch_state(name, state, annotations).await
+    }
+
+    /// Requests the current drain for the config daemon, so that the drain lasts until its success.
+    pub(crate) async fn hand_over_drain(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+        mut node_annotations: Value,
+    ) -> Result<(), Error> {
+        // The Node comes first, because a config daemon that needs a reboot resets both at once.
+        node_annotations[STATE] = DRAIN_REQUIRED.into();
+        self.annotate_node(name, node, node_annotations).await?;
+        if state.drain_request(None).is_none() {
+            let patch = annotate(json!({ DESIRED_STATE: DRAIN_REQUIRED }));
+            self.states.patch_any(name, patch).await?;
+        }
+        Ok(())
+    }
+
     /// Tells the config daemon that the node is drained.
     pub(crate) async fn complete_drain(
         &self,
@@ -168,9 +198,10 @@ impl DrainWriter {
     pub(crate) async fn give_up_drain(
         &self,
         name: &str,
+        node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let mut annotations = without_drain();
+        let mut annotations = without_drain(node);
         annotations[DRAIN_GIVEN_UP] = time_now().into();
         self.patch_state(name, state, annotations).await
     }
@@ -189,9 +220,10 @@ impl DrainWriter {
     pub(crate) async fn end_drain(
         &self,
         name: &str,
+        node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        self.patch_state(name, state, without_drain()).await
+        self.patch_state(name, state, without_drain(node)).await
     }
 
     /// Resets the request of the config daemon, which ends the drain. The config daemon repeats the request if it needs the drain.
@@ -312,8 +344,14 @@ impl DrainWriter {
 }
 
 /// Returns the annotations that end a drain.
-fn without_drain() -> Value {
-    json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null, DRAIN_LEFT_POOL: null })
+fn without_drain(node: &NodeSummary) -> Value {
+    let mut annotations =
+        json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null, DRAIN_LEFT_POOL: null });
+    // The config daemon would wait without end for a request that only the operator has written.
+    if node.daemon_request() == Some(IDLE) {
+        annotations[DESIRED_STATE] = IDLE.into();
+    }
+    annotations
 }
 
 /// Returns the time in the format of an annotation.

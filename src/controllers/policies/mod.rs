@@ -23,6 +23,7 @@ mod key;
 mod mode;
 mod node;
 mod plugin_config;
+mod reboot_guard;
 mod reports;
 mod rollout;
 mod stale;
@@ -211,7 +212,7 @@ impl Controller for PolicyController {
             pools,
             daemon_sets,
             plugin: PluginConfig::new(client, &slots, namespace, plugin_map),
-            writer: NodeWriter::new(client, &slots, namespace),
+            writer: NodeWriter::new(context, &slots),
             delays: context.delays.clone(),
             holders: Mutex::default(),
             lone_canaries: Mutex::default(),

@@ -227,7 +227,10 @@ impl PolicyController {
     fn record_spec(&self, name: &str, is_new: bool) {
         if is_new {
             let node = self.nodes.get("", name);
-            let has_request = node.is_some_and(|node| has_drain_request(node.daemon_request()));
+            let state = self.states.get(&self.namespace, name);
+            // A config daemon at work can still send a request for the earlier spec.
+            let has_request = node.is_some_and(|node| has_drain_request(node.drain_request()))
+                || state.is_some_and(|state| state.is_in_progress);
             self.queue.record(RolloutEvent::SpecFound {
                 node: name,
                 has_request,

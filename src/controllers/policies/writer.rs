@@ -11,11 +11,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tracing::{debug, info};
 
+use super::reboot_guard::RebootGuard;
 use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
     caches::Cached,
-    controllers::{Error, calls::undecodable, patcher::for_version},
+    controllers::{ControllerContext, Error, calls::undecodable, patcher::for_version},
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
@@ -47,15 +48,19 @@ pub(crate) struct NodeWriter {
     states: Api<SriovNetworkNodeState>,
     pods: Api<Pod>,
     slots: CallSlots,
+    reboots: RebootGuard,
 }
 
 impl NodeWriter {
-    pub(crate) fn new(client: &Client, slots: &CallSlots, namespace: &str) -> Self {
+    pub(crate) fn new(context: &ControllerContext, slots: &CallSlots) -> Self {
+        let client = &context.client;
+        let namespace = context.caches.namespace();
         Self {
             client: client.clone(),
             states: Api::namespaced(client.clone(), namespace),
             pods: Api::namespaced(client.clone(), namespace),
             slots: slots.clone(),
+            reboots: RebootGuard::new(context, slots),
         }
     }
 
@@ -125,9 +130,14 @@ impl NodeWriter {
         spec: Option<&SriovNetworkNodeStateSpec>,
         mut written: WrittenState,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
-        let Some(patch) = state_patch(&state.uid, &state.written, spec, &written) else {
+        let Some(mut patch) = state_patch(&state.uid, &state.written, spec, &written) else {
             return Ok(None);
         };
+        if let Some(spec) = spec {
+            self.reboots
+                .extend_patch(node, state, spec, &mut patch)
+                .await?;
+        }
         debug!(node, "writing the node state");
         let metadata = self.patch_state(node, &patch).await?;
         written.owner = written.allowed_owner();

@@ -2,7 +2,7 @@
 
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
-    api::DEVICE_PLUGIN_APP,
+    api::{DEVICE_PLUGIN_APP, OPERATOR_NAME},
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
     rules::{
         model::{
@@ -28,6 +28,8 @@ pub(crate) struct DrainedPod {
     pub(crate) claims: Box<[Box<str>]>,
     /// True if the pod has the label of the device plugin, as the pods of the DRA driver do.
     pub(crate) is_device_plugin: bool,
+    /// True if the pod has the label of the operator. Each user can set this label.
+    pub(crate) has_operator_label: bool,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
@@ -103,6 +105,10 @@ impl DrainedPod {
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
             claims: claims.into_iter().map(Box::from).collect(),
+            has_operator_label: metadata
+                .labels
+                .as_ref()
+                .is_some_and(|labels| labels.name.as_deref() == Some(OPERATOR_NAME)),
             is_device_plugin: metadata
                 .labels
                 .and_then(|labels| labels.app)

@@ -30,6 +30,8 @@ pub mod pause;
 pub mod pods;
 pub mod protocol;
 pub mod queue;
+pub(crate) mod reboots;
+pub(crate) mod replicas;
 #[cfg(test)]
 mod simulation;
 mod time_limit;

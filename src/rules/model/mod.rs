@@ -29,6 +29,7 @@ mod policies;
 pub mod pool;
 pub mod rollout_settings;
 pub mod supported_nics;
+mod taint;
 pub mod vf_range;
 pub(crate) mod vf_totals;
 pub(crate) mod vf_use;

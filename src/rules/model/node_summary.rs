@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::{
     LabelList,
     allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation, dra_devices},
+    taint::NodeTaint,
 };
 use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shorten};
 
@@ -18,6 +19,8 @@ pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
 const MAX_PROVIDER_ID: usize = 512;
 /// The longest list of former resources that is kept, in bytes. The operator writes no longer one.
 const MAX_FORMER_RESOURCES: usize = 4096;
+/// The most taints that are kept. A kubelet can register with thousands.
+const MAX_TAINTS: usize = 32;
 
 /// The most extended resources that are kept, and their longest name. A kubelet can report thousands.
 const MAX_RESOURCES: usize = 256;
@@ -41,6 +44,8 @@ pub struct NodeSummary {
     pub(crate) boot: Option<u64>,
     /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the status.
     pub(crate) devices: Option<Devices>,
+    /// `None` if the Node has more than [`MAX_TAINTS`].
+    pub(crate) taints: Option<Box<[NodeTaint]>>,
     unschedulable: bool,
     /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
     annotations: Option<Box<NodeAnnotations>>,
@@ -103,6 +108,7 @@ struct NodeSpecFields {
     #[serde(rename = "providerID")]
     provider_id: Option<Box<str>>,
     unschedulable: Option<bool>,
+    taints: Option<Box<[NodeTaint]>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -132,6 +138,7 @@ impl From<NodeBody> for NodeSummary {
     fn from(body: NodeBody) -> Self {
         let (metadata, spec) = (body.metadata, body.spec);
         let status = body.status;
+        let taints = spec.taints.unwrap_or_default();
         let mut conditions = status.conditions.iter().flatten();
         let ready = conditions.find(|one| one.r#type == "Ready");
         let boot_id = status.node_info.and_then(|info| info.boot_id);
@@ -159,6 +166,7 @@ impl From<NodeBody> for NodeSummary {
                     &allocation.dra_devices,
                 )
             }),
+            taints: (taints.len() <= MAX_TAINTS).then_some(taints),
             unschedulable: spec.unschedulable.unwrap_or_default(),
             annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
             allocation: (allocation != AllocationAnnotations::default())

@@ -36,6 +36,8 @@ pub(crate) struct PodMetadataFields {
 #[derive(Debug, Deserialize)]
 pub(crate) struct PodLabelFields {
     pub(crate) app: Option<String>,
+    #[serde(rename = "app.kubernetes.io/name")]
+    pub(crate) name: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]

@@ -6,7 +6,7 @@ use crate::support::kinds::CONFIG_MAP;
 const WAITS: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 
 /// Creates a pod of the device plugin that waits for the config daemon.
-async fn new_plugin(admin: &User, name: &str) -> Result<()> {
+pub(super) async fn new_plugin(admin: &User, name: &str) -> Result<()> {
     let mut pod = component_pod(name, "one", "sriov-device-plugin");
     pod["metadata"]["annotations"] = json!({ WAITS: "true" });
     admin.create(&pod).await.map(drop)
@@ -17,7 +17,7 @@ async fn waits(admin: &User, name: &str) -> Result<bool> {
     Ok(annotation(&pod, WAITS) == "true")
 }
 
-async fn starts(admin: &User, name: &str) -> Result<()> {
+pub(super) async fn starts(admin: &User, name: &str) -> Result<()> {
     eventually(PATIENCE, "the device plugin to start", async || {
         ensure!(!waits(admin, name).await?, "it waits");
         Ok(())

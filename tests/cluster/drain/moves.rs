@@ -121,7 +121,7 @@ async fn has_objects(admin: &User, kind: Kind, count: usize) -> Result<Vec<Value
     .await
 }
 
-async fn prints(scene: &Scene, arguments: &[&str], expected: &str) -> Result<()> {
+pub(super) async fn prints(scene: &Scene, arguments: &[&str], expected: &str) -> Result<()> {
     eventually(
         PATIENCE,
         &format!("{arguments:?} to print {expected:?}"),
@@ -336,4 +336,74 @@ async fn a_restored_class_loses_the_settings_that_no_policy_has() -> Result<()> 
         Ok(())
     })
     .await
+}
+
+/// Takes the node `one` to the last step of its move.
+async fn start_driver(admin: &User) -> Result<()> {
+    set_gate(admin, true).await?;
+    annotate_pool(admin, &json!({ MODE: "dra" })).await?;
+    offer(admin, "one", "0").await?;
+    reaches(admin, "one", ["dra", "Start", "DRA"]).await
+}
+
+#[tokio::test]
+async fn a_node_that_fails_during_its_move_stays_drained_until_a_success() -> Result<()> {
+    if assets::skips_dra()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    start_driver(admin).await?;
+    scene.operator.stop().await?;
+    report(admin, "one", "Failed", &json!({ "numVfs": 0, "Vfs": null })).await?;
+    scene.operator.argument("--node-progress-timeout=2s");
+    scene.operator.start()?;
+    stays_at(admin, "one", ["dra", "", "DRA"]).await?;
+    is(admin, "one", COMPLETE, true).await?;
+    ask(admin, "one", IDLE).await?;
+    becomes(admin, "one", IDLE, false).await
+}
+
+/// With `disableDrain`, an old request can begin a drain during an attempt of the config daemon.
+#[tokio::test]
+async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> Result<()> {
+    if assets::skips_dra()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    start_driver(admin).await?;
+    publish(admin, "one").await?;
+    becomes(admin, "one", IDLE, false).await?;
+    admin
+        .merge(
+            CONFIG,
+            "default",
+            &json!({ "spec": { "disableDrain": true } }),
+        )
+        .await?;
+    admin.create(&unkillable_pod("app", "one")).await?;
+    report(
+        admin,
+        "one",
+        "InProgress",
+        &json!({ "numVfs": 0, "Vfs": null }),
+    )
+    .await?;
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", DRAINING, true).await?;
+    device_plugin::new_plugin(admin, "driver").await?;
+    device_plugin::starts(admin, "driver").await?;
+    let driver = format!("{NAMESPACE}/driver");
+    throughout(A_WHILE, "the driver", async || {
+        admin.must_get(POD, &driver).await.map(drop)
+    })
+    .await?;
+
+    scene.operator.kill();
+    ask(admin, "one", IDLE).await?;
+    report(admin, "one", "Succeeded", &json!({})).await?;
+    scene.operator.start()?;
+    scene.is_deleted(POD, &driver).await?;
+    scene.was_allowed_everything()
 }

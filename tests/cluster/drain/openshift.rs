@@ -330,3 +330,26 @@ async fn a_node_that_may_not_drain_does_not_keep_its_pool_paused() -> Result<()>
     becomes(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, false).await
 }
+
+#[tokio::test]
+async fn a_pause_holds_a_drain_that_has_waited_for_its_pool() -> Result<()> {
+    let mut scene = installed().await?;
+    let admin = &scene.admin().clone();
+    workers(admin).await?;
+    admin.create(&pod("app", "one")).await?;
+    reached(admin, "workers", "rendered-0").await?;
+    scene.operator.start()?;
+    ask(admin, "one", DRAIN).await?;
+    has_event(admin, "one", "Normal", "DrainWaiting", "rendered-0").await?;
+    let pause = |value| json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": value } } });
+    admin.merge(POOL, "all", &pause("true")).await?;
+    becomes(admin, "one", IDLE, false).await?;
+    reached(admin, "workers", "rendered-1").await?;
+    throughout(A_WHILE, "the hold", async || {
+        is(admin, "one", IDLE, false).await
+    })
+    .await?;
+    ensure!(!is_deleted(admin, "app").await?);
+    admin.merge(POOL, "all", &pause("false")).await?;
+    becomes(admin, "one", COMPLETE, true).await
+}

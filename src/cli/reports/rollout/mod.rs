@@ -314,7 +314,12 @@ fn find_unfinished(
     if !verdict.is_in_rollout() || nics.is_empty() && verdict.report == DaemonReport::Missing {
         return None;
     }
-    let text = || verdict.text_with_advice(&state.name_any()).into_owned();
+    let hold_text = read.hold.as_ref().map(|hold| &*hold.text);
+    let text = || {
+        verdict
+            .text_with_hold(&state.name_any(), hold_text)
+            .into_owned()
+    };
     if let Some(reason) = verdict.phase.failure_reason() {
         return Some((RolloutPhase::Failed, reason.to_owned(), text()));
     }

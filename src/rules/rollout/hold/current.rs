@@ -58,12 +58,14 @@ impl<'a> CurrentHolds<'a> {
             .filter_map(|(pool, hold)| {
                 (is_without_pool && pool.selector_error().is_some()).then_some(hold)
             });
-        let mut holds = config.into_iter().chain(of_pools).chain(unselecting);
-        holds.find_map(|current| {
+        let holds = config.into_iter().chain(of_pools).chain(unselecting);
+        let holds = holds.filter_map(|current| {
             let hold = current.hold.as_ref();
             let hold = hold.filter(|_| needs_drain || !current.is_for_drains)?;
             Some((hold, current.pool.as_ref()))
-        })
+        });
+        // A window must not hide a pause, which holds more and does not end by itself.
+        holds.min_by_key(|(hold, _)| hold.reason != HoldReason::Paused)
     }
 
     /// Returns when the next window opens or closes.

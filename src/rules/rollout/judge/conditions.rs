@@ -55,9 +55,12 @@ impl NodeVerdict {
         blocked: Option<&str>,
     ) -> Vec<WantedCondition> {
         let readiness = self.readiness();
-        let hold = if readiness.is_begun { None } else { hold };
-        let own_text = self.text_with_advice(name);
-        let text = hold.map_or(&*own_text, |hold| hold.text);
+        let hold = readiness.shown_hold(hold);
+        let own_text = self.text_with_hold(name, hold.map(|hold| hold.text));
+        let text = match hold {
+            Some(hold) if !readiness.is_degraded => hold.text,
+            _ => &*own_text,
+        };
         let ready = if readiness.is_ready() && hold.is_none() {
             WantedCondition::new(Ready, true, reason::NODE_READY, text)
         } else if self.is_spec_unread {
@@ -67,7 +70,7 @@ impl NodeVerdict {
         };
         let is_progressing = |reason| WantedCondition::new(Progressing, true, reason, text);
         let progressing = match hold {
-            Some(hold) => WantedCondition::new(Progressing, false, hold.reason, text),
+            Some(hold) => WantedCondition::new(Progressing, false, hold.reason, hold.text),
             None if !readiness.is_progressing() => {
                 WantedCondition::new(Progressing, false, reason::NOT_PROGRESSING, "")
             }

@@ -7,13 +7,14 @@ use jiff::Timestamp;
 use super::{
     answer::SpecAnswer,
     evidence::Evidence,
+    lost_vfs::LostVfs,
     seen::SeenNode,
     verdict::{NodeVerdict, ShortResource, has_lasted, short_resources},
 };
 use crate::{
     base::time::{span, whole_second},
     rules::{
-        model::{NodeSummary, daemon_settings::DaemonSettings},
+        model::{NodeSummary, allocation::MoveStep, daemon_settings::DaemonSettings},
         node::config_daemon::failures::{SETTLING, ended_reboots},
         rollout::{
             status::{DaemonReport, DrainPhase, NodePhase},
@@ -46,6 +47,7 @@ pub(crate) struct NodeHistory {
     most_vfs: i64,
     answer: SpecAnswer,
     evidence: Evidence,
+    lost_vfs: LostVfs,
     seen: SeenNode,
 }
 
@@ -93,13 +95,18 @@ impl NodeHistory {
         };
         let was_rebooting = state.conditions.verdict.phase == Some(NodePhase::Rebooting);
         let is_working = phase.is_some_and(|it| it.is_failure() || it.at_timeout().is_some());
-        let skips_drains = is_working && state.conditions.verdict.has_pending_drain;
+        let skips_drains = is_working
+            && phase != Some(NodePhase::VfsLost)
+            && state.conditions.verdict.has_pending_drain;
         Self {
             // Release 0.1.0 calls a node ready that does not offer its resources. So another first phase is no step.
             phase: phase
                 .filter(|phase| *phase != NodePhase::Ready || stored_since.flatten().is_some()),
             since,
             activity: match phase {
+                Some(NodePhase::NotOffered) if node.allocation().step == Some(MoveStep::Start) => {
+                    Some(NodePhase::Moving)
+                }
                 Some(NodePhase::NotOffered) => Some(NodePhase::Offering),
                 Some(phase) if phase.is_failure() => None,
                 // A new spec does not end a reboot.
@@ -109,6 +116,7 @@ impl NodeHistory {
             most_vfs: count_vfs(state),
             answer: SpecAnswer::recover(state, since),
             evidence: Evidence::recover(phase, state),
+            lost_vfs: LostVfs::recover(node, state),
             seen: SeenNode::new(node, state, None, skips_drains),
         }
     }
@@ -159,7 +167,18 @@ impl NodeHistory {
         self.evidence.record((&before, &seen), state, &report);
 
         let short = short_resources(node, state, settings.prefix);
-        let activity = self.find_activity(node, state, &report, &short, now);
+        let has_lost_vfs = self.lost_vfs.record(&before, &seen, node, state);
+        let activity = match self.find_activity(node, state, &report, &short, now) {
+            NodePhase::WaitingForDrain if has_lost_vfs && state.conditions.verdict.is_held => {
+                NodePhase::VfsLost
+            }
+            NodePhase::WaitingForDrain if has_lost_vfs => NodePhase::WaitingWithoutVfs,
+            activity => activity,
+        };
+        let awaits_offer = activity == NodePhase::Moving
+            && seen.allocation.step == Some(MoveStep::Start)
+            && report == DaemonReport::Applied
+            && short.iter().any(|it| it.offered == 0);
         let (is_new_spec, vfs) = (seen.has_new_spec(&before), count_vfs(state));
         let has_step = is_new_spec
             || seen.has_step(&before)
@@ -171,13 +190,14 @@ impl NodeHistory {
             vfs.max(self.most_vfs)
         };
         self.activity = Some(activity);
-        let phase = self.advance(activity, has_step, settings.timeout, now);
+        let phase = self.advance(activity, has_step, awaits_offer, settings.timeout, now);
 
         let mut verdict = NodeVerdict::of_report(phase, self.since, report, seen.drain);
+        verdict.has_lost_vfs = has_lost_vfs;
         if self.answer.is_missing(state) {
             verdict.is_spec_unread = self.answer.left(now).is_none();
         }
-        if activity == NodePhase::Offering {
+        if activity == NodePhase::Offering || phase == NodePhase::NotOffered {
             let missing = short.iter().filter(|it| self.is_missing(it, now));
             verdict.missing = missing.map(|it| it.resource.clone()).collect();
         }
@@ -201,8 +221,9 @@ impl NodeHistory {
         timeout: Duration,
         now: Timestamp,
     ) -> Option<Duration> {
-        let has_limit =
-            self.phase.and_then(NodePhase::at_timeout).is_some() || self.evidence.has_relapses();
+        let has_limit = self.phase.and_then(NodePhase::at_timeout).is_some()
+            || self.phase == Some(NodePhase::Moving)
+            || self.evidence.has_relapses();
         let settles =
             self.activity == Some(NodePhase::Offering) || state.details.without_link.is_some();
         let limits = [has_limit.then_some(timeout), settles.then_some(SETTLING)];
@@ -287,10 +308,12 @@ impl NodeHistory {
     }
 
     /// Applies the evidence and the time limit to an activity, and returns the phase.
+    /// `awaits_offer` is true if a move waits only for the resources of its new program.
     fn advance(
         &mut self,
         activity: NodePhase,
         has_step: bool,
+        awaits_offer: bool,
         timeout: Option<Duration>,
         now: Timestamp,
     ) -> NodePhase {
@@ -312,7 +335,11 @@ impl NodeHistory {
             _ => self.evidence.failure(),
         };
         let wanted = failure.unwrap_or(activity);
-        let was_late = self.phase.is_some() && self.phase == wanted.at_timeout();
+        let at_timeout = match wanted {
+            NodePhase::Moving if awaits_offer => Some(NodePhase::NotOffered),
+            _ => wanted.at_timeout(),
+        };
+        let was_late = self.phase.is_some() && self.phase == at_timeout;
         let is_same = was_late || self.phase.is_none_or(|phase| phase == wanted);
         // The steps of these failures are only their next attempts.
         let has_progress =
@@ -321,7 +348,7 @@ impl NodeHistory {
         if !continues {
             self.since = Some(whole_second(now));
         }
-        let phase = match wanted.at_timeout() {
+        let phase = match at_timeout {
             Some(next) if is_late(self).unwrap_or(continues && was_late) => next,
             _ => wanted,
         };

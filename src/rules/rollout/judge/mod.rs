@@ -21,6 +21,7 @@ mod canary;
 mod conditions;
 mod evidence;
 mod history;
+mod lost_vfs;
 mod seen;
 #[cfg(test)]
 mod tests;

@@ -12,7 +12,7 @@ use crate::rules::{
     node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
     rollout::{
         hold::{CANARY_SINCE, CanaryProgress},
-        status::{DaemonReport, NodePhase},
+        status::{DaemonReport, NodeHold, NodePhase},
         stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
     },
 };
@@ -29,6 +29,8 @@ struct Followed {
     state: Value,
     history: NodeHistory,
     settings: JudgeSettings<'static>,
+    /// The hold that the next conditions name.
+    hold: Option<NodeHold<'static>>,
 }
 
 fn at(seconds: i64) -> Timestamp {
@@ -70,6 +72,7 @@ impl Followed {
             state,
             history,
             settings: SETTINGS,
+            hold: None,
         };
         followed.verdict(seconds);
         followed
@@ -147,7 +150,7 @@ impl Followed {
     /// Writes the conditions, and replaces the leader. The config daemon has written last at `reported`.
     fn change_leader(&mut self, seconds: i64, reported: i64) {
         let (verdict, (_, state)) = (self.verdict(seconds), summaries(&self.node, &self.state));
-        let conditions = verdict.conditions_of(("a", &state), None, None, at(seconds));
+        let conditions = verdict.conditions_of(("a", &state), self.hold, None, at(seconds));
         self.state["status"]["conditions"] = json!(conditions);
         self.state["metadata"]["managedFields"] = json!([
             {"manager": "sriov-operator", "time": at(0)},
@@ -533,4 +536,66 @@ fn a_vf_without_a_driver_in_a_success_is_no_difference() {
     node.state["status"]["interfaces"][0]["Vfs"][0]["driver"] = Value::Null;
     node.report(10, "Succeeded");
     assert_eq!(node.phase(2000), NodePhase::Ready);
+}
+
+const PAUSE: NodeHold<'_> = NodeHold {
+    reason: "Paused",
+    text: "a pool pauses the rollout",
+};
+
+#[test]
+fn a_node_that_has_lost_its_vfs_is_degraded_while_its_drain_is_held() {
+    for request in ["Drain_Required", REBOOT_REQUIRED] {
+        let mut node = Followed::working();
+        node.drain(0, request, "Idle");
+        node.boot(100);
+        node.report_nic(110, "numVfs", 0.into());
+        assert_eq!(node.degraded(5000), None);
+        for seconds in [5000, 5100] {
+            node.hold = Some(PAUSE);
+            node.change_leader(seconds, 110);
+            assert!(node.degraded(seconds).unwrap().contains("lost its VFs"));
+        }
+        node.change_leader(5200, 110);
+        assert_eq!(node.phase(5200), NodePhase::WaitingWithoutVfs);
+    }
+}
+
+#[test]
+fn a_held_node_that_waits_for_its_first_vfs_has_lost_nothing() {
+    let mut node = Followed::working();
+    node.state["status"]["interfaces"][0]["numVfs"] = 0.into();
+    let mut node = Followed::of(node.node, node.state, 0);
+    node.drain(0, REBOOT_REQUIRED, "Idle");
+    node.hold = Some(PAUSE);
+    node.change_leader(10, 0);
+    node.boot(100);
+    node.set_ready(100, "True");
+    assert_eq!(node.phase(5000), NodePhase::WaitingForDrain);
+}
+
+#[test]
+fn the_hold_of_a_drained_node_shows_when_the_node_fails() {
+    let mut node = Followed::working();
+    node.drain(0, "Drain_Required", "DrainComplete");
+    let conditions = node.verdict(1).wanted_conditions("a", Some(PAUSE), None);
+    assert_eq!(conditions[1].reason, "DrainingNode");
+    node.report(2, "Failed");
+    let conditions = node.verdict(2).wanted_conditions("a", Some(PAUSE), None);
+    assert_eq!(conditions[1].reason, "Paused");
+    assert!(conditions[2].status && conditions[2].message.contains(PAUSE.text));
+}
+
+#[test]
+fn a_move_whose_new_program_offers_nothing_fails_after_the_timeout() {
+    let mut node = Followed::new();
+    node.node["metadata"]["annotations"] = json!({ALLOCATION_MOVE: "Start", STATE: "Idle"});
+    node.drain(0, "Idle", "DrainComplete");
+    node.offer(0, 0);
+    assert_eq!(node.degraded(1799), None);
+    assert!(node.degraded(1800).unwrap().contains("the resource fast"));
+    node.change_leader(1900, 0);
+    assert_eq!(node.phase(1900), NodePhase::NotOffered);
+    node.offer(2000, 4);
+    assert_eq!(node.degraded(2000), None);
 }

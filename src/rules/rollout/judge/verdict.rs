@@ -27,6 +27,8 @@ pub(crate) struct NodeVerdict {
     pub(crate) drain: DrainPhase,
     /// The config daemon should have read the spec by now, but has not.
     pub(crate) is_spec_unread: bool,
+    /// The config daemon requests a drain, and VFs that the node had are gone.
+    pub(crate) has_lost_vfs: bool,
     /// The resources that the node has yet to offer.
     pub(crate) missing: Box<[Box<str>]>,
     pub(crate) findings: Vec<NodeFinding>,
@@ -111,6 +113,7 @@ impl NodeVerdict {
             report,
             drain,
             is_spec_unread: false,
+            has_lost_vfs: false,
             missing: Box::default(),
             findings: Vec::new(),
             text,
@@ -222,6 +225,16 @@ impl NodeVerdict {
             format!("{}; see: sriov-operator explain node/{node}", self.text).into()
         } else {
             Cow::from(&*self.text)
+        }
+    }
+
+    /// Returns the text with its advice, and with the hold that keeps the node in its phase.
+    pub(crate) fn text_with_hold(&self, node: &str, hold: Option<&str>) -> Cow<'_, str> {
+        let text = self.text_with_advice(node);
+        match hold {
+            // The hold comes first, because outputs shorten a long error.
+            Some(hold) => format!("{hold}, and {text}").into(),
+            None => text,
         }
     }
 

@@ -61,14 +61,17 @@ pub(crate) fn next_step(
             mode: node.mode.other(),
             step: Some(MoveStep::Start),
         }),
-        // A config daemon can use the drain for a new spec. If that fails, it requests its own drain for the next attempt.
+        // A config daemon can use the drain for a new spec. If it is late, the move ends, and the
+        // caller hands the drain over to the config daemon.
         Some(MoveStep::Start) if facts.is_daemon_working && !facts.is_late => {
             Err(MoveWait::NewOffer)
         }
         // The way back must end, although the device plugin leaves out the resources that it cannot serve.
+        // But a device plugin that offers nothing would fail on the next node too.
         Some(MoveStep::Start)
             if facts.is_late
-                && (facts.is_daemon_working || node.mode == AllocationMode::DevicePlugin) =>
+                && (facts.is_daemon_working
+                    || node.mode == AllocationMode::DevicePlugin && facts.offers_any) =>
         {
             Ok(node.at(None))
         }

@@ -254,6 +254,7 @@ fn a_move_begins_only_on_a_node_that_is_up_and_has_no_other_work() {
 fn the_last_step_waits_for_the_config_daemon_and_only_the_way_back_gives_up() {
     let ends = |mode, offers_all, is_daemon_working, is_late| {
         let facts = MoveFacts {
+            offers_any: true,
             offers_all,
             is_daemon_working,
             is_late,
@@ -293,4 +294,19 @@ fn the_offer_of_a_stopped_program_does_not_end_a_move() {
     };
     assert_eq!(next_step(node, facts("Disabled")), Err(MoveWait::NewOffer));
     assert_eq!(next_step(node, facts("Enabled")), Ok(node.at(None)));
+}
+
+#[test]
+fn a_new_program_that_offers_nothing_keeps_its_node_drained() {
+    let facts = MoveFacts {
+        is_late: true,
+        ..MoveFacts::default()
+    };
+    for mode in [DevicePlugin, Dra] {
+        let node = NodeAllocation {
+            mode,
+            step: Some(MoveStep::Start),
+        };
+        assert_eq!(next_step(node, facts), Err(MoveWait::NewOffer));
+    }
 }

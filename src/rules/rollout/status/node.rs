@@ -129,6 +129,16 @@ impl NodeReadiness {
         self.motion == NodeMotion::Ready
     }
 
+    /// Returns the hold that the conditions name. A node that is changing does not wait for its next
+    /// change yet, but a failed node can need that change.
+    pub(crate) fn shown_hold(self, hold: Option<NodeHold<'_>>) -> Option<NodeHold<'_>> {
+        if self.is_begun && !self.is_degraded {
+            None
+        } else {
+            hold
+        }
+    }
+
     pub(crate) fn is_progressing(self) -> bool {
         self.motion == NodeMotion::Progressing
     }

@@ -7,6 +7,9 @@ use crate::api::condition_reason::{
 /// The type of the condition that stores the phase of a node as its reason, and the beginning of the phase as its time.
 pub(crate) const PHASE: &str = "Phase";
 
+const LOST_VFS: &str =
+    "the node has lost its VFs, and the config daemon creates them only after a drain";
+
 /// The one thing that a node does now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NodePhase {
@@ -14,6 +17,7 @@ pub(crate) enum NodePhase {
     Reading,
     Configuring,
     WaitingForDrain,
+    WaitingWithoutVfs,
     Draining,
     Rebooting,
     Moving,
@@ -27,6 +31,7 @@ pub(crate) enum NodePhase {
     Unselected,
     Stalled,
     NotOffered,
+    VfsLost,
     Failing,
     RebootLoop,
     DrainLoop,
@@ -44,11 +49,12 @@ enum PhaseLimit {
 }
 
 impl NodePhase {
-    pub(crate) const ALL: [Self; 20] = [
+    pub(crate) const ALL: [Self; 22] = [
         Self::Starting,
         Self::Reading,
         Self::Configuring,
         Self::WaitingForDrain,
+        Self::WaitingWithoutVfs,
         Self::Draining,
         Self::Rebooting,
         Self::Moving,
@@ -62,6 +68,7 @@ impl NodePhase {
         Self::Unselected,
         Self::Stalled,
         Self::NotOffered,
+        Self::VfsLost,
         Self::Failing,
         Self::RebootLoop,
         Self::DrainLoop,
@@ -92,11 +99,16 @@ impl NodePhase {
                 Open,
                 "the config daemon waits for the drain of the node",
             ),
+            // A free place in the pool. A hold makes it `VfsLost`.
+            Self::WaitingWithoutVfs => ("WaitingWithoutVfs", Open, LOST_VFS),
+            // The end of the hold, or a drain that evicts no pod.
+            Self::VfsLost => ("VfsLost", Failure(RESOURCE_NOT_OFFERED), LOST_VFS),
             // The end of the last pod, or the `drain-timeout` of the pool. `DrainDegraded` names a pod that stays.
             Self::Draining => ("Draining", Open, "the operator drains the node"),
             // A ready Node.
             Self::Rebooting => ("Rebooting", stalls, "the config daemon reboots the node"),
             // The last step of the move. After the progress timeout, the move ends or `DrainDegraded` names the cause.
+            // A new program that lacks a resource makes it `NotOffered`.
             Self::Moving => ("Moving", Open, "the node moves"),
             // The next comparison of the config daemon.
             Self::Differing => (

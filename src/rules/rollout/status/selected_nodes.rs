@@ -38,7 +38,7 @@ struct HeldCount {
 impl SelectedNodes {
     /// Adds a node. Add the nodes in the order of their names, so that the messages do not change without a reason.
     pub fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
-        let hold = hold.filter(|_| !readiness.is_begun);
+        let hold = readiness.shown_hold(hold);
         self.matched += 1;
         self.ready += usize::from(readiness.is_ready() && hold.is_none());
         self.progressing += usize::from(readiness.is_progressing() && hold.is_none());
@@ -67,7 +67,7 @@ impl SelectedNodes {
         if readiness.is_degraded {
             self.first_failure
                 .get_or_insert_with(|| format!("{name}: {text}"));
-        } else if let Some(hold) = hold.filter(|_| !readiness.is_begun) {
+        } else if let Some(hold) = readiness.shown_hold(hold) {
             self.lacking
                 .add(|| format!("{name}: the change waits ({})", hold.reason));
         } else if !readiness.is_ready() {

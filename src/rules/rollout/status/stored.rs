@@ -14,6 +14,7 @@ use crate::{
         },
     },
     base::fingerprint::fingerprint,
+    rules::rollout::hold::HoldReason,
 };
 
 /// The conditions of an object in the cluster.
@@ -39,6 +40,8 @@ pub(crate) struct StoredVerdict {
     pub(crate) is_spec_unread: bool,
     /// The operator has seen a request for a drain, and that drain has not ended.
     pub(crate) has_pending_drain: bool,
+    /// The conditions name a hold.
+    pub(crate) is_held: bool,
 }
 
 impl StoredVerdict {
@@ -56,7 +59,7 @@ impl StoredVerdict {
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
-            _ => {}
+            reason => self.is_held |= HoldReason::parse(reason).is_some(),
         }
     }
 }

@@ -16,8 +16,9 @@ use crate::{
     base::{json_scan, names::MAX_SUBDOMAIN, text::shorten},
     rules::{
         drain::{
-            CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED,
-            EXTERNAL_DRAINER, IDLE, StateView, protocol::is_draining_or_drained,
+            CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_REQUIRED,
+            DRAIN_STARTED, EXTERNAL_DRAINER, IDLE, REBOOT_REQUIRED, StateView,
+            protocol::is_draining_or_drained,
         },
         model::{
             NodeSummary,
@@ -386,9 +387,13 @@ impl NodeStateSummary {
     }
 
     /// Returns the request of the config daemon. The Node has the original, and the node state has a copy.
+    /// The operator raises only the copy if it expects a reboot.
     pub(crate) fn drain_request<'a>(&'a self, node: Option<&'a NodeSummary>) -> Option<&'a str> {
         let original = node.and_then(NodeSummary::drain_request);
-        original.or(self.drain.request.as_deref())
+        match (original, self.drain.request.as_deref()) {
+            (Some(DRAIN_REQUIRED), copy @ Some(REBOOT_REQUIRED)) | (None, copy) => copy,
+            _ => original,
+        }
     }
 
     /// Returns the time when the operator began to drain the node.
@@ -421,6 +426,11 @@ impl NodeStateSummary {
         self.nics
             .iter()
             .any(|nic| nic.num_vfs > 0 || nic.net_filter.is_some())
+    }
+
+    /// Returns true if a resource of the spec has no VF.
+    pub(crate) fn lacks_vfs(&self) -> bool {
+        self.vfs.iter().any(|(_, count)| *count == 0)
     }
 
     /// Returns true if a rollout waits for this node, because it drains, is a canary or is being configured.

@@ -14,7 +14,7 @@ use crate::{
     rules::{
         model::nic_selector::Nic,
         node::config_daemon::{
-            ReportedNode, all_differences, failures::RebootCauses, first_difference,
+            PendingReboot, ReportedNode, all_differences, failures::RebootCauses, first_difference,
             link::nics_without_link,
         },
         rollout::status::{ConditionKind, DaemonReport},
@@ -34,6 +34,7 @@ pub(crate) struct NodeDetails {
     /// The names of the NICs that have no link.
     pub(crate) without_link: Option<Box<str>>,
     pub(crate) reboot_causes: RebootCauses,
+    pub(crate) pending_reboot: PendingReboot,
 }
 
 /// The parts of the status that are used.
@@ -85,6 +86,7 @@ impl ReportedStatus {
                 .collect();
             details.without_link = (!names.is_empty()).then(|| short(names.join(", ")));
             details.differences = all_differences(reported, spec).map(short);
+            details.pending_reboot = PendingReboot::new(reported, spec);
             details.reboot_causes = RebootCauses::new(reported, spec);
         }
         let reported = reported.map(ReportedNode::without_unbound_vfs);

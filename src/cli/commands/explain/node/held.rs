@@ -5,7 +5,17 @@ use crate::cli::commands::explain::explanation::{Evidence, Explanation};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let explanation = facts.held.as_ref().map(|held| {
-        let text = format!("The node keeps its settings: {}", held.text);
+        let has_failed = facts
+            .judged()
+            .is_some_and(|node| node.verdict.phase.is_failure());
+        let text = if has_failed {
+            format!(
+                "The node has failed, and its next change waits: {}",
+                held.text
+            )
+        } else {
+            format!("The node keeps its settings: {}", held.text)
+        };
         let evidence = vec![Evidence::new(
             &facts.state_name(),
             "spec",

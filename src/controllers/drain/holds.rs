@@ -1,0 +1,54 @@
+//! Decides if a pause or a maintenance window keeps the operator from cordoning a node.
+
+use std::time::Duration;
+
+use super::{DrainController, key::BATCH_DELAY};
+use crate::{
+    base::time::{self, span},
+    controllers::{Error, ReconcileOutcome},
+    rules::{
+        drain::DrainRequest,
+        model::NodeSummary,
+        rollout::{
+            hold::{Hold, HoldReason},
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The interval at which the controller lists the pods of a held node that has lost its VFs.
+const POD_CHECK: Duration = Duration::from_secs(30);
+
+impl DrainController {
+    /// Returns the hold of a drain, and the outcome with which a waiting node notices a change.
+    pub(super) async fn find_hold(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        request: DrainRequest,
+    ) -> Result<(Option<Hold>, ReconcileOutcome), Error> {
+        let now = time::now();
+        let (hold, changes_at) = self.caches.hold(name, now);
+        let waits = ReconcileOutcome::Done
+            .requeue_within(changes_at.map(|at| span(now, at).max(BATCH_DELAY)));
+        let is_window = hold
+            .as_ref()
+            .is_some_and(|hold| hold.reason == HoldReason::OutsideMaintenanceWindow);
+        let is_repair = is_window
+            && request == DrainRequest::Drain
+            && !node.is_down
+            && !self.expects_reboot(node, state)
+            && self
+                .table
+                .get(name)
+                .is_some_and(|judged| judged.verdict.has_lost_vfs);
+        if !is_repair {
+            return Ok((hold, waits));
+        }
+        if self.read_vf_pods(name, node, state).await?.can_evict {
+            return Ok((hold, waits.requeue_within(Some(POD_CHECK))));
+        }
+        Ok((None, waits))
+    }
+}

@@ -1,0 +1,65 @@
+//! Makes sure that a node has no ordinary pods when its config daemon reboots it.
+
+use super::DrainController;
+use crate::{
+    api::event_reason::Reason,
+    caches::Cached,
+    controllers::Error,
+    rules::{
+        drain::{
+            DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED,
+            protocol::{has_drain_request, is_draining_or_drained},
+        },
+        model::{Cluster, NodeSummary},
+        rollout::stored::NodeStateSummary,
+    },
+};
+
+impl DrainController {
+    /// Returns true if the config daemon will reboot the drained node, whatever it has requested.
+    /// Its request can be older than the spec or the config.
+    pub(super) fn expects_reboot(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
+        let settings = self.cluster.read(Cluster::daemon_settings);
+        let has_work = state.is_in_progress || has_drain_request(node.daemon_request());
+        has_work && state.details.pending_reboot.is_expected(settings)
+    }
+
+    pub(super) fn has_only_one_node(&self) -> bool {
+        self.caches.nodes.read(|nodes| nodes.len() == 1)
+    }
+
+    /// Extends a drain that is not enough for a reboot. Returns true if the node state has changed.
+    pub(super) async fn extend_drain(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<bool, Error> {
+        let view = state.view();
+        if !is_draining_or_drained(view.current)
+            || view.external
+            || view.is_stale
+            || self.caches.is_uninstalled(node)
+            || node.daemon_request().is_none()
+            || self.cluster.read(Cluster::daemon_settings).disables_drain
+        {
+            return Ok(false);
+        }
+        let is_uncordoned = view.current == Some(DRAIN_COMPLETE)
+            && !node.is_cordoned()
+            && !self.has_only_one_node();
+        let note = match state.drain_request(Some(node)) {
+            Some(DRAIN_REQUIRED) if self.expects_reboot(node, state) => {
+                "the operator evicts all pods, because the new settings reboot the node"
+            }
+            Some(REBOOT_REQUIRED) if is_uncordoned => {
+                "the operator drains the node again, because it was uncordoned and can still reboot"
+            }
+            _ => return Ok(false),
+        };
+        self.writer.drain_all_pods(name, state).await?;
+        self.events
+            .record_step(name, state, Reason::DrainStarted, note);
+        Ok(true)
+    }
+}

@@ -1,0 +1,95 @@
+//! Reads the facts that decide about the operator's own pods on a draining node.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::{Pod, PodSpec};
+use tracing::warn;
+
+use super::DrainController;
+use crate::{
+    k8s::pod::{is_ready, node_of},
+    rules::{
+        drain::{
+            protocol::is_draining_or_drained,
+            replicas::{Replica, ReplicaPlace, ReplicaStep, can_run_on, replica_steps},
+        },
+        model::vf_use::is_finished,
+    },
+};
+
+impl DrainController {
+    /// Returns the step for each replica on a node, by uid. A failed list delays only the replicas.
+    pub(super) async fn plan_replicas(
+        &self,
+        name: &str,
+        is_late: bool,
+    ) -> BTreeMap<Box<str>, ReplicaStep> {
+        let pods = match self.pod_calls.list_replicas(&self.namespace).await {
+            Ok(pods) => pods,
+            Err(error) => {
+                warn!(node = name, %error, "failed to list the replicas of the operator");
+                return BTreeMap::new();
+            }
+        };
+        let replicas: Vec<_> = pods
+            .iter()
+            .filter_map(|pod| self.replica_of(pod, name))
+            .collect();
+        let has_other_node = pods
+            .iter()
+            .filter(|pod| node_of(pod) == Some(name))
+            .filter_map(|pod| pod.spec.as_ref())
+            .all(|spec| self.has_node_for(spec));
+        replica_steps(&replicas, has_other_node, is_late)
+    }
+
+    /// Returns `None` for a pod that has stopped, or that another drain can stop at any moment.
+    fn replica_of<'a>(&self, pod: &'a Pod, draining: &str) -> Option<Replica<'a>> {
+        let phase = pod
+            .status
+            .as_ref()
+            .and_then(|status| status.phase.as_deref());
+        if is_finished(phase) {
+            return None;
+        }
+        let is_stopping = pod.metadata.deletion_timestamp.is_some();
+        let place = match node_of(pod) {
+            // The pod stands for its successor, which may not exist yet.
+            _ if is_stopping => ReplicaPlace::Elsewhere,
+            Some(node) if node == draining => ReplicaPlace::Here,
+            Some(node) if self.is_in_drain(node) => return None,
+            None if is_unschedulable(pod) => ReplicaPlace::Nowhere,
+            _ => ReplicaPlace::Elsewhere,
+        };
+        Some(Replica {
+            uid: pod.metadata.uid.as_deref()?,
+            place,
+            is_ready: is_ready(pod) && !is_stopping,
+        })
+    }
+
+    fn has_node_for(&self, pod: &PodSpec) -> bool {
+        let fitting: Vec<_> = self.caches.nodes.read(|nodes| {
+            nodes
+                .iter()
+                .filter(|(key, node)| can_run_on(pod, &key.name, node))
+                .map(|(key, _)| key.name.clone())
+                .collect()
+        });
+        fitting.iter().any(|node| !self.is_in_drain(node))
+    }
+
+    fn is_in_drain(&self, node: &str) -> bool {
+        self.caches
+            .states
+            .get(&self.namespace, node)
+            .is_some_and(|state| is_draining_or_drained(state.drain_progress()))
+    }
+}
+
+fn is_unschedulable(pod: &Pod) -> bool {
+    pod.status
+        .iter()
+        .flat_map(|status| status.conditions.iter().flatten())
+        .any(|it| it.type_ == "PodScheduled" && it.status == "False")
+}

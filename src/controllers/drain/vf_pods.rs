@@ -1,0 +1,60 @@
+//! Lists the pods that use or offer the VFs of a node.
+
+use super::DrainController;
+use crate::{
+    base::text::ShortList,
+    controllers::Error,
+    rules::{
+        drain::{DrainRequest, drained_pod::DrainedPod, pods::should_evict},
+        model::NodeSummary,
+        rollout::stored::NodeStateSummary,
+    },
+};
+
+/// The pods that use or offer the VFs of a node.
+#[derive(Default)]
+pub(super) struct VfPods {
+    /// The pods with a VF.
+    pub(super) users: ShortList,
+    /// True if a drain evicts one of them.
+    pub(super) can_evict: bool,
+    /// The name of a pod of the device plugin or of the driver.
+    pub(super) program: Option<Box<str>>,
+}
+
+impl DrainController {
+    /// Lists the pods, because a watch could lack the last one that got a VF.
+    pub(super) async fn read_vf_pods(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> Result<VfPods, Error> {
+        let resources = self.vf_resources(name, node, state);
+        let mut pods = VfPods::default();
+        for pod in self.pod_calls.list_on(name, &resources).await? {
+            if pod.view(false).is_finished {
+                continue;
+            }
+            if pod.is_device_plugin && *pod.namespace == *self.namespace {
+                pods.program = Some(pod.name);
+            } else if self.has_vf(&pod).await? {
+                pods.can_evict |= should_evict(
+                    pod.view_with_claims(pod.daemon_set.is_some()),
+                    DrainRequest::Drain,
+                );
+                pods.users.add(|| format!("{}/{}", pod.namespace, pod.name));
+            }
+        }
+        Ok(pods)
+    }
+
+    async fn has_vf(&self, pod: &DrainedPod) -> Result<bool, Error> {
+        for claim in &pod.claims {
+            if self.pod_calls.has_claimed_vf(&pod.namespace, claim).await? {
+                return Ok(true);
+            }
+        }
+        Ok(pod.view(false).has_virtual_functions)
+    }
+}

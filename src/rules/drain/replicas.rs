@@ -1,0 +1,214 @@
+//! Decides about the operator's own pods on a node that drains for a reboot.
+//!
+//! One replica must survive to end the drain, and the disruption budget of the operator must not
+//! wait for a successor that cannot start.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::{NodeSelectorRequirement, NodeSelectorTerm, PodSpec};
+
+use crate::rules::model::NodeSummary;
+
+/// The place of a replica, as seen from the draining node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReplicaPlace {
+    Here,
+    /// The replica is on another node that does not drain, or the scheduler has yet to place it.
+    Elsewhere,
+    /// The scheduler has found no node.
+    Nowhere,
+}
+
+/// A pod of the operator that runs or is about to start.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Replica<'a> {
+    pub(crate) uid: &'a str,
+    pub(crate) place: ReplicaPlace,
+    pub(crate) is_ready: bool,
+}
+
+/// The action of a drain for a replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReplicaStep {
+    Evict,
+    /// Delete the pod, because the disruption budget may never allow its eviction.
+    Delete,
+    /// Wait until another replica is ready.
+    Wait,
+    /// Leave the pod on the node during the reboot.
+    Stay,
+}
+
+/// Returns the step for each replica on the draining node, by uid. `has_other_node` is true if a
+/// successor can run somewhere, and `is_late` if the drain waits no longer for one.
+pub(crate) fn replica_steps(
+    replicas: &[Replica<'_>],
+    has_other_node: bool,
+    is_late: bool,
+) -> BTreeMap<Box<str>, ReplicaStep> {
+    let at = |place| {
+        replicas
+            .iter()
+            .filter(move |replica| replica.place == place)
+    };
+    let lacks_successor = is_late || at(ReplicaPlace::Nowhere).next().is_some();
+    let leave = if lacks_successor {
+        ReplicaStep::Delete
+    } else {
+        ReplicaStep::Evict
+    };
+    let mut steps: BTreeMap<Box<str>, _> = at(ReplicaPlace::Here)
+        .map(|replica| (replica.uid.into(), leave))
+        .collect();
+    if at(ReplicaPlace::Elsewhere).any(|replica| replica.is_ready) {
+        return steps;
+    }
+    if let Some(last) = at(ReplicaPlace::Here).max_by_key(|replica| (replica.is_ready, replica.uid))
+    {
+        let step = if lacks_successor || !has_other_node {
+            ReplicaStep::Stay
+        } else if replicas.len() > 1 {
+            ReplicaStep::Wait
+        } else {
+            ReplicaStep::Evict
+        };
+        steps.insert(last.uid.into(), step);
+    }
+    steps
+}
+
+/// Returns true if the scheduler can place a replica on a node. An affinity to other pods
+/// counts as unmet. Resources do not count, because the priority of the operator preempts pods.
+pub(crate) fn can_run_on(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool {
+    let tolerations = pod.tolerations.as_deref().unwrap_or_default();
+    let affinity = pod.affinity.as_ref();
+    let nodes = affinity
+        .and_then(|it| it.node_affinity.as_ref())
+        .and_then(|it| {
+            it.required_during_scheduling_ignored_during_execution
+                .as_ref()
+        });
+    let neighbors = affinity
+        .and_then(|it| it.pod_affinity.as_ref())
+        .and_then(|it| {
+            it.required_during_scheduling_ignored_during_execution
+                .as_ref()
+        });
+    !node.is_down
+        && !node.is_cordoned()
+        && node
+            .taints
+            .as_ref()
+            .is_some_and(|taints| taints.iter().all(|taint| taint.allows(tolerations)))
+        && pod
+            .node_selector
+            .iter()
+            .flatten()
+            .all(|(key, value)| node.labels.get(key) == Some(value))
+        && nodes.is_none_or(|it| {
+            it.node_selector_terms
+                .iter()
+                .any(|term| selects(term, name, node))
+        })
+        && neighbors.is_none_or(Vec::is_empty)
+}
+
+fn selects(term: &NodeSelectorTerm, name: &str, node: &NodeSummary) -> bool {
+    let labels = term.match_expressions.as_deref().unwrap_or_default();
+    let fields = term.match_fields.as_deref().unwrap_or_default();
+    labels.len() + fields.len() > 0
+        && labels.iter().all(|it| is_met(it, node.labels.get(&it.key)))
+        && fields.iter().all(|it| is_met(it, Some(name)))
+}
+
+fn is_met(requirement: &NodeSelectorRequirement, value: Option<&str>) -> bool {
+    let is_listed = requirement
+        .values
+        .iter()
+        .flatten()
+        .any(|it| value == Some(it));
+    match &*requirement.operator {
+        "In" => is_listed,
+        "NotIn" => !is_listed,
+        "Exists" => value.is_some(),
+        "DoesNotExist" => value.is_none(),
+        // A replica that stays does less harm than one that finds no node.
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{
+        ReplicaPlace::{Elsewhere, Here, Nowhere},
+        ReplicaStep::{Delete, Evict, Stay, Wait},
+        *,
+    };
+
+    #[test]
+    fn one_replica_survives_and_none_waits_without_end() {
+        let here = (Here, true);
+        let starting = (Elsewhere, false);
+        let ready = (Elsewhere, true);
+        let pending = (Nowhere, false);
+        for (pods, has_other_node, is_late, expected) in [
+            (vec![here], true, false, vec![Evict]),
+            (vec![here], false, false, vec![Stay]),
+            (vec![here, here], false, false, vec![Evict, Stay]),
+            (vec![here, (Here, false)], true, false, vec![Wait, Evict]),
+            (vec![here, starting], true, false, vec![Wait]),
+            (vec![here, starting], true, true, vec![Stay]),
+            (vec![here, pending], true, false, vec![Stay]),
+            (vec![here, ready], false, false, vec![Evict]),
+            (vec![here, ready, pending], true, false, vec![Delete]),
+            (vec![here, here, pending], false, false, vec![Delete, Stay]),
+        ] {
+            let replicas: Vec<_> = pods
+                .iter()
+                .zip(["a", "b", "c"])
+                .map(|(&(place, is_ready), uid)| Replica {
+                    uid,
+                    place,
+                    is_ready,
+                })
+                .collect();
+            let steps: Vec<_> = replica_steps(&replicas, has_other_node, is_late)
+                .into_values()
+                .collect();
+            assert_eq!(steps, expected, "{pods:?} {has_other_node} {is_late}");
+        }
+    }
+
+    #[test]
+    fn taints_selectors_and_cordons_keep_a_replica_from_a_node() {
+        let tainted =
+            |effect| json!({"taints": [{"key": "etcd", "value": "true", "effect": effect}]});
+        let tolerant =
+            json!({"tolerations": [{"key": "etcd", "operator": "Exists", "effect": "NoSchedule"}]});
+        let affinity = |operator| {
+            let rule = json!({"key": "role", "operator": operator, "values": ["server"]});
+            let terms = json!({"nodeSelectorTerms": [{"matchExpressions": [rule]}]});
+            json!({"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}})
+        };
+        for (pod, spec, expected) in [
+            (json!({}), json!({"unschedulable": true}), false),
+            (json!({}), tainted("PreferNoSchedule"), true),
+            (tolerant.clone(), tainted("NoSchedule"), true),
+            (tolerant, tainted("NoExecute"), false),
+            (
+                json!({"nodeSelector": {"role": "worker"}}),
+                json!({}),
+                false,
+            ),
+            (affinity("In"), json!({}), true),
+            (affinity("NotIn"), json!({}), false),
+        ] {
+            let node = json!({"metadata": {"labels": {"role": "server"}}, "spec": spec});
+            let node = serde_json::from_value(node).unwrap();
+            let decoded = serde_json::from_value(pod.clone()).unwrap();
+            assert_eq!(can_run_on(&decoded, "a", &node), expected, "{pod} {spec}");
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! The taints of a Node.
+
+use k8s_openapi::api::core::v1::Toleration;
+use serde::Deserialize;
+
+use crate::base::text::non_empty;
+
+/// A taint without its time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub(crate) struct NodeTaint {
+    key: Box<str>,
+    value: Box<str>,
+    effect: Box<str>,
+}
+
+impl NodeTaint {
+    /// Returns true if a pod with these tolerations can start on the node.
+    pub(crate) fn allows(&self, tolerations: &[Toleration]) -> bool {
+        &*self.effect == "PreferNoSchedule" || tolerations.iter().any(|it| self.is_tolerated_by(it))
+    }
+
+    fn is_tolerated_by(&self, toleration: &Toleration) -> bool {
+        let has_value = match non_empty(toleration.operator.as_ref()) {
+            Some("Exists") => true,
+            Some("Equal") | None => toleration.value.as_deref().unwrap_or_default() == &*self.value,
+            Some(_) => false,
+        };
+        has_value
+            && non_empty(toleration.key.as_ref()).is_none_or(|key| key == &*self.key)
+            && non_empty(toleration.effect.as_ref()).is_none_or(|effect| effect == &*self.effect)
+    }
+}

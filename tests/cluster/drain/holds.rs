@@ -1,0 +1,90 @@
+//! Holds of nodes that do not work.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{configured::*, moves::prints, *};
+use crate::support::{
+    kinds::{CONFIG, POLICY},
+    world::condition,
+};
+
+/// Waits until a node is `Degraded`, and the conditions and the commands name its hold.
+async fn is_degraded_and_held(scene: &Scene, node: &str, hold: &str) -> Result<()> {
+    eventually(PATIENCE, "the failure and the hold", async || {
+        for (kind, name) in [(NODE_STATE, node), (POLICY, "fast")] {
+            let object = scene.admin().must_get(kind, name).await?;
+            ensure!(
+                condition(&object, "Degraded")?["status"] == "True",
+                "{object}"
+            );
+            let progressing = condition(&object, "Progressing")?;
+            ensure!(text(&progressing, "/message").contains(hold), "{object}");
+        }
+        Ok(())
+    })
+    .await?;
+    prints(scene, &["status"], hold).await?;
+    prints(scene, &["explain", &format!("node/{node}")], hold).await?;
+    prints(scene, &["rollout", "status", "--timeout=1s"], hold).await
+}
+
+#[tokio::test]
+async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Result<()> {
+    let nodes = ["empty", "reboots", "used"];
+    let mut scene = configured(&nodes, &[]).await?;
+    let admin = &scene.admin().clone();
+    scene.operator.stop().await?;
+    let after = |hours| (Timestamp::now() + SignedDuration::from_hours(hours)).strftime("%H:%M");
+    let window = format!("{}-{}", after(3), after(4));
+    annotate_config(admin, "rollout-window", &window).await?;
+    admin.create(&pod("app", "used")).await?;
+    admin.create(&plain_pod("plain", "empty")).await?;
+    for (node, request) in nodes.into_iter().zip([DRAIN, REBOOT, DRAIN]) {
+        report(admin, node, "InProgress", &json!({})).await?;
+        ask(admin, node, request).await?;
+    }
+    scene.operator.start()?;
+    for node in nodes {
+        has_event(admin, node, "Normal", "DrainWaiting", "opens on").await?;
+        report(
+            admin,
+            node,
+            "InProgress",
+            &json!({ "numVfs": 0, "Vfs": null }),
+        )
+        .await?;
+    }
+    becomes(admin, "empty", COMPLETE, true).await?;
+    ask(admin, "empty", IDLE).await?;
+    becomes(admin, "empty", IDLE, false).await?;
+    for node in ["reboots", "used"] {
+        is_degraded_and_held(&scene, node, "maintenance window").await?;
+        is(admin, node, IDLE, false).await?;
+    }
+    ensure!(!is_deleted(admin, "app").await? && !is_deleted(admin, "plain").await?);
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn each_output_names_the_pause_that_holds_a_drained_and_failed_node() -> Result<()> {
+    let scene = configured(&["one"], &[]).await?;
+    let admin = scene.admin();
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    annotate_config(admin, "rollout-paused", "true").await?;
+    report(admin, "one", "Failed", &json!({})).await?;
+    prints(&scene, &["explain", "node/one"], "has failed").await?;
+    change_policy(admin, &json!({ "numVfs": 2 })).await?;
+    is_degraded_and_held(&scene, "one", "rollout-paused").await
+}
+
+#[tokio::test]
+async fn no_drain_begins_after_the_deletion_of_the_config() -> Result<()> {
+    let scene = configured(&["one"], &[]).await?;
+    let admin = scene.admin();
+    admin.delete(CONFIG, "default").await?;
+    scene.is_deleted(CONFIG, "default").await?;
+    ask(admin, "one", DRAIN).await?;
+    has_event(admin, "one", "Normal", "DrainWaiting", "is deleted").await?;
+    is(admin, "one", IDLE, false).await
+}

@@ -1,0 +1,88 @@
+//! No ordinary pod runs when a config daemon reboots its node, and the operator survives the drain.
+
+use super::{configured::*, *};
+
+#[tokio::test]
+async fn a_spec_with_a_reboot_takes_a_finished_drain_back_across_a_failover() -> Result<()> {
+    let mut scene = configured(&["one", "two"], &[]).await?;
+    let admin = &scene.admin().clone();
+    let mut plain = plain_pod("plain", "one");
+    plain["metadata"]["finalizers"] = json!(["example.com/hold"]);
+    admin.create(&plain).await?;
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    change_policy(admin, &json!({ "mtu": 9000 })).await?;
+    has_spec(admin, "one", "/mtu", &json!(9000)).await?;
+    is(admin, "one", COMPLETE, true).await?;
+
+    change_policy(admin, &json!({ "deviceType": "vfio-pci" })).await?;
+    has_spec(admin, "one", "/vfGroups/0/deviceType", &json!("vfio-pci")).await?;
+    scene.operator.kill();
+    is(admin, "one", DRAINING, true).await?;
+    admin.create(&plain_pod("second", "one")).await?;
+    scene.operator.start()?;
+    scene.is_deleted(POD, "default/second").await?;
+    is(admin, "one", DRAINING, true).await?;
+    let_go(admin, "plain").await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    ask(admin, "one", IDLE).await?;
+    becomes(admin, "one", IDLE, false).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_firmware_change_evicts_all_pods_despite_an_old_request_and_an_uncordon() -> Result<()> {
+    let scene = configured(&["one", "two"], &[]).await?;
+    let admin = scene.admin();
+    admin.create(&plain_pod("plain", "one")).await?;
+    let connectx = json!({ "vendor": "15b3", "deviceID": "1017", "totalvfs": 8 });
+    report(admin, "one", "InProgress", &connectx).await?;
+    ask(admin, "one", DRAIN).await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    ensure!(is_deleted(admin, "plain").await?);
+
+    admin.create(&plain_pod("late", "one")).await?;
+    admin
+        .merge(NODE, "one", &json!({ "spec": { "unschedulable": false } }))
+        .await?;
+    scene.is_deleted(POD, "default/late").await?;
+    becomes(admin, "one", COMPLETE, true).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    for node in ["server", "worker"] {
+        join(admin, node, &json!({})).await?;
+    }
+    let taint = json!({ "key": "node-role.kubernetes.io/etcd", "effect": "NoExecute" });
+    for (name, namespace) in [("a", NAMESPACE), ("b", NAMESPACE), ("other", "default")] {
+        let mut pod = plain_pod(name, "worker");
+        pod["metadata"]["namespace"] = namespace.into();
+        pod["metadata"]["labels"] = json!({ "app.kubernetes.io/name": "sriov-operator" });
+        admin.create(&pod).await?;
+    }
+    for (taints, expected) in [(json!([taint]), 1), (Value::Null, 0)] {
+        admin
+            .merge(NODE, "server", &json!({ "spec": { "taints": taints } }))
+            .await?;
+        ask(admin, "worker", REBOOT).await?;
+        becomes(admin, "worker", COMPLETE, true).await?;
+        let mut left = 0;
+        for name in ["a", "b"] {
+            left += usize::from(
+                admin
+                    .get(POD, &format!("{NAMESPACE}/{name}"))
+                    .await?
+                    .is_some(),
+            );
+        }
+        ensure!(left == expected, "{left} replicas are left");
+        ensure!(is_deleted(admin, "other").await?);
+        ask(admin, "worker", IDLE).await?;
+        becomes(admin, "worker", IDLE, false).await?;
+    }
+    scene.was_allowed_everything()
+}
