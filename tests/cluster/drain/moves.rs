@@ -301,7 +301,7 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     cli::run(&scene.cluster.admin_kubeconfig(), &["cleanup"])
         .await?
         .succeeded()?;
-    is_at(admin, "two", ["", "", ""]).await?;
+    is_at(admin, "two", ["dra", "", ""]).await?;
     let classes = admin.list(DEVICE_CLASS).await?;
     ensure!(classes.len() == 1 && text(&classes[0], "/metadata/name") == "gpu");
     Ok(())
