@@ -52,6 +52,10 @@ pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift
 pub(crate) const DEVICE_PLUGIN_APP: &str = "sriov-device-plugin";
 /// The node label that the DaemonSet of the device plugin selects.
 pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
+/// The annotation of a node state whose node does not run the config daemon.
+pub(crate) const KEEP_STATE_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
+/// The annotation of such a node state while the operator waits for the config daemon to return.
+pub(crate) const DAEMON_AWAY_UNTIL: &str = "sriovnetwork.openshift.io/config-daemon-away-until";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that starts the device plugin.
 pub const PLUGIN_ENABLED: &str = "Enabled";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that starts the DRA driver instead.

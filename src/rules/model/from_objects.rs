@@ -13,7 +13,10 @@ use super::{
     supported_nics::{CONFIG_MAP, NicIds},
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfigSpec, SriovOperatorConfigSpec},
+    api::{
+        DAEMON_AWAY_UNTIL, DEFAULT_CONFIG_NAME, KEEP_STATE_UNTIL, SriovNetworkPoolConfigSpec,
+        SriovOperatorConfigSpec,
+    },
     base::field_error::decode_field,
 };
 
@@ -28,6 +31,12 @@ struct ObjectHead {
 #[serde(default)]
 struct ReportedNodeState {
     status: ReportedState,
+}
+
+/// Returns true if a node state is only kept, so that nobody finishes the work that it reports.
+fn is_daemon_gone(state: &Value) -> bool {
+    let annotations = &state["metadata"]["annotations"];
+    annotations[KEEP_STATE_UNTIL].is_string() && annotations[DAEMON_AWAY_UNTIL].is_null()
 }
 
 impl Cluster {
@@ -49,7 +58,12 @@ impl Cluster {
                 self.insert_node(name, labels, &provider_id.unwrap_or_default());
             }),
             "SriovNetworkNodeState" if is_managed => decode("SriovNetworkNodeState", name, object)
-                .map(|state: ReportedNodeState| self.insert_state(name, state.status)),
+                .map(|state: ReportedNodeState| {
+                    self.insert_state(name, state.status);
+                    if is_daemon_gone(object) {
+                        self.in_progress.remove(name);
+                    }
+                }),
             "SriovNetworkNodePolicy" if is_managed => {
                 decode("SriovNetworkNodePolicy", name, object)
                     .and_then(|policy| self.insert_policy(&policy))

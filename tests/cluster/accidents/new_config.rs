@@ -9,7 +9,7 @@ use crate::support::cluster::Cluster;
 use crate::support::config_daemons::{
     COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, STATE, annotation, ask,
 };
-use crate::support::helm::{Helm, RELEASE, chart, path};
+use crate::support::helm::{Helm, RELEASE, chart, path, values_file};
 use crate::support::kinds::{CONFIG, DAEMON_SET, NODE, NODE_STATE, POD, POLICY, POOL};
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::User;
@@ -150,6 +150,38 @@ async fn a_new_installation_changes_no_spec() -> Result<()> {
     is_undisturbed(&mut scene, &before).await
 }
 
+/// With `PREVIOUS_OPERATOR`, the first start of each replica runs that release. The test is then an
+/// upgrade and the way back.
+#[tokio::test]
+async fn other_processes_change_no_spec_and_restart_no_node_program() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    configure_nodes(&mut scene, &both_webhooks()).await?;
+    let before = spec_versions(scene.admin()).await?;
+    for is_new_replica in [false, true] {
+        scene.operator.stop().await?;
+        let mut earlier = scene.operator.said("reconciling")?;
+        if is_new_replica {
+            scene.operator = scene.replica(2).await?;
+            earlier = 0;
+        }
+        scene.operator.argument("--leader-settle-time=0s");
+        scene.operator.start()?;
+        eventually(PATIENCE, "the controllers", async || {
+            ensure!(scene.operator.said("reconciling")? > earlier + 1);
+            Ok(())
+        })
+        .await?;
+        is_undisturbed(&mut scene, &before).await?;
+        for daemon_set in scene.admin().list(DAEMON_SET).await? {
+            ensure!(daemon_set["metadata"]["generation"] == 1, "{daemon_set}");
+        }
+    }
+    let mut deletions = scene.writes()?;
+    deletions.retain(|call| call.verb == "delete");
+    ensure!(deletions.is_empty(), "{deletions:?}");
+    Ok(())
+}
+
 #[tokio::test]
 async fn helm_says_what_to_do_about_a_terminating_config() -> Result<()> {
     let cluster = Cluster::boot().await?;
@@ -187,7 +219,8 @@ async fn a_typo_in_the_selector_of_the_config_daemon_changes_no_spec() -> Result
     scene
         .operator
         .set("STALE_NODE_STATE_CLEANUP_DELAY_MINUTES", "0");
-    configure_nodes(&mut scene, &json!({})).await?;
+    configure_nodes(&mut scene, &both_webhooks()).await?;
+    scene.is_validating().await?;
     let before = spec_versions(scene.admin()).await?;
     let selector = |os: &str| json!({ "configDaemonNodeSelector": { "kubernetes.io/os": os } });
     scene.reconfigure(&selector("linus")).await?;
@@ -199,7 +232,24 @@ async fn a_typo_in_the_selector_of_the_config_daemon_changes_no_spec() -> Result
         Ok(())
     })
     .await?;
+
+    // The last report of a config daemon that is gone does not deny `disableDrain`.
+    let working = json!({ "syncStatus": "InProgress" });
+    scene
+        .admin()
+        .merge_status(NODE_STATE, NODES[0], &working)
+        .await?;
     scene.settled_writes().await?;
+    let config = world::config(&json!({ "disableDrain": true }));
+    scene.admin().ask_update(&config).await?.object()?;
+    let file = values_file(&config)?;
+    cli::run(
+        &scene.cluster.admin_kubeconfig(),
+        &["check", &path(file.path())],
+    )
+    .await?
+    .succeeded()?;
+
     scene.reconfigure(&selector("linux")).await?;
     is_undisturbed(&mut scene, &before).await
 }

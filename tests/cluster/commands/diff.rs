@@ -231,13 +231,17 @@ async fn a_migration_does_what_the_command_has_shown() -> Result<()> {
     ensure!(outcome.code == Some(1), "{outcome:?}");
     let report: Value = serde_json::from_str(&outcome.out)?;
     let changes = report["changes"].as_array().context("no changes")?;
-    // The node states are equal, so that the config daemons do nothing.
-    ensure!(
-        !changes
-            .iter()
-            .any(|change| change["after"]["kind"] == NODE_STATE.name),
-        "{report:#}"
-    );
+    // The node states lose only their owner, so that the config daemons do nothing.
+    for change in changes {
+        if change["after"]["kind"] == NODE_STATE.name {
+            let mut expected = change["before"].clone();
+            json_patch::merge(
+                &mut expected,
+                &json!({ "metadata": { "ownerReferences": null } }),
+            );
+            ensure!(change["after"] == expected, "{change:#}");
+        }
+    }
     let writes = scene.writes()?;
     ensure!(writes.is_empty(), "{writes:?}");
 

@@ -38,10 +38,10 @@ use crate::{
 };
 
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
-pub const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
+pub const KEEP_UNTIL: &str = crate::api::KEEP_STATE_UNTIL;
 /// The annotation with the time until which the operator waits for a config daemon that has left its node, in RFC 3339. The operator
 /// removes it at this time, so that its readers need no clock.
-pub(crate) const AWAY_UNTIL: &str = "sriovnetwork.openshift.io/config-daemon-away-until";
+pub(crate) const AWAY_UNTIL: &str = crate::api::DAEMON_AWAY_UNTIL;
 
 /// The longest request that is kept. A compromised node can write a megabyte.
 const MAX_REQUEST_BYTES: usize = 64;
