@@ -21,6 +21,7 @@
 //! | [`k8s`] | requests, watches and server-side apply, without knowledge of SR-IOV |
 //! | [`caches`] | the shared cache of each kind |
 //! | [`certs`] | the CA and the serving certificates |
+//! | [`installation`] | the search for another installation, and the release of the nodes |
 //! | [`controllers`] | the reconcilers |
 //! | [`admission`] | the webhooks |
 //! | [`server`] | the TLS listener of the webhooks |
@@ -35,6 +36,7 @@ pub mod certs;
 pub mod cli;
 mod compat;
 pub mod controllers;
+pub mod installation;
 pub mod k8s;
 pub mod observe;
 pub mod process;

@@ -22,8 +22,7 @@ use crate::{
 
 pub(super) const CONFIG: Kind =
     Kind::in_namespace(GROUP, "SriovOperatorConfig", "sriovoperatorconfigs");
-pub(super) const NODE_STATE: Kind =
-    Kind::in_namespace(GROUP, "SriovNetworkNodeState", "sriovnetworknodestates");
+pub(super) const NODE_STATE: Kind = Kind::NODE_STATE;
 pub(super) const POLICY: Kind =
     Kind::in_namespace(GROUP, "SriovNetworkNodePolicy", "sriovnetworknodepolicies");
 pub(super) const POOL: Kind =

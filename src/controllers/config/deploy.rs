@@ -6,12 +6,13 @@ use tracing::{Instrument, info_span};
 
 use super::{
     ConfigController, ConfigKey, finalizer, guard::InstallationVerdict, key::add_all,
-    node_release::NodeRelease, owner_of_secrets, report::KeyReport,
+    owner_of_secrets, report::KeyReport,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
     base::{finalizers::FinalizerChange, time},
     controllers::Error,
+    installation::NodeRelease,
     k8s::apply::is_controlled_by,
     rules::{
         drain::DRAIN_COMPLETE,

@@ -11,8 +11,12 @@ use tokio::{
 };
 use tracing::warn;
 
-use super::other_installation::{OtherInstallation, find_other_installation};
-use crate::{api::DEVICE_PLUGIN_LABEL, controllers::ControllerContext, k8s::lease::Leadership};
+use crate::{
+    api::DEVICE_PLUGIN_LABEL,
+    controllers::ControllerContext,
+    installation::{OtherInstallation, find_other_installation},
+    k8s::lease::Leadership,
+};
 
 /// The interval of the search while another installation exists.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);

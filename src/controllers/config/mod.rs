@@ -22,8 +22,6 @@ mod events;
 mod finalizer;
 mod guard;
 mod key;
-mod node_release;
-mod other_installation;
 mod pods;
 mod progress;
 mod remove;
@@ -50,10 +48,6 @@ use self::{
     progress::ConfigProgress,
     status::ConfigStatusWriter,
     webhooks::WebhookPlanner,
-};
-pub(crate) use self::{
-    node_release::{NodeRelease, ReleaseOutcome, list_states},
-    other_installation::find_other_installation,
 };
 use super::{
     controller::{Controller, ControllerContext, Error},

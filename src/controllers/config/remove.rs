@@ -6,13 +6,14 @@ use std::time::Duration;
 use tracing::{info, warn};
 
 use super::{
-    ConfigController, ConfigKey, finalizer, guard::InstallationVerdict, node_release::NodeRelease,
-    owner_of_secrets, report::KeyReport,
+    ConfigController, ConfigKey, finalizer, guard::InstallationVerdict, owner_of_secrets,
+    report::KeyReport,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
     base::{finalizers::FinalizerChange, text::ShortList},
     controllers::Error,
+    installation::NodeRelease,
     k8s::{
         apply::{ObjectRef, teardown},
         cache::Cached,

@@ -1,6 +1,6 @@
 //! The kinds of objects that have no Rust type: their paths, and how the operator watches them.
 
-use crate::api::MACHINE_CONFIG_GROUP;
+use crate::api::{GROUP, MACHINE_CONFIG_GROUP};
 use kube::{
     Api, Client, Resource,
     api::{ApiResource, DynamicObject},
@@ -59,6 +59,8 @@ pub(super) static KINDS: [Kind; 14] = [
 
 impl Kind {
     pub const NODE: Self = Self::in_cluster("", "Node", "nodes");
+    pub(crate) const NODE_STATE: Self =
+        Self::in_namespace(GROUP, "SriovNetworkNodeState", "sriovnetworknodestates");
     pub const CONFIG_MAP: Self = Self::in_namespace("", "ConfigMap", "configmaps");
     pub const SERVICE: Self = Self::in_namespace("", "Service", "services");
     pub const DAEMON_SET: Self = Self::in_namespace("apps", "DaemonSet", "daemonsets");

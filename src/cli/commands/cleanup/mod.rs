@@ -46,7 +46,7 @@ use crate::{
             installation,
         },
     },
-    controllers::config::find_other_installation,
+    installation::find_other_installation,
     k8s::{
         apply::{Applier, ObjectRef, patch_params, teardown},
         call::{CallError, call, found, with_uid},

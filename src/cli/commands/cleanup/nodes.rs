@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 use super::{AT_ONCE, CHECK_EVERY, Cleaner, problem::CleanupProblem};
 use crate::{
     api::{MACHINE_CONFIG_GROUP, SriovNetworkNodeState},
-    controllers::config::{NodeRelease, ReleaseOutcome, list_states},
+    installation::{NodeRelease, ReleaseOutcome, list_states},
     k8s::{
         apply::Kind,
         call::{CallError, call},

@@ -5,7 +5,7 @@ use futures::{StreamExt, future::join_all, stream};
 use k8s_openapi::api::core::v1::{Namespace, Node};
 use kube::Client;
 
-use super::node_release::list_by_name;
+use super::list::list_by_name;
 use crate::{
     api::DEVICE_PLUGIN_LABEL,
     k8s::{

@@ -6,8 +6,6 @@
 //! 3. Stop the config daemon of each node that has a drain or requests one.
 //! 4. Reset the drain, and then uncordon the node. A `DrainComplete` that stays would let the next
 //!    config daemon change a node that has pods again.
-//!
-//! The steps read the API server, because the command has no caches.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -15,13 +13,12 @@ use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Api, Client, api::Patch, core::ObjectMeta};
 use parking_lot::Mutex;
-use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::list::list_by_name;
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, time},
-    controllers::calls::NODE_STATE,
     k8s::{
         apply::{Kind, patch_params},
         call::{CallError, call, delete, found, with_uid},
@@ -121,7 +118,7 @@ impl<'a> NodeRelease<'a> {
     }
 
     /// Resets the finished drains of nodes that are not cordoned, which a backup can contain.
-    pub(super) async fn reset_outdated_drains(self) -> ReleaseOutcome {
+    pub(crate) async fn reset_outdated_drains(self) -> ReleaseOutcome {
         let result = self.reset_uncordoned().await;
         self.finish(result)
     }
@@ -171,7 +168,7 @@ impl<'a> NodeRelease<'a> {
         for (name, state) in &states {
             if state.has_settings && state.metadata.owner_references.is_some() {
                 let patch = json!({ "metadata": { "ownerReferences": null } });
-                patches.push(self.patch(NODE_STATE, name, patch, "remove owner"));
+                patches.push(self.patch(Kind::NODE_STATE, name, patch, "remove owner"));
             }
         }
         self.run_all(patches).await;
@@ -189,7 +186,8 @@ impl<'a> NodeRelease<'a> {
             return Ok(());
         }
         if let Some(reset) = reset {
-            self.patch(NODE_STATE, name, reset, "reset drain").await?;
+            self.patch(Kind::NODE_STATE, name, reset, "reset drain")
+                .await?;
         }
         if node.has_request {
             self.reset_request(name).await?;
@@ -238,7 +236,7 @@ impl<'a> NodeRelease<'a> {
             if state.progress() == Some(DRAIN_COMPLETE) && !cordoned.contains_key(name) {
                 // The request comes first, because the operator would begin a new drain for it.
                 self.reset_request(name).await?;
-                self.patch(NODE_STATE, name, without_drain(), "reset drain")
+                self.patch(Kind::NODE_STATE, name, without_drain(), "reset drain")
                     .await?;
             }
         }
@@ -266,9 +264,9 @@ impl<'a> NodeRelease<'a> {
     }
 
     async fn delete_state(&self, name: &str, state: &ListedState) -> Result<(), CallError> {
-        let object = format!("{} {name}", NODE_STATE.kind);
+        let object = format!("{} {name}", Kind::NODE_STATE.kind);
         if !self.dry_run {
-            let api = NODE_STATE.api(self.client, self.namespace);
+            let api = Kind::NODE_STATE.api(self.client, self.namespace);
             let params = with_uid(state.metadata.uid.as_deref().unwrap_or_default());
             call("delete", &object, delete(&api, name, &params)).await?;
         }
@@ -326,29 +324,6 @@ pub(crate) async fn list_states(
         Err(error) if error.is_unknown_kind() => Ok(BTreeMap::new()),
         listed => listed,
     }
-}
-
-/// Lists objects, and keeps the part that `keep` takes from the metadata and the JSON text.
-pub(super) async fn list_by_name<T>(
-    client: &Client,
-    collection: Collection,
-    keep: impl Fn(ObjectMeta, &str) -> T,
-) -> Result<BTreeMap<String, T>, CallError> {
-    #[derive(Default, Deserialize)]
-    struct MetadataOnly {
-        metadata: ObjectMeta,
-    }
-    let mut objects = BTreeMap::new();
-    let listed = collection.list(client, |page| {
-        for object in page {
-            let MetadataOnly { mut metadata } =
-                serde_json::from_str(&object.text).unwrap_or_default();
-            metadata.managed_fields = None;
-            objects.insert(object.key.name.to_string(), keep(metadata, &object.text));
-        }
-    });
-    Box::pin(listed).await?;
-    Ok(objects)
 }
 
 fn annotation<'a>(metadata: &'a ObjectMeta, key: &str) -> Option<&'a str> {
