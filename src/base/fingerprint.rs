@@ -19,3 +19,8 @@ pub(crate) fn stable_hash(text: &str) -> u32 {
         (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
     })
 }
+
+/// Returns the [`stable_hash`] of the JSON of a value.
+pub(crate) fn stable_hash_of(value: &impl serde::Serialize) -> u32 {
+    stable_hash(&serde_json::to_string(value).unwrap_or_default())
+}

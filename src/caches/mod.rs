@@ -15,7 +15,7 @@ mod pods;
 mod pools;
 mod recent;
 mod shared;
-mod shared_nics;
+mod shared_parts;
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde::de::DeserializeOwned;
 
-use super::{nad_collection::nad_collection, shared_nics::SharedNics};
+use super::{nad_collection::nad_collection, shared_parts::SharedParts};
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
@@ -51,7 +51,7 @@ impl Cache<SriovOperatorConfig> {
 pub struct Caches {
     reflectors: Reflectors,
     namespace: Arc<str>,
-    nics: Arc<SharedNics>,
+    parts: Arc<SharedParts>,
     /// The annotations of a `NetworkAttachmentDefinition` that name resources.
     pub(super) resource_keys: Arc<[String]>,
 }
@@ -62,7 +62,7 @@ impl Caches {
         Self {
             reflectors,
             namespace: namespace.into(),
-            nics: Arc::default(),
+            parts: Arc::default(),
             resource_keys: [RESOURCE_ANNOTATION.to_owned()].into(),
         }
     }
@@ -101,8 +101,12 @@ impl Caches {
     /// The `SriovNetworkNodeState`s of the operator's namespace.
     pub fn node_states(&self) -> Cache<NodeStateSummary> {
         let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace)).required();
-        let nics = Arc::clone(&self.nics);
-        let decode = move |text: &str| NodeStateSummary::decode(text, |found| nics.share(found));
+        let parts = Arc::clone(&self.parts);
+        let decode = move |text: &str| {
+            let mut state = NodeStateSummary::decode(text, |nics| parts.share_nics(nics))?;
+            state.origin = parts.share_origin(state.origin);
+            Ok(state)
+        };
         self.reflectors.cache_with(states, decode)
     }
 

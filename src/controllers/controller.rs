@@ -53,8 +53,9 @@ pub struct ControllerContext {
 impl ControllerContext {
     /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until the leadership ends.
     pub(super) fn node_table(&self) -> Arc<NodeTable> {
-        let start = || NodeTable::start(&self.caches, &self.settings.components);
-        self.delays.node_table(start)
+        self.delays
+            .table
+            .get(&self.caches, &self.settings.components)
     }
 }
 

@@ -1,15 +1,12 @@
-//! Shares the [`RolloutTracker`] and the [`NodeTable`] between the controllers. This file owns the lock of the tracker, its clock and
+//! Shares the [`RolloutTracker`] and the [`SharedNodeTable`] between the controllers. This file owns the lock of the tracker, its clock and
 //! the notification about its changes.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Weak},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
-use super::node_table::NodeTable;
+use super::node_table::SharedNodeTable;
 use crate::{
     observe::metrics::Metrics,
     rules::rollout::{
@@ -24,7 +21,8 @@ pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     changed: Arc<Notify>,
     metrics: Option<Arc<Metrics>>,
-    table: Arc<Mutex<Weak<NodeTable>>>,
+    /// The released `ControllerContext` cannot get a field for this.
+    pub(super) table: SharedNodeTable,
 }
 
 #[derive(Default)]
@@ -41,14 +39,6 @@ impl NodeDelays {
             metrics: Some(Arc::clone(metrics)),
             ..self.clone()
         }
-    }
-
-    /// Returns the table that another controller uses, or a new one.
-    pub(super) fn node_table(&self, start: impl FnOnce() -> Arc<NodeTable>) -> Arc<NodeTable> {
-        let mut shared = self.table.lock();
-        let table = shared.upgrade().unwrap_or_else(start);
-        *shared = Arc::downgrade(&table);
-        table
     }
 
     /// Records an event, and returns what the controllers have to do because of it.

@@ -75,6 +75,23 @@ pub(super) struct NodeTable {
     subscriptions: OnceLock<[Subscription; 4]>,
 }
 
+/// The table of the current leadership, which lives as long as a controller keeps it. Clones share
+/// it.
+#[derive(Clone, Default)]
+pub(super) struct SharedNodeTable(Arc<Mutex<Weak<NodeTable>>>);
+
+impl SharedNodeTable {
+    /// Returns the table that another controller uses, or a new one.
+    pub(super) fn get(&self, caches: &Caches, settings: &ComponentSettings) -> Arc<NodeTable> {
+        let mut shared = self.0.lock();
+        let table = shared
+            .upgrade()
+            .unwrap_or_else(|| NodeTable::start(caches, settings));
+        *shared = Arc::downgrade(&table);
+        table
+    }
+}
+
 #[derive(Default)]
 struct Rows {
     by_name: BTreeMap<Box<str>, Row>,
@@ -125,7 +142,7 @@ impl Rows {
 
 impl NodeTable {
     /// Creates a table that follows the caches until it is dropped.
-    pub(super) fn start(caches: &Caches, settings: &ComponentSettings) -> Arc<Self> {
+    fn start(caches: &Caches, settings: &ComponentSettings) -> Arc<Self> {
         let table = Arc::new(Self {
             prefix: settings.resource_prefix.clone(),
             timeout: settings.node_progress_timeout,

@@ -272,7 +272,7 @@ impl Collection {
     }
 
     /// The CRD of the kind, if it is a custom resource.
-    pub(super) fn crd(&self) -> Self {
+    pub(crate) fn crd(&self) -> Self {
         let below_groups = self.path.strip_prefix("/apis/").unwrap_or_default();
         let group = below_groups.split('/').next().unwrap_or_default();
         let plural = self.path.rsplit('/').next().unwrap_or_default();

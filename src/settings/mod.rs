@@ -1,11 +1,12 @@
 //! The settings of the process: flags and environment variables, read once at start.
 //!
 //! Each setting is one field of a clap struct. The field defines the flag, the variable, the default, the check and the help
-//! text, and `docs/reference/settings.md` is generated from it. To add a setting, add a field to the struct of its group.
+//! text, and `docs/reference/settings.md` is generated from it. To add a setting, add a field to `AddedSettings`.
 //!
 //! A flag wins over its variable. An empty flag or variable counts as not given. [`Settings::checked`] compares settings that
 //! depend on each other.
 
+mod added;
 mod admission;
 mod certificates;
 mod components;
@@ -27,6 +28,7 @@ use std::{
 
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
+pub(crate) use added::{AddedValues, MISSING_LABEL_DELAY};
 pub use admission::{
     AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
     SecretNames,
@@ -52,7 +54,7 @@ pub const DEFAULT_RESOURCE_PREFIX: &str = "openshift.io";
 
 /// The settings of `sriov-operator run`.
 #[derive(Clone, Debug, clap::Parser)]
-#[command(mut_args(as_setting))]
+#[command(args(added::flags()), mut_args(as_setting))]
 pub struct Settings {
     #[command(flatten)]
     pub process: ProcessSettings,

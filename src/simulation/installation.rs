@@ -29,6 +29,14 @@ pub(super) fn install(world: &World) {
             .writer("kubelet")
             .create(NODES, node(world, server, &ready_since));
     }
+    for plural in ["sriovnetworknodepolicies", "sriovnetworkpoolconfigs"] {
+        let crd = json!({
+            "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "metadata": { "name": format!("{plural}.sriovnetwork.openshift.io") },
+        });
+        let crds = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+        world.api.put_as("helm", crds, crd);
+    }
     let nics = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "supported-nic-ids" },
         "data": { "Intel_i40e_25G_SFP28": "8086 158b 154c", "Nvidia_mlx5_ConnectX-5": "15b3 1017 1018" },

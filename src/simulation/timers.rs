@@ -471,12 +471,14 @@ async fn lose_canary() -> Rc<World> {
 }
 
 #[test]
-fn another_node_replaces_a_canary_whose_config_daemon_is_away_for_30_minutes() {
+fn a_canary_whose_config_daemon_is_away_for_30_minutes_has_failed() {
     in_virtual_time(async {
         let world = lose_canary().await;
+        let other = &world.servers[1];
         let limit = (Instant::now(), AWAY_TIME);
-        let is_released = || wanted_vfs(&world, &world.servers[1]) == 8;
-        wait_exactly(&world, limit, "the next canary", is_released).await;
+        let has_failed = || world.state(other).reason("Progressing") == "CanaryFailed";
+        wait_exactly(&world, limit, "the failed trial", has_failed).await;
+        assert_eq!(wanted_vfs(&world, other), 4);
     });
 }
 

@@ -25,7 +25,7 @@ use crate::{
     rules::model::installation::Installation,
     rules::model::platform::ApiServerConfig,
     server::tls::SharedTlsConfig,
-    settings::{ClusterType, Settings},
+    settings::{AddedValues, ClusterType, Settings},
 };
 
 /// Run the operator and the admission server.
@@ -36,17 +36,19 @@ use crate::{
 pub(crate) struct RunCommand {
     #[command(flatten)]
     settings: Settings,
+    #[command(flatten)]
+    added: AddedValues,
 }
 
 impl RunCommand {
     /// Runs until a signal or a failure.
     pub(crate) fn run(self) -> Result<()> {
         let settings = self.settings.checked()?;
-        process::runtime()?.block_on(run(Arc::new(settings)))
+        process::runtime()?.block_on(run(Arc::new(settings), self.added))
     }
 }
 
-async fn run(settings: Arc<Settings>) -> Result<()> {
+async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result<()> {
     let renderer = Arc::new(process::load_renderer(
         settings.components.templates_dir.as_deref(),
     )?);
@@ -56,6 +58,7 @@ async fn run(settings: Arc<Settings>) -> Result<()> {
     let pods = process.start_pod_stores(&settings.admission.injector);
     let cluster = process.start_cluster_stores(Installation {
         kubernetes_minor,
+        missing_label_delay: added.missing_label_delay,
         ..(&settings.components).into()
     });
     let serving = AdmissionServer::start(&mut process, &settings.admission)?;

@@ -20,7 +20,10 @@ use crate::{
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
-        rollout::stored::NodeStateSummary,
+        rollout::{
+            hold::{TRIALS, Trials},
+            stored::NodeStateSummary,
+        },
         validate::ResourceKind,
     },
     settings::{ClusterType, Settings},
@@ -42,6 +45,7 @@ pub(crate) struct ClusterState {
     pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
     /// The ConfigMap of the device plugin.
     pub(crate) plugins: Option<ConfigMap>,
+    pub(crate) trials: Trials,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
     pub(crate) claims: ClaimObjects,
@@ -84,6 +88,7 @@ impl ClusterState {
             has_nodes: true,
             daemon_selector: None,
             plugins: None,
+            trials: Trials::default(),
             cluster,
             nads: Nads::default(),
             claims: ClaimObjects::default(),
@@ -173,6 +178,9 @@ impl ClusterState {
             }
             "ConfigMap" if namespace == self.namespace && name == DEVICE_PLUGIN_CONFIG.name => {
                 self.plugins = ConfigMap::deserialize(object).ok();
+            }
+            "ConfigMap" if namespace == self.namespace && name == TRIALS => {
+                self.trials = Trials::deserialize(object).unwrap_or_default();
             }
             "DaemonSet" if namespace == self.namespace && name == CONFIG_DAEMON => {
                 let selector = &object["spec"]["template"]["spec"]["nodeSelector"];

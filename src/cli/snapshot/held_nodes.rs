@@ -17,19 +17,22 @@ use super::{
 };
 use crate::{
     api::{
-        DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy, SriovNetworkNodeStateSpec,
-        SriovNetworkPoolConfig, SriovOperatorConfig, condition_reason::POLICY_DOES_NOT_FIT,
+        SriovNetworkNodePolicy, SriovNetworkNodeStateSpec, SriovNetworkPoolConfig,
+        SriovOperatorConfig, condition_reason::POLICY_DOES_NOT_FIT,
     },
     base::time,
     rules::{
-        model::ParsedPolicy,
+        model::{
+            ParsedPolicy,
+            pool::{Pool, selecting_pools},
+        },
         node_state::hash_spec,
         rollout::{
+            change::next::{ComparedNode, NextChange, SpecEffect},
             hold::{
-                CurrentHolds, Hold, HoldDecision, PendingChange, RolloutNode, RolloutState, decide,
-                is_drain_needed, rollout_settings,
+                HoldDecision, NodeWait, RolloutInput, RolloutMember, decide_rollout,
+                rollout_settings,
             },
-            moves::can_begin,
             plugin_map::{PluginEdit, PluginMap},
             stored::{NodeStateSummary, StoredPool},
         },
@@ -37,7 +40,7 @@ use crate::{
     settings::GivenSettings,
 };
 
-pub(crate) type HoldsByNode = BTreeMap<String, Hold>;
+pub(crate) type HoldsByNode = BTreeMap<String, NodeWait>;
 
 /// Nodes that wait for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -57,7 +60,7 @@ impl HeldGroup {
     }
 
     /// Groups nodes by their holds.
-    pub(crate) fn all<'a>(nodes: impl IntoIterator<Item = (&'a str, &'a Hold)>) -> Vec<Self> {
+    pub(crate) fn all<'a>(nodes: impl IntoIterator<Item = (&'a str, &'a NodeWait)>) -> Vec<Self> {
         let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
         for (name, hold) in nodes {
             let group = groups.entry((hold.reason.as_str(), &*hold.text));
@@ -78,12 +81,13 @@ impl HeldGroup {
 /// The parts that [`read`] uses twice, so that the reader has to keep them.
 pub(crate) const PARTS: [Part; 3] = [Part::Config, Part::POOLS, Part::POLICIES];
 /// The parts that [`read`] needs only if a node can be held.
-const NODE_PARTS: [Part; 5] = [
+const NODE_PARTS: [Part; 6] = [
     Part::SupportedNics,
     Part::Nodes,
     Part::NodeStates,
     Part::ConfigDaemon,
     Part::PluginConfig,
+    Part::Trials,
 ];
 
 /// Decides which nodes wait. Reads the nodes only if an annotation or an invalid policy can hold them.
@@ -124,80 +128,93 @@ pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
 }
 
 fn decide_holds(state: &ClusterState, now: Timestamp) -> HoldsByNode {
-    let (pools, config) = (state.pools(), rollout_settings(Some(&state.config())));
-    let (planner, holds) = (
-        NodeStatePlanner::new(state),
-        CurrentHolds::new(&pools, &config, now),
-    );
+    let pools = state.pools();
+    let planner = NodeStatePlanner::new(state);
     let mut names: Vec<&str> = state.cluster.nodes().names().collect();
     names.sort_unstable();
-    let unknown = NodeStateSummary::unknown();
-    let nodes = names.into_iter().filter_map(|name| {
-        let node = state.nodes.get(name)?;
-        let is_serving = node
-            .allocation()
-            .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL));
-        let (stored, change) = match state.node_state(name) {
-            Some(stored) => (stored, pending_change(state, &planner, name)),
-            // The operator creates a deleted node state again at once, unless the node is held.
-            None if is_serving && planner.plan(name).is_some() => {
-                (&unknown, Some(PendingChange::DRAIN))
-            }
-            None => return None,
-        };
-        let verdict = stored_verdict(node, stored, NodeContext::default(), now);
-        let known = verdict.rollout_node((name, stored), &holds, &state.cluster)?;
-        Some(RolloutNode { change, ..known })
-    });
-    let nodes: Vec<RolloutNode<'_>> = nodes.collect();
-    let decisions = decide(&RolloutState {
+    let members: Vec<RolloutMember<'_>> = names
+        .into_iter()
+        .filter_map(|name| member(state, &planner, &pools, name, now))
+        .collect();
+    let input = RolloutInput {
         pools: &pools,
-        config: &config,
-        nodes: &nodes,
+        config: &rollout_settings(Some(&state.config())),
+        members: &members,
         is_complete: true,
         now,
-    });
-    let held = decisions
+    };
+    decide_rollout(&input, &mut state.trials.clone())
         .nodes
         .into_iter()
         .filter_map(|(name, decision)| match decision {
-            HoldDecision::Hold { hold, .. } => Some((name.to_owned(), hold)),
+            HoldDecision::Hold { hold, .. } => Some((name.to_owned(), hold.into())),
             HoldDecision::Release { .. } => None,
-        });
-    held.collect()
+        })
+        .collect()
 }
 
-/// Returns the change of a node that the operator has not written yet.
-fn pending_change(
+/// Returns a node with its next change, as it is after the waits for everything that is missing.
+fn member<'a>(
     state: &ClusterState,
     planner: &NodeStatePlanner<'_>,
-    name: &str,
-) -> Option<PendingChange> {
-    let (plan, _) = planner.plan(name)?;
-    let empty = SriovNetworkNodeStateSpec::default();
-    let stored = state.node_state_spec(name).unwrap_or(&empty);
-    if hash_spec(stored) == hash_spec(&plan.spec) {
-        let node = state.nodes.get(name).zip(state.node_state(name));
-        if node.is_some_and(|(node, state)| can_begin(node, state))
-            && planner.pending_move(name, &plan.spec).is_some()
-        {
-            return Some(PendingChange::DRAIN);
-        }
-        // Only the configuration of the device plugin can differ.
-        let configured = PluginMap(state.plugins.as_ref()?).get(name)?;
-        let edit = PluginEdit::of_resources(name, &plan.resources?, Some(configured), false);
-        return edit.map(|_| PendingChange {
-            has_new_spec: false,
-            needs_drain: Some(false),
-        });
+    pools: &[Pool],
+    name: &'a str,
+    now: Timestamp,
+) -> Option<RolloutMember<'a>> {
+    let node = state.nodes.get(name)?;
+    let stored = state.node_state(name);
+    let unknown = NodeStateSummary::unknown();
+    let known = stored.unwrap_or(&unknown);
+    let own_pools = selecting_pools(pools, |key| node.labels.get(key));
+    let mut member = stored_verdict(node, known, NodeContext::default(), now).rollout_member(
+        name,
+        node,
+        known,
+        Some(own_pools),
+        &state.cluster,
+    );
+    let Some(selected) = planner.selected(name) else {
+        return stored.map(|_| member);
+    };
+    let stored_spec = state.node_state_spec(name);
+    let plan = selected.plan(stored_spec);
+    let plugin_config = state
+        .plugins
+        .as_ref()
+        .and_then(|map| PluginMap(map).get(name));
+    let plugin_edit = plan.resources.as_ref().and_then(|resources| {
+        PluginEdit::of_resources(name, resources, Some(plugin_config?), false)
+    });
+    let compared = ComparedNode {
+        node,
+        stored,
+        selected: &selected,
+        spec: &plan.spec,
+        spec_hash: hash_spec(&plan.spec),
+        is_drifted: false,
+        has_other_plugin_config: stored.is_some() && plugin_edit.is_some(),
+        mode: planner.mode(name, &plan.spec).map(|choice| choice.mode),
+        wait: None,
+    };
+    let next = compared.next_change();
+    member.node.change = next.pending();
+    member.content = compared.content(&next, &state.cluster);
+    if next != NextChange::Spec {
+        member.origin = compared
+            .new_origin(None, pools, !known.nics.is_empty())
+            .into();
+    } else if let (Some(change), Some(reported)) = (&mut member.node.change, state.reported(name)) {
+        let empty = SriovNetworkNodeStateSpec::default();
+        let effect = SpecEffect {
+            state: known,
+            reported,
+            stored: stored_spec.unwrap_or(&empty),
+            new: &plan.spec,
+            is_restoration: member.content.is_restoration,
+        };
+        change.needs_drain = Some(effect.needs_drain(state.cluster.daemon_settings()));
     }
-    let settings = state.cluster.daemon_settings();
-    let reported = state.reported(name);
-    Some(PendingChange {
-        has_new_spec: true,
-        needs_drain: reported
-            .map(|reported| is_drain_needed(reported, stored, &plan.spec, settings)),
-    })
+    Some(member)
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use crate::{
             settle_time,
         },
         rollout::{
-            hold::{Hold, HoldReason},
+            hold::{NodeWait, WaitReason},
             judge::{JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources},
             status::{ConditionKind, DaemonReport, NodePhase, PHASE},
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
@@ -40,7 +40,7 @@ pub(crate) struct ReadNode {
     pub(crate) verdict: NodeVerdict,
     /// False if the conditions are missing or older than the objects, so that the verdict is not yet that of the operator.
     pub(crate) is_current: bool,
-    pub(crate) hold: Option<Hold>,
+    pub(crate) hold: Option<NodeWait>,
     /// The reason why the node cannot drain until a user does something.
     pub(crate) blocked_drain: Option<String>,
     now: Timestamp,
@@ -129,8 +129,8 @@ impl ReadNode {
             verdict.text = message_of(failure).into();
         }
         let hold = find(object, ConditionKind::Progressing.name()).and_then(|condition| {
-            Some(Hold {
-                reason: HoldReason::parse(&condition.reason)?,
+            Some(NodeWait {
+                reason: WaitReason::parse(&condition.reason)?,
                 text: message_of(condition).into(),
             })
         });
@@ -298,7 +298,7 @@ mod tests {
         let (node, _) = read(&json!({"syncStatus": "InProgress", "conditions": conditions}));
         assert!(node.is_current && node.verdict.phase.is_failure());
         assert_eq!(node.verdict.text, "no progress");
-        assert_eq!(node.hold.unwrap().reason, HoldReason::CanaryFailed);
+        assert_eq!(node.hold.unwrap().reason.as_str(), "CanaryFailed");
         assert_eq!(node.blocked_drain.unwrap(), "a pod stays");
     }
 }

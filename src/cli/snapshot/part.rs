@@ -11,6 +11,7 @@ use crate::{
     rules::{
         model::supported_nics,
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        rollout::hold::TRIALS,
         validate::ResourceKind,
     },
 };
@@ -35,6 +36,8 @@ pub(crate) enum Part {
     /// The ConfigMap of the device plugin.
     PluginConfig,
     SupportedNics,
+    /// The ConfigMap with the trials of the pools.
+    Trials,
 }
 
 impl Part {
@@ -72,7 +75,7 @@ impl Part {
                 parts.push(Self::Config);
             }
         }
-        parts.extend([Self::ConfigDaemon, Self::PluginConfig]);
+        parts.extend([Self::ConfigDaemon, Self::PluginConfig, Self::Trials]);
         parts
     }
 
@@ -94,7 +97,7 @@ impl Part {
             Self::NodeStates => Collection::new(own("sriovnetworknodestates")),
             Self::Nodes => Collection::new("/api/v1/nodes"),
             Self::Own(kind) => Collection::new(own(&plural(kind))),
-            Self::PluginConfig => config_maps(),
+            Self::PluginConfig | Self::Trials => config_maps(),
             Self::SupportedNics => config_maps().named(supported_nics::CONFIG_MAP),
         }
     }
@@ -105,6 +108,7 @@ impl Part {
             Self::Config => Some(DEFAULT_CONFIG_NAME),
             Self::ConfigDaemon => Some(CONFIG_DAEMON),
             Self::PluginConfig => Some(DEVICE_PLUGIN_CONFIG.name),
+            Self::Trials => Some(TRIALS),
             _ => None,
         }
     }
@@ -122,7 +126,9 @@ impl Part {
         match self {
             Self::Config => ResourceKind::OperatorConfig.as_str(),
             Self::ConfigDaemon => "DaemonSet",
-            Self::ControlSwitches | Self::PluginConfig | Self::SupportedNics => "ConfigMap",
+            Self::ControlSwitches | Self::PluginConfig | Self::SupportedNics | Self::Trials => {
+                "ConfigMap"
+            }
             Self::Everywhere(kind) | Self::Own(kind) => kind.as_str(),
             Self::Nads => "NetworkAttachmentDefinition",
             Self::Namespaces => "Namespace",
@@ -133,6 +139,9 @@ impl Part {
 
     /// Returns true if the part only makes a report more exact, so that the user needs no permission for it.
     pub(super) fn is_optional(self) -> bool {
-        matches!(self, Self::Config | Self::ConfigDaemon | Self::PluginConfig)
+        matches!(
+            self,
+            Self::Config | Self::ConfigDaemon | Self::PluginConfig | Self::Trials
+        )
     }
 }

@@ -7,7 +7,7 @@ use crate::{
         model::{allocation::AllocationMode, pool::Pool},
         node_state::{
             NodePlan,
-            placement::{DaemonPlacement, find_placement},
+            placement::{DaemonPlacement, SelectedNode, find_placement},
         },
         rollout::moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode, is_unused, is_used},
     },
@@ -31,11 +31,15 @@ impl<'a> NodeStatePlanner<'a> {
 
     /// Returns the future state of a node, and why its RDMA mode does not change. `None` if no config daemon runs there.
     pub(crate) fn plan(&self, node: &str) -> Option<(NodePlan, Option<String>)> {
+        let selected = self.selected(node)?;
+        let stored = self.state.node_state_spec(node);
+        Some((selected.plan(stored), selected.rdma_note))
+    }
+
+    /// Returns a node that runs the config daemon.
+    pub(crate) fn selected(&self, node: &str) -> Option<Box<SelectedNode>> {
         match self.placement(node) {
-            DaemonPlacement::Selected(wanted) => {
-                let stored = self.state.node_state_spec(node);
-                Some((wanted.plan(stored), wanted.rdma_note))
-            }
+            DaemonPlacement::Selected(selected) => Some(selected),
             _ => None,
         }
     }

@@ -113,11 +113,23 @@ impl DrainCaches {
     }
 
     /// Returns the hold that delays the drain of a node, and the next time at which a hold can change by itself.
-    pub(crate) fn hold(&self, node: &str, now: Timestamp) -> (Option<Hold>, Option<Timestamp>) {
-        let (pools, config) = (self.pools.node_pools(), self.config.current());
+    pub(crate) fn hold(
+        &self,
+        node: &str,
+        state: &NodeStateSummary,
+        now: Timestamp,
+    ) -> (Option<Hold>, Option<Timestamp>) {
+        let pools = self.pools.node_pools();
+        let config = self.config.current();
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let holds = CurrentHolds::new(&pools, &config, now);
         let hold = self.nodes.get("", node).and_then(|node| {
+            // Without its pool, the node would escape the holds and the limit of that pool.
+            if state.origin.selected_by.awaits_pool(&node.labels, &pools) {
+                let text =
+                    "the drain waits, because the pool of the node or a label for it is missing";
+                return Some(Hold::paused(text.to_owned()));
+            }
             let (hold, _) = holds.hold(&holds.pools_of(|key| node.labels.get(key)), true)?;
             Some(hold.clone())
         });

@@ -29,7 +29,7 @@ impl DrainController {
         request: DrainRequest,
     ) -> Result<(Option<Hold>, ReconcileOutcome), Error> {
         let now = time::now();
-        let (hold, changes_at) = self.caches.hold(name, now);
+        let (hold, changes_at) = self.caches.hold(name, state, now);
         let waits = ReconcileOutcome::Done
             .requeue_within(changes_at.map(|at| span(now, at).max(BATCH_DELAY)));
         let is_window = hold

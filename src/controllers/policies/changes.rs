@@ -1,17 +1,103 @@
-//! The keys that a change of a Node, a node state, a DaemonSet or a verdict affects.
+//! The keys that a change of an object or of a verdict affects.
 //!
 //! A change of a Node or a node state wakes its node unless the changed part is known not to matter. A needless reconcile sends no request.
 
-use super::key::{PolicyKey, PolicyQueue};
+use std::sync::Arc;
+
+use super::{
+    key::{PolicyKey, PolicyQueue},
+    waits::WaitTimes,
+};
 use crate::{
-    caches::{CacheChange, node_selector},
+    api::SriovOperatorConfig,
+    caches::{CacheChange, Cached, ClusterStores, node_selector},
     controllers::node_table::VerdictChange,
     k8s::apply::LiveObject,
     rules::{
-        model::NodeSummary, node::dra::DRIVER_DAEMON_SET, render::CONFIG_DAEMON,
-        rollout::stored::NodeStateSummary,
+        model::NodeSummary,
+        node::dra::DRIVER_DAEMON_SET,
+        render::CONFIG_DAEMON,
+        rollout::{
+            hold::rollout_settings,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+            tracker::RolloutEvent,
+        },
     },
 };
+
+pub(super) fn on_config(change: &CacheChange<'_, SriovOperatorConfig>, queue: &PolicyQueue) {
+    if change.has_changed(spec_version) {
+        queue.add(PolicyKey::All);
+        queue.decide_soon();
+    }
+    if change.has_changed(|config| rollout_settings(Some(config))) {
+        queue.record(RolloutEvent::HoldsChanged);
+        queue.add(PolicyKey::Rollout);
+    }
+}
+
+pub(super) fn on_pool(
+    change: &CacheChange<'_, StoredPool>,
+    queue: &PolicyQueue,
+    waits: &WaitTimes,
+) {
+    if change.has_changed(|pool| &pool.nodes) {
+        waits.record_edit();
+        queue.add(PolicyKey::All);
+        queue.record(RolloutEvent::HoldsChanged);
+    }
+}
+
+pub(super) fn on_policy(
+    change: &CacheChange<'_, StoredPolicy>,
+    queue: &PolicyQueue,
+    waits: &WaitTimes,
+    cluster: &ClusterStores,
+) {
+    if change.has_changed(|policy| &policy.parsed) {
+        waits.record_edit();
+        queue.add(PolicyKey::Policy(change.key.name.clone()));
+        for node in nodes_of(cluster, change.before.into_iter().chain(change.after)) {
+            queue.add(PolicyKey::Node(node));
+        }
+        queue.add_waiting();
+    }
+    if change.has_changed(|policy| policy.parsed.as_ref().err()) {
+        queue.decide_soon();
+    }
+    // The nodes of an invalid policy are unknown, and their wait begins with its deletion.
+    if change.after.is_none() && change.before.is_some_and(|it| it.parsed.is_err()) {
+        queue.add(PolicyKey::All);
+    }
+}
+
+/// Returns the nodes that one of these versions of a policy selects.
+fn nodes_of<'a>(
+    cluster: &ClusterStores,
+    versions: impl Iterator<Item = &'a Arc<Cached<StoredPolicy>>>,
+) -> Vec<Box<str>> {
+    cluster.read(|cluster| {
+        let mut nodes: Vec<Box<str>> = versions
+            .filter_map(|policy| policy.parsed.as_ref().ok())
+            .filter_map(|policy| cluster.nodes().selection(policy.node_selector()))
+            .flat_map(|selection| cluster.nodes().selected(&selection))
+            .map(|node| node.name().into())
+            .collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes
+    })
+}
+
+/// Returns a value that changes with each field of the spec, because a list of the fields that matter would miss one.
+fn spec_version(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
+    let metadata = &config.metadata;
+    (
+        &metadata.uid,
+        metadata.generation,
+        metadata.deletion_timestamp.is_some(),
+    )
+}
 
 pub(super) fn on_node(change: &CacheChange<'_, NodeSummary>, queue: &PolicyQueue) {
     if change.has_changed(|node| node) {
@@ -25,8 +111,20 @@ pub(super) fn on_node(change: &CacheChange<'_, NodeSummary>, queue: &PolicyQueue
 
 pub(super) fn on_state(change: &CacheChange<'_, NodeStateSummary>, queue: &PolicyQueue) {
     // The conditions are the exception, because the writes for thousands of nodes would look like a backlog of specs.
-    if change.has_changed(|state| (&state.nics, &state.written, &state.report, state.view())) {
+    if change.has_changed(|state| {
+        (
+            &state.nics,
+            &state.written,
+            &state.report,
+            state.view(),
+            state.drain_request(None),
+            &state.origin,
+        )
+    }) {
         queue.add(PolicyKey::Node(change.key.name.clone()));
+    }
+    if change.has_changed(|state| &state.origin) {
+        queue.decide_soon();
     }
 }
 
@@ -41,7 +139,8 @@ pub(super) fn on_daemon_set(change: &CacheChange<'_, LiveObject>, queue: &Policy
 
 pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
     let is_canary = change.concerns(|node| node.state.written.canary.is_some());
-    if is_canary || change.has_changed(|verdict| verdict.drain) {
+    // A node that becomes ready can prove the settings of its pool.
+    if is_canary || change.has_changed(|verdict| (verdict.drain, verdict.readiness().is_ready())) {
         queue.decide_soon();
     }
     // The verdict decides if the time of an incomplete report counts.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::{
     caches::{Cache, CacheChange},
-    controllers::{ControllerInputs, NodeDelays, Queue},
-    rules::rollout::tracker::{ReconcileStep, RolloutEvent},
+    controllers::{ControllerInputs, NodeDelays, Queue, ReconcileOutcome},
+    rules::rollout::tracker::{ReconcileStep, RolloutEvent, RolloutTracker},
 };
 
 /// The time for which the controller collects changes before it decides.
@@ -54,6 +54,19 @@ impl PolicyQueue {
     pub(super) fn add(&self, key: PolicyKey) {
         self.record_step(&key, ReconcileStep::Queued);
         self.queue.add(key);
+    }
+
+    /// Reconciles the nodes that wait for something that is missing.
+    pub(super) fn add_waiting(&self) {
+        for node in self.delays.read(RolloutTracker::with_absence) {
+            self.add(PolicyKey::Node(node));
+        }
+    }
+
+    /// Returns the outcome of a reconcile that has not compared its node. The node stays pending.
+    pub(super) fn postpone(&self, node: &str, pause: Duration) -> ReconcileOutcome {
+        self.record_step(&PolicyKey::Node(node.into()), ReconcileStep::Queued);
+        ReconcileOutcome::RequeueAfter(pause)
     }
 
     /// Lets the holds decide after [`BATCH_DELAY`].

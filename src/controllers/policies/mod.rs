@@ -11,6 +11,7 @@
 //! plugin, the controller writes the ConfigMap first and the node state last. The reason is that the config daemon restarts the device plugin
 //! after a change of the node state. Otherwise, the order is the reverse.
 //!
+//! `rules::rollout::change` names the next change of a node, or its wait for something that is missing.
 //! If annotations can hold a node, its change waits until [`crate::rules::rollout::hold`] allows it.
 //!
 //! If somebody deletes the state of an existing node, the operator creates it again with the former spec. If a held change makes the
@@ -22,11 +23,15 @@ mod deleted_states;
 mod key;
 mod mode;
 mod node;
+mod node_writes;
 mod plugin_config;
 mod reboot_guard;
 mod reports;
 mod rollout;
+mod snapshot;
 mod stale;
+mod trial_store;
+mod waits;
 mod writer;
 
 use std::{
@@ -36,16 +41,19 @@ use std::{
 };
 
 use k8s_openapi::api::core::v1::ObjectReference;
-use kube::Resource;
+use kube::{Client, Resource};
 use parking_lot::Mutex;
 use tracing::warn;
 
 pub use self::key::PolicyKey;
 use self::{
-    changes::{on_daemon_set, on_node, on_state, on_verdict},
+    changes::{on_config, on_daemon_set, on_node, on_policy, on_pool, on_state, on_verdict},
     deleted_states::DeletedStates,
-    key::PolicyQueue,
+    key::{BATCH_DELAY, PolicyQueue},
     plugin_config::{PluginConfig, plugin_map_of},
+    snapshot::{NoSnapshot, NodeTarget},
+    trial_store::TrialStore,
+    waits::{WaitTimes, WatchedCrds},
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
@@ -61,7 +69,7 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    caches::{Cache, Cached, ClusterStores, node_selector},
+    caches::{Cache, Cached, ClusterStores},
     k8s::{
         apply::{Kind, LiveObject},
         call::CallSlots,
@@ -71,11 +79,10 @@ use crate::{
         model::{NodeSummary, node_policy::EFFECT_OF_INVALID},
         node_state::{
             self, NicReports,
-            placement::{DaemonPlacement, daemon_selector, find_placement, manages_bridges},
+            placement::{daemon_selector, manages_bridges},
         },
-        render::CONFIG_DAEMON,
         rollout::{
-            hold::{HoldReason, LoneCanaries, rollout_settings},
+            hold::HoldReason,
             plugin_map,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
@@ -106,7 +113,10 @@ pub struct PolicyController {
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
     holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
-    lone_canaries: Mutex<LoneCanaries>,
+    trials: TrialStore,
+    waits: WaitTimes,
+    crds: WatchedCrds,
+    client: Client,
     events: Events,
     /// The hash of the spec of each node state, by node.
     drift: Drift<Box<str>, u64>,
@@ -141,19 +151,11 @@ impl Controller for PolicyController {
             let queue = queue.clone();
             move |change| on_verdict(change, &queue)
         });
-        let config = queue.watch(inputs, caches.config(), |change, queue| {
-            if change.has_changed(spec_version) {
-                queue.add(PolicyKey::All);
-            }
-            if change.has_changed(|config| rollout_settings(Some(config))) {
-                queue.add(PolicyKey::Rollout);
-            }
-        });
-        let pools = queue.watch(inputs, caches.pools(), |change, queue| {
-            if change.has_changed(|pool| &pool.nodes) {
-                queue.add(PolicyKey::All);
-                queue.decide_soon();
-            }
+        let waits = WaitTimes::default();
+        let config = queue.watch(inputs, caches.config(), on_config);
+        let pools = queue.watch(inputs, caches.pools(), {
+            let waits = waits.clone();
+            move |change, queue| on_pool(change, queue, &waits)
         });
         queue.watch(inputs, caches.supported_nics(), |change, queue| {
             if change.has_changed(|nics| &nics.ids) {
@@ -167,20 +169,15 @@ impl Controller for PolicyController {
             deleted.record(change);
             on_state(change, queue);
         });
-        let cluster = Arc::clone(&context.cluster);
-        let policies = queue.watch(inputs, caches.policies(), move |change, queue| {
-            if change.has_changed(|policy| &policy.parsed) {
-                queue.add(PolicyKey::Policy(change.key.name.clone()));
-                for node in nodes_of(&cluster, change.before.into_iter().chain(change.after)) {
-                    queue.add(PolicyKey::Node(node));
-                }
+        let policies = queue.watch(inputs, caches.policies(), {
+            let cluster = Arc::clone(&context.cluster);
+            let waits = waits.clone();
+            move |change, queue| {
+                on_policy(change, queue, &waits, &cluster);
                 // The policies of other nodes share the class of a resource.
-                if has_dra_image {
+                if has_dra_image && change.has_changed(|policy| &policy.parsed) {
                     queue.add(PolicyKey::All);
                 }
-            }
-            if change.has_changed(|policy| policy.parsed.as_ref().err()) {
-                queue.decide_soon();
             }
         });
         let plugin_map = queue.watch(inputs, caches.plugin_config(), |change, queue| {
@@ -215,7 +212,10 @@ impl Controller for PolicyController {
             writer: NodeWriter::new(context, &slots),
             delays: context.delays.clone(),
             holders: Mutex::default(),
-            lone_canaries: Mutex::default(),
+            trials: TrialStore::new(context, inputs, &queue),
+            waits,
+            crds: WatchedCrds::new(caches, inputs, &queue),
+            client: client.clone(),
             events: context.events.clone(),
             drift: Drift::new("node-states", &context.metrics),
             queue,
@@ -251,7 +251,7 @@ impl Controller for PolicyController {
         self.queue.record_step(key, step);
         match outcome {
             Ok(outcome) => Ok(outcome),
-            Err(NodeWriteError::Call(error)) => Err(error),
+            Err(NodeWriteError::Call(error) | NodeWriteError::Trials(error)) => Err(error),
             Err(error @ NodeWriteError::Full(_)) => {
                 warn!(?key, %error, "failed to configure the device plugin");
                 if let Some(config) = self.config() {
@@ -268,34 +268,6 @@ impl Drop for PolicyController {
     fn drop(&mut self) {
         self.queue.record(RolloutEvent::LeadershipLost);
     }
-}
-
-/// Returns the nodes that one of these versions of a policy selects.
-fn nodes_of<'a>(
-    cluster: &ClusterStores,
-    versions: impl Iterator<Item = &'a Arc<Cached<StoredPolicy>>>,
-) -> Vec<Box<str>> {
-    cluster.read(|cluster| {
-        let mut nodes: Vec<Box<str>> = versions
-            .filter_map(|policy| policy.parsed.as_ref().ok())
-            .filter_map(|policy| cluster.nodes().selection(policy.node_selector()))
-            .flat_map(|selection| cluster.nodes().selected(&selection))
-            .map(|node| node.name().into())
-            .collect();
-        nodes.sort_unstable();
-        nodes.dedup();
-        nodes
-    })
-}
-
-/// Returns a value that changes with each field of the spec, because a list of the fields that matter would miss one.
-fn spec_version(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
-    let metadata = &config.metadata;
-    (
-        &metadata.uid,
-        metadata.generation,
-        metadata.deletion_timestamp.is_some(),
-    )
 }
 
 impl PolicyController {
@@ -376,30 +348,6 @@ impl PolicyController {
             .publish_current(&about, Reason::InvalidPolicy, &errors);
     }
 
-    /// Returns the placement of the config daemon on a node. `state` can be a deleted node state, because the node still has its NICs.
-    fn placement(&self, name: &str, state: Option<&NodeStateSummary>) -> DaemonPlacement {
-        let (config, pools) = (self.config(), self.pools.node_pools());
-        let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());
-        let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
-        let mut placement = self.cluster.read(|cluster| {
-            find_placement(
-                name,
-                cluster,
-                config.as_ref().map(|config| &config.body),
-                &pools,
-                rdma_mode,
-                daemon
-                    .as_ref()
-                    .and_then(|daemon| node_selector(daemon.as_daemon_set()?)),
-            )
-        });
-        if let (DaemonPlacement::Selected(selected), Some(state)) = (&mut placement, state) {
-            selected.set_nics(&state.nics);
-            selected.set_configured(&state.written.nics);
-        }
-        placement
-    }
-
     async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, NodeWriteError> {
         let state = self.states.get(&self.namespace, name);
         let known = state.clone().or_else(|| {
@@ -407,31 +355,65 @@ impl PolicyController {
             self.states.wait_for_subscribers();
             self.deleted_states.get(name)
         });
-        let placement = self.placement(name, known.as_ref().map(|state| &state.body));
-        if !matches!(placement, DaemonPlacement::Selected(_)) {
+        let state = state.as_deref();
+        let known = known.as_deref();
+        let mut snapshot = match self.snapshot(name, known.map(|state| &state.body)) {
+            Ok(snapshot) => snapshot,
+            Err(reason) => return self.reconcile_unselected(name, state, reason).await,
+        };
+        let absences = std::mem::take(&mut snapshot.absences);
+        let absence = self.waits.record_absences(name, absences);
+        // From here on, the waits know each edit that the snapshot contains.
+        self.policies.wait_for_subscribers();
+        self.pools.wait_for_subscribers();
+        if let Some(left) = self.waits.edits_end_in(name) {
+            return Ok(self.queue.postpone(name, left));
+        }
+        let running = match absence {
+            Some((wait, end)) => {
+                self.continue_wait(name, &snapshot.node.labels, wait, end)
+                    .await?
+            }
+            None => None,
+        };
+        let doubt = state.and_then(|state| self.doubt(name, state));
+        if let Some(doubt) = &doubt {
+            snapshot.selected.set_nics(&doubt.nics);
+        }
+        let target = NodeTarget {
+            name,
+            state,
+            known,
+            snapshot: &snapshot,
+        };
+        let wait = running.as_ref().map(|running| &running.wait);
+        let outcome = self.configure(target, wait, doubt.is_some()).await?;
+        Ok(outcome
+            .requeue_within(doubt.map(|doubt| doubt.left))
+            .requeue_within(running.and_then(|running| running.check_after)))
+    }
+
+    async fn reconcile_unselected(
+        &self,
+        name: &str,
+        state: Option<&Cached<NodeStateSummary>>,
+        reason: NoSnapshot,
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
+        if !matches!(reason, NoSnapshot::Changed) {
             self.queue.record(RolloutEvent::Unselected(name));
             self.reports.lock().remove(name);
+            self.waits.forget(name);
         }
-        match placement {
-            DaemonPlacement::InvalidSelector => Ok(ReconcileOutcome::Done),
+        match reason {
+            NoSnapshot::Changed => Ok(self.queue.postpone(name, BATCH_DELAY)),
+            NoSnapshot::InvalidSelector => Ok(ReconcileOutcome::Done),
             // The labels can be those of another installation. The finalizer of the config removes ours.
-            DaemonPlacement::NoConfig { .. } => {
+            NoSnapshot::NoConfig => {
                 self.drift.forget(&name.into());
                 self.deleted_states.forget(name);
                 Ok(ReconcileOutcome::Done)
             }
-            DaemonPlacement::Unselected { has_label } => {
-                self.clean_up(name, has_label, state.as_deref()).await
-            }
-            DaemonPlacement::Selected(mut node) => {
-                let (state, known) = (state.as_deref(), known.as_deref());
-                let doubt = state.and_then(|state| self.doubt(name, state));
-                if let Some(doubt) = &doubt {
-                    node.set_nics(&doubt.nics);
-                }
-                let outcome = self.configure(name, state, known, &node, doubt.is_some());
-                Ok(outcome.await?.requeue_within(doubt.map(|doubt| doubt.left)))
-            }
+            NoSnapshot::Unselected { has_label } => self.clean_up(name, has_label, state).await,
         }
     }
 }

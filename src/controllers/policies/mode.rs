@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{PolicyController, writer::NodeWriteError};
+use super::{PolicyController, snapshot::NodeTarget, writer::NodeWriteError};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, event_reason::Reason},
     caches::Cached,
@@ -17,10 +17,7 @@ use crate::{
         },
         node::dra::DRIVER_DAEMON_SET,
         rollout::{
-            moves::{
-                ModeChoice, ModeInput, allocation_patch, can_begin, choose_mode, is_unused,
-                redirect,
-            },
+            moves::{ModeChoice, ModeInput, allocation_patch, choose_mode, is_unused, redirect},
             stored::NodeStateSummary,
         },
     },
@@ -32,37 +29,40 @@ pub(super) fn label_patch(value: Option<&str>) -> Value {
 }
 
 impl PolicyController {
-    /// Writes the changes of the mode that no hold delays. Returns the state of the node if a move should begin.
-    pub(super) async fn follow_mode(
+    /// Returns the mode that a node with this spec should have. `None` without a node state.
+    pub(super) fn choose_mode(
         &self,
-        name: &str,
-        state: Option<&Cached<NodeStateSummary>>,
+        target: NodeTarget<'_>,
         spec: &SriovNetworkNodeStateSpec,
-    ) -> Result<Option<NodeAllocation>, NodeWriteError> {
-        let (Some(node), Some(state), Some(config)) =
-            (self.nodes.get("", name), state, self.config())
-        else {
-            return Ok(None);
-        };
-        let pools = self.pools.node_pools();
-        let has_driver = self.has_dra_image
-            && self
-                .daemon_sets
-                .get(&self.namespace, DRIVER_DAEMON_SET)
-                .is_some();
-        let ModeChoice { mode, problem } = self.cluster.read(|cluster| {
+    ) -> Option<ModeChoice> {
+        let state = target.state?;
+        let driver = self.daemon_sets.get(&self.namespace, DRIVER_DAEMON_SET);
+        Some(self.cluster.read(|cluster| {
             choose_mode(&ModeInput {
-                name,
-                node: &node,
+                name: target.name,
+                node: &target.snapshot.node,
                 cluster,
-                config: &config,
-                pools: &pools,
+                config: &target.snapshot.config,
+                pools: &target.snapshot.pools,
                 spec,
-                has_driver,
+                has_driver: self.has_dra_image && driver.is_some(),
                 has_external_drainer: self.has_external_drainer || state.view().external,
             })
-        });
-        let next = if is_unused(&node, state) {
+        }))
+    }
+
+    /// Writes the changes of the mode that no hold delays.
+    pub(super) async fn follow_mode(
+        &self,
+        target: NodeTarget<'_>,
+        ModeChoice { mode, problem }: ModeChoice,
+    ) -> Result<(), NodeWriteError> {
+        let name = target.name;
+        let node = &target.snapshot.node;
+        let Some(state) = target.state else {
+            return Ok(());
+        };
+        let next = if is_unused(node, state) {
             NodeAllocation { mode, step: None }
         } else if node.is_down
             && node.allocation().step == Some(MoveStep::Drain)
@@ -73,7 +73,7 @@ impl PolicyController {
             redirect(node.allocation(), mode)
         };
         if next != node.allocation() || problem.as_deref() != node.allocation_problem() {
-            self.write_allocation(name, &node, next, problem.as_deref())
+            self.write_allocation(name, node, next, problem.as_deref())
                 .await?;
             if let Some(problem) = problem {
                 let note = format!("the node uses {mode}: {problem}");
@@ -84,10 +84,10 @@ impl PolicyController {
                 );
             }
         }
-        Ok((next.target() != mode && can_begin(&node, state)).then_some(next))
+        Ok(())
     }
 
-    /// Begins the move that [`Self::follow_mode`] has found for a node in the state `before`.
+    /// Begins the move of a node that is still in the state `before`.
     pub(super) async fn begin_move(
         &self,
         name: &str,

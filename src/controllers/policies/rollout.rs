@@ -7,7 +7,7 @@ use kube::{Resource, ResourceExt};
 use tracing::warn;
 
 use super::{
-    HoldSource, PolicyController, PolicyKey, ReconcileOutcome, deleted_states::unknown_state,
+    HoldSource, PolicyController, ReconcileOutcome, deleted_states::unknown_state,
     key::BATCH_DELAY, writer::NodeWriteError,
 };
 use crate::{
@@ -18,74 +18,69 @@ use crate::{
     },
     caches::{Cached, ObjectKey},
     controllers::{
+        Error,
         calls::{POOL, ResourceRef},
         node_table::JudgedNode,
     },
     rules::{
         drain::protocol::has_drain_request,
-        model::{Cluster, NodeSummary, pool::Pool},
+        model::{Cluster, NodeSummary, pool::Pool, rollout_settings::RolloutSettings},
         node::config_daemon::ReportedNode,
-        node_state::{hash_spec, placement::DaemonPlacement},
+        node_state::hash_spec,
         rollout::{
+            change::{next::SpecEffect, origin::SpecOrigin},
             hold::{
-                CanaryMark, CurrentHolds, Hold, HoldDecision, HoldReason, MarkChange,
-                PendingChange, RolloutDecisions, RolloutNode, RolloutState, decide_again,
-                is_drain_needed, rollout_settings,
+                CanaryMark, Hold, HoldDecision, HoldReason, MarkChange, RolloutDecisions,
+                RolloutInput, RolloutMember, Trials, decide_rollout, hold_new_canaries,
+                rollout_settings,
             },
             judge::{JudgeSettings, NodeHistory},
             stored::{NodeStateSummary, WrittenState},
-            tracker::{ChangeRelease, RolloutEvent, RolloutTracker},
+            tracker::{RolloutEvent, RolloutTracker},
         },
     },
 };
 
 /// The pause after the API server has denied the mark of a canary.
 const MARK_RETRY: Duration = Duration::from_secs(10);
-/// The pause between two decisions while a new leader has not compared all nodes.
+/// The pause between two decisions while not all nodes are compared.
 const INCOMPLETE_CHECK: Duration = Duration::from_secs(3);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
 
 impl PolicyController {
-    /// Returns whether annotations or an invalid policy can hold a node.
-    pub(super) fn can_be_held(&self, node: &str) -> bool {
-        let state = self.last_state(node).unwrap_or_else(unknown_state);
-        if self.find_policy_hold(node, &state).is_some() {
-            return true;
-        }
-        let config = self.config();
-        if rollout_settings(config.as_ref().map(|config| &config.body)).can_hold() {
-            return true;
-        }
-        let mut pools = self.pools.node_pools();
-        pools.retain(Pool::can_hold);
-        if pools.iter().any(|pool| pool.selector_error().is_some()) {
-            return true;
-        }
-        self.cluster.read(|cluster| {
-            let node = cluster.nodes().get(node);
-            node.is_some_and(|node| {
-                pools
-                    .iter()
-                    .any(|pool| pool.is_match(|key| node.label(key)))
-            })
-        })
-    }
-
     /// Returns the node state, or the deleted one.
     fn last_state(&self, node: &str) -> Option<Arc<Cached<NodeStateSummary>>> {
         let state = self.states.get(&self.namespace, node);
         state.or_else(|| self.deleted_states.get(node))
     }
 
-    fn find_policy_hold(&self, node: &str, state: &NodeStateSummary) -> Option<Hold> {
+    /// Returns true if a policy that has VFs on a node cannot be applied.
+    pub(super) fn has_invalid_policy(&self, node: &str) -> bool {
+        let state = self.last_state(node).unwrap_or_else(unknown_state);
         let policies = &state.written.policies;
         self.cluster
             .read(|cluster| policies.find_node_hold(cluster, node, &state.nics))
+            .is_some()
     }
 
     /// Decides about all nodes.
     pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
+        match self.decide(None).await {
+            // Only new canaries need the write, and their conditions must say why they wait.
+            Err(NodeWriteError::Trials(error)) => {
+                self.decide(Some(&error)).await?;
+                Err(error.into())
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Decides about all nodes. `failed_write` is the reason why the trials cannot be stored.
+    async fn decide(
+        &self,
+        failed_write: Option<&Error>,
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
         // This comes before the nodes are read, because more of them can get a change meanwhile.
         let (awaits_nodes, is_complete) = self
             .delays
@@ -94,43 +89,66 @@ impl PolicyController {
             // Otherwise, the canaries would be the nodes whose reconcile happens to be first.
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
-        let (config, pools) = (self.config(), self.pools.node_pools());
-        let config = rollout_settings(config.as_ref().map(|config| &config.body));
-        let can_hold = config.can_hold() || pools.iter().any(Pool::can_hold);
-        let now = time::now();
-        let names = self.relevant_nodes(can_hold);
-        if names.is_empty() && !self.delays.read(RolloutTracker::has_decisions) {
+        let Some(config) = self.config() else {
+            // No node changes without a config, and the trials stay for the next one.
+            self.apply(&RolloutDecisions::default());
+            return Ok(ReconcileOutcome::Done);
+        };
+        let config = rollout_settings(Some(&config));
+        let pools = self.pools.node_pools();
+        let stored = self.trials.get();
+        let before = stored
+            .as_ref()
+            .map(|it| it.body.clone())
+            .unwrap_or_default();
+        let names = self.relevant_nodes(&config, &pools, &before);
+        if names.is_empty() && before.is_empty() && !self.delays.read(RolloutTracker::has_decisions)
+        {
             return Ok(ReconcileOutcome::Done);
         }
         if let Some(requeue) = self.new_leader.catch_up().await? {
             return Ok(requeue);
         }
-        let nodes = self.views(&names, &CurrentHolds::new(&pools, &config, now), now);
-        let state = RolloutState {
+        let now = time::now();
+        let (members, awaits_reconcile) = self.members(&names, &pools, now);
+        let input = RolloutInput {
             pools: &pools,
             config: &config,
-            nodes: &nodes,
+            members: &members,
             is_complete,
             now,
         };
-        let decisions = decide_again(&state, &mut self.lone_canaries.lock());
+        let mut trials = before.clone();
+        let mut decisions = decide_rollout(&input, &mut trials);
+        // After each request, other nodes may have a change, and an annotation may hold them.
+        let decide_again = ReconcileOutcome::RequeueAfter(Duration::ZERO);
         if !decisions.unclear.is_empty() {
-            let unclear = decisions.unclear.iter();
-            let unclear: Vec<Box<str>> = unclear.map(|node| Box::from(*node)).collect();
+            let unclear: Vec<Box<str>> = decisions
+                .unclear
+                .iter()
+                .map(|node| Box::from(*node))
+                .collect();
             self.compare(&unclear).await?;
-            // Meanwhile, other nodes may have a change, and an annotation may hold them.
-            return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
+            return Ok(decide_again);
+        }
+        if let Some(error) = failed_write {
+            hold_new_canaries(&members, &error.to_string(), &mut decisions);
+        } else if trials != before {
+            return match self.trials.write(stored.as_deref(), &trials).await {
+                Ok(()) => Ok(decide_again),
+                Err(error) if error.is_outdated() || error.is_result_unknown() => Err(error.into()),
+                Err(error) => Err(NodeWriteError::Trials(error)),
+            };
         }
         self.apply(&decisions);
         let are_marked = self.change_marks(&decisions, now).await?;
-        if !is_complete {
-            // The controller removes the marks after it has compared all nodes.
-            return Ok(ReconcileOutcome::RequeueAfter(INCOMPLETE_CHECK));
-        }
         let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
-        let retry = (!are_marked).then_some(MARK_RETRY);
-        let outcome = ReconcileOutcome::Done.requeue_within(next);
-        Ok(outcome.requeue_within(retry))
+        // Some marks and proofs wait until all nodes are compared.
+        let is_provisional = !is_complete || awaits_reconcile;
+        Ok(ReconcileOutcome::Done
+            .requeue_within(next)
+            .requeue_within(is_provisional.then_some(INCOMPLETE_CHECK))
+            .requeue_within((!are_marked).then_some(MARK_RETRY)))
     }
 
     /// Writes the marks of the canaries. Returns false if the API server has denied one, which must not stop other pools.
@@ -156,12 +174,23 @@ impl PolicyController {
         Ok(are_marked)
     }
 
-    /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can be held.
-    fn relevant_nodes(&self, can_hold: bool) -> Vec<Box<str>> {
+    /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can
+    /// be held. With canaries, all nodes count, because their settings prove changes.
+    fn relevant_nodes(
+        &self,
+        config: &RolloutSettings,
+        pools: &[Pool],
+        trials: &Trials,
+    ) -> Vec<Box<str>> {
+        let has_canaries =
+            config.canary.is_some() || pools.iter().any(|pool| pool.rollout().canary.is_some());
         let mut names = self.delays.read(RolloutTracker::waiting);
-        let is_marked = |state: &NodeStateSummary| state.written.canary.is_some();
-        names.extend(self.states.find_names(is_marked));
-        if can_hold {
+        names.extend(
+            self.states
+                .find_names(|state| has_canaries || state.written.canary.is_some()),
+        );
+        names.extend(trials.canaries().map(Box::from));
+        if config.can_hold() || pools.iter().any(Pool::can_hold) {
             let has_request = |node: &NodeSummary| has_drain_request(node.drain_request());
             names.extend(self.nodes.find_names(has_request));
         }
@@ -170,51 +199,53 @@ impl PolicyController {
         names
     }
 
-    fn views<'a>(
+    /// Returns the nodes that exist, and true if one of them waits for a reconcile.
+    fn members<'a>(
         &self,
         names: &'a [Box<str>],
-        holds: &CurrentHolds<'_>,
+        pools: &[Pool],
         now: Timestamp,
-    ) -> Vec<RolloutNode<'a>> {
-        // From here on, the table has each spec and each mark that this controller has written.
+    ) -> (Vec<RolloutMember<'a>>, bool) {
+        // From here on, the table has each spec and each mark that this controller has written, and
+        // the tracker knows the nodes of each edit.
         self.states.wait_for_subscribers();
-        let view = |name: &'a str| {
-            let waiting = self.delays.get(name).waiting;
-            let JudgedNode { state, verdict } = match self.table.get(name) {
-                Some(judged) => judged,
-                None => self.judge_deleted(name, waiting.is_some(), now)?,
+        self.policies.wait_for_subscribers();
+        let mut members = Vec::new();
+        let mut has_queued = false;
+        for name in names {
+            let Some(node) = self.nodes.get("", name) else {
+                continue;
             };
-            let view = self
+            let (tracked, is_queued) = self
+                .delays
+                .read(|tracker| (tracker.node(name), tracker.awaits_reconcile(name)));
+            let JudgedNode { state, verdict } = self
+                .table
+                .get(name)
+                .unwrap_or_else(|| self.judge_deleted(name, &node, now));
+            let own_pools = state.origin.selected_by.kept_pools(&node.labels, pools);
+            let mut member = self
                 .cluster
-                .read(|cluster| verdict.rollout_node((name, &state), holds, cluster))?;
-            let is_canary = waiting
-                .as_ref()
-                .is_some_and(|waiting| waiting.release == Some(ChangeRelease::Canary));
-            let mark = state.written.canary;
-            let mut change = waiting.map(|waiting| waiting.change);
-            if change.is_none() && mark.is_some() && self.is_outdated(name, &state) {
-                // A policy has just changed.
-                self.queue.add(PolicyKey::Node(name.into()));
-                change = Some(PendingChange::DRAIN);
+                .read(|cluster| verdict.rollout_member(name, &node, &state, own_pools, cluster));
+            member.uid.clone_from(&node.uid);
+            member.has_absence = tracked.absence.is_some();
+            member.is_uncompared = is_queued || member.has_absence;
+            if let Some(waiting) = tracked.waiting {
+                member.node.change = Some(waiting.change);
+                member.content = waiting.content;
             }
-            Some(RolloutNode {
-                change,
-                canary: mark.or_else(|| is_canary.then(CanaryMark::default)),
-                ..view
-            })
-        };
-        names.iter().map(AsRef::as_ref).filter_map(view).collect()
+            has_queued |= is_queued;
+            members.push(member);
+        }
+        (members, has_queued)
     }
 
-    /// Judges a node by its deleted node state. A new leader does not know that of a node that waits.
-    fn judge_deleted(&self, name: &str, is_waiting: bool, now: Timestamp) -> Option<JudgedNode> {
-        let node = self.nodes.get("", name)?;
-        let state = self
-            .last_state(name)
-            .or_else(|| is_waiting.then(unknown_state))?;
-        let mut history = NodeHistory::recover(&node, &state, Some(now));
-        let verdict = Arc::new(history.judge(&node, &state, JudgeSettings::default(), now));
-        Some(JudgedNode { state, verdict })
+    /// Judges a node by its deleted node state, which a new leader does not know.
+    fn judge_deleted(&self, name: &str, node: &NodeSummary, now: Timestamp) -> JudgedNode {
+        let state = self.last_state(name).unwrap_or_else(unknown_state);
+        let mut history = NodeHistory::recover(node, &state, Some(now));
+        let verdict = Arc::new(history.judge(node, &state, JudgeSettings::default(), now));
+        JudgedNode { state, verdict }
     }
 
     /// Returns the new spec of a node with its hash, if its config daemon has reported all NICs.
@@ -223,10 +254,7 @@ impl PolicyController {
         node: &str,
         state: &NodeStateSummary,
     ) -> Option<(SriovNetworkNodeStateSpec, u64)> {
-        let placement = self.placement(node, Some(state));
-        let DaemonPlacement::Selected(selected) = placement else {
-            return None;
-        };
+        let selected = self.snapshot(node, Some(state)).ok()?.selected;
         let spec = self
             .is_report_complete(node, state)
             .then(|| selected.plan(None).spec)?;
@@ -234,14 +262,17 @@ impl PolicyController {
         Some((spec, spec_hash))
     }
 
-    fn is_outdated(&self, node: &str, state: &NodeStateSummary) -> bool {
-        let new = self.new_spec(node, state);
-        new.is_some_and(|(_, spec_hash)| spec_hash != state.written.spec_hash)
-    }
-
     /// Returns a value that changes with everything that decides if a spec needs a drain, so that no comparison outlasts its facts.
     pub(super) fn identify_change(&self, spec_hash: u64, state: Option<&NodeStateSummary>) -> u64 {
-        let report = state.map(|state| (&state.nics, state.is_in_progress, &state.error));
+        let report = state.map(|state| {
+            (
+                &state.nics,
+                state.is_in_progress,
+                &state.error,
+                state.drain_request(None),
+                state.has_partial_drain(),
+            )
+        });
         let settings = self.cluster.read(Cluster::daemon_settings);
         fingerprint((spec_hash, report, settings))
     }
@@ -276,19 +307,26 @@ impl PolicyController {
 
     fn compare_state(&self, read: &SriovNetworkNodeState) {
         let name = read.name_any();
-        let state = self.states.get(&self.namespace, &name);
-        let state = state.as_ref().map(|state| &state.body);
-        let new = state.and_then(|state| self.new_spec(&name, state));
-        if let (Some((new, spec_hash)), Some(status)) = (new, &read.status) {
-            let (reported, stored) = (ReportedNode::from(status), &read.spec);
-            let settings = self.cluster.read(Cluster::daemon_settings);
-            let needs_drain = is_drain_needed(&reported, stored, &new, settings);
-            self.queue.record(RolloutEvent::Compared {
-                node: &name,
-                spec_hash: self.identify_change(spec_hash, state),
-                needs_drain,
-            });
-        }
+        let Some(state) = self.states.get(&self.namespace, &name) else {
+            return;
+        };
+        let (Some((new, spec_hash)), Some(status)) = (self.new_spec(&name, &state), &read.status)
+        else {
+            return;
+        };
+        let waiting = self.delays.get(&name).waiting;
+        let effect = SpecEffect {
+            state: &state,
+            reported: &ReportedNode::from(status),
+            stored: &read.spec,
+            new: &new,
+            is_restoration: waiting.is_some_and(|waiting| waiting.content.is_restoration),
+        };
+        self.queue.record(RolloutEvent::Compared {
+            node: &name,
+            spec_hash: self.identify_change(spec_hash, Some(&state)),
+            needs_drain: effect.needs_drain(self.cluster.read(Cluster::daemon_settings)),
+        });
     }
 
     /// Shares the decisions, and reconciles the nodes that may change.
@@ -370,7 +408,8 @@ impl PolicyController {
             canary,
             ..state.written.clone()
         };
-        self.repair_state(node, &state, written).await
+        self.repair_state(node, &state, written, &state.origin)
+            .await
     }
 
     /// Writes the metadata of a node state, and keeps its spec.
@@ -379,8 +418,9 @@ impl PolicyController {
         node: &str,
         state: &Cached<NodeStateSummary>,
         written: WrittenState,
+        origin: &SpecOrigin,
     ) -> Result<(), NodeWriteError> {
-        let written = self.writer.change_state(node, state, None, written);
+        let written = self.writer.change_state(node, state, None, written, origin);
         if let Some(state) = written.await? {
             self.states
                 .record(&ObjectKey::new(&self.namespace, node), state);

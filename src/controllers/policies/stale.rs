@@ -119,7 +119,9 @@ impl PolicyController {
         if state.written.owner != state.written.allowed_owner() {
             // The change of the node state triggers the next reconcile.
             let written = state.written.clone();
-            self.writer.change_state(name, state, None, written).await?;
+            self.writer
+                .change_state(name, state, None, written, &state.origin)
+                .await?;
             return Ok(ReconcileOutcome::Done);
         }
         let node = self.nodes.get("", name);

@@ -9,7 +9,7 @@ use kube::{
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
 use super::reboot_guard::RebootGuard;
 use crate::{
@@ -27,6 +27,7 @@ use crate::{
     rules::{
         render::DEVICE_PLUGIN,
         rollout::{
+            change::origin::{SPEC_ORIGIN, SpecOrigin},
             state_object::{new_state, state_patch},
             stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState},
         },
@@ -38,6 +39,9 @@ use crate::{
 pub(crate) enum NodeWriteError {
     #[error(transparent)]
     Call(#[from] Error),
+    /// The API server has denied a write of the trials.
+    #[error(transparent)]
+    Trials(Error),
     #[error("the ConfigMap device-plugin-config is too large to add node {0}")]
     Full(Box<str>),
 }
@@ -113,13 +117,18 @@ impl NodeWriter {
         state: Option<&Cached<NodeStateSummary>>,
         spec: &SriovNetworkNodeStateSpec,
         mut written: WrittenState,
+        origin: &SpecOrigin,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
         if let Some(state) = state {
-            return self.change_state(node, state, Some(spec), written).await;
+            return self
+                .change_state(node, state, Some(spec), written, origin)
+                .await;
         }
-        let metadata = self.create_state(node, spec, &written).await?;
+        let metadata = self.create_state(node, spec, &written, origin).await?;
         written.owner = written.allowed_owner();
-        Ok(Some(cached(metadata, NodeStateSummary::created(written))))
+        let mut body = NodeStateSummary::created(written);
+        body.origin = origin.clone().into();
+        Ok(Some(cached(metadata, body)))
     }
 
     /// Changes the metadata of a node state, and its spec if `spec` is given. Returns the node state if the operator wrote it.
@@ -129,20 +138,45 @@ impl NodeWriter {
         state: &Cached<NodeStateSummary>,
         spec: Option<&SriovNetworkNodeStateSpec>,
         mut written: WrittenState,
+        origin: &SpecOrigin,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
-        let Some(mut patch) = state_patch(&state.uid, &state.written, spec, &written) else {
+        let mut patch = state_patch(&state.uid, &state.written, spec, &written);
+        if let (Some(patch), Some(spec)) = (&mut patch, spec) {
+            self.reboots.extend_patch(node, state, spec, patch).await?;
+        }
+        let Some(metadata) = self.patch_with_origin(node, state, patch, origin).await? else {
             return Ok(None);
         };
-        if let Some(spec) = spec {
-            self.reboots
-                .extend_patch(node, state, spec, &mut patch)
-                .await?;
-        }
-        debug!(node, "writing the node state");
-        let metadata = self.patch_state(node, &patch).await?;
         written.owner = written.allowed_owner();
         let body = state.with_spec(written, &metadata);
         Ok(Some(cached(metadata, body)))
+    }
+
+    /// Sends a patch together with the origin, if that differs. Returns `None` without a write.
+    async fn patch_with_origin(
+        &self,
+        node: &str,
+        state: &Cached<NodeStateSummary>,
+        patch: Option<Value>,
+        origin: &SpecOrigin,
+    ) -> Result<Option<ObjectMeta>, Error> {
+        if *state.origin != *origin {
+            let mut whole = patch
+                .clone()
+                .unwrap_or_else(|| json!({ "metadata": { "uid": state.uid } }));
+            whole["metadata"]["annotations"][SPEC_ORIGIN] = origin.annotation().into();
+            match self.patch_state(node, &whole).await {
+                // A node can fill its annotations, which must not keep its spec from changing.
+                Err(error) if error.is_invalid() => {
+                    warn!(node, %error, "failed to store the origin of a spec");
+                }
+                result => return result.map(Some),
+            }
+        }
+        match patch {
+            Some(patch) => self.patch_state(node, &patch).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     async fn create_state(
@@ -150,10 +184,14 @@ impl NodeWriter {
         node: &str,
         spec: &SriovNetworkNodeStateSpec,
         written: &WrittenState,
+        origin: &SpecOrigin,
     ) -> Result<ObjectMeta, Error> {
         info!(node, "creating the node state");
         let owner = written.owner.as_deref().unwrap_or_default();
-        let object = new_state(node, spec, owner, written.canary);
+        let mut object = new_state(node, spec, owner, written.canary);
+        if let Some(origin) = origin.annotation() {
+            object["metadata"]["annotations"][SPEC_ORIGIN] = origin.into();
+        }
         let name = state_of(node);
         let object: SriovNetworkNodeState =
             serde_json::from_value(object).map_err(|error| undecodable(&name, error))?;
@@ -180,6 +218,7 @@ impl NodeWriter {
 
     /// Patches a node state. Returns only the metadata, because node states are large.
     async fn patch_state(&self, node: &str, patch: &Value) -> Result<ObjectMeta, Error> {
+        debug!(node, "writing the node state");
         let (params, patch) = (patch_params(), Patch::Merge(patch));
         let written = self.states.patch_metadata(node, &params, &patch);
         Ok(self

@@ -39,8 +39,7 @@ use crate::{
     caches::{Cache, ClusterStores, ObjectKey},
     k8s::apply::Repairs,
     rules::rollout::{
-        hold::Hold,
-        status::{NodeHold, StoredConditions},
+        status::StoredConditions,
         stored::{NodeStateSummary, StoredPolicy, StoredPool},
         tracker::RolloutTracker,
     },
@@ -169,8 +168,11 @@ impl Controller for RolloutStatusController {
     async fn follow(&self) {
         loop {
             for node in self.delays.changed().await {
-                self.selecting.add_with_node(&node, &self.queue);
+                self.queue
+                    .add_after(StatusKey::NodeState(node), BATCH_DELAY);
             }
+            // A node that waits for a label also counts for objects that do not select it now.
+            self.selecting.add_all(&self.queue);
         }
     }
 
@@ -204,10 +206,7 @@ impl RolloutStatusController {
         if delay.is_undecided || self.is_starting() && is_pending {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
-        let (hold, blocked) = (
-            delay.hold.as_ref().map(node_hold),
-            delay.blocked_drain.as_deref(),
-        );
+        let (hold, blocked) = (delay.shown_hold(), delay.blocked_drain.as_deref());
         let conditions = verdict.conditions_of((name, &state), hold, blocked, time::now());
         if state.conditions.is_equal_to(&conditions) {
             return Ok(done);
@@ -262,14 +261,6 @@ impl RolloutStatusController {
 
     fn object(&self, name: &str) -> ObjectKey {
         ObjectKey::new(&self.namespace, name)
-    }
-}
-
-/// Returns the hold as the rules see it.
-fn node_hold(hold: &Hold) -> NodeHold<'_> {
-    NodeHold {
-        reason: hold.reason.as_str(),
-        text: &hold.text,
     }
 }
 

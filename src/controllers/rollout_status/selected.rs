@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey, node_hold};
+use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::time,
@@ -16,9 +16,11 @@ use crate::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
         node_state::{placement::daemon_selector, refusal::find_fault},
         rollout::{
+            change::origin::SelectedBy,
             selection::{LabeledNode, NodeSelection},
             status::{AwaitedNodes, PolicyFindings, SelectedNodes},
             stored::{StoredPolicy, StoredPool, StoredStatus},
+            tracker::RolloutTracker,
         },
     },
 };
@@ -104,7 +106,11 @@ impl RolloutStatusController {
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.read(|cluster| {
             let selected = nodes.selected_nodes(cluster.nodes());
-            self.selection(None, selected.map(Node::name).collect(), cluster)
+            let kept = self.kept_nodes(|selected_by| selected_by.pools.contains(name));
+            let names = selected
+                .map(Node::name)
+                .chain(kept.iter().map(AsRef::as_ref));
+            self.selection(None, names.collect(), cluster)
         });
         let selection = StatusSelection {
             invalid: nodes.selector_problem(),
@@ -126,7 +132,12 @@ impl RolloutStatusController {
         let nodes = cluster.nodes();
         let selection = nodes.selection(policy.node_selector());
         let selected = selection.map_or_else(Vec::new, |selection| nodes.selected(&selection));
-        let names: Vec<&str> = selected.iter().map(|node| node.name()).collect();
+        let kept = self.kept_nodes(|selected_by| selected_by.policies.contains(policy.name()));
+        let names: Vec<&str> = selected
+            .iter()
+            .map(|node| node.name())
+            .chain(kept.iter().map(AsRef::as_ref))
+            .collect();
         let selection = self.selection(Some(policy), names, cluster);
         let fault = find_fault(policy, &selected, cluster);
         let findings = PolicyFindings {
@@ -143,6 +154,16 @@ impl RolloutStatusController {
         }
     }
 
+    /// Returns the nodes that keep a policy or a pool while they wait for something that is missing.
+    fn kept_nodes(&self, has_object: impl Fn(&SelectedBy) -> bool) -> Vec<Box<str>> {
+        let mut names = self.delays.read(RolloutTracker::with_absence);
+        names.retain(|name| {
+            let node = self.table.get(name);
+            node.is_some_and(|node| has_object(&node.state.origin.selected_by))
+        });
+        names
+    }
+
     /// Collects the progress of the nodes that run the config daemon. `policy` is `None` for a pool.
     fn selection(
         &self,
@@ -151,6 +172,7 @@ impl RolloutStatusController {
         cluster: &Cluster,
     ) -> StatusSelection {
         names.sort_unstable();
+        names.dedup();
         // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
         let facts = names
             .iter()
@@ -160,7 +182,7 @@ impl RolloutStatusController {
             .iter()
             .zip(&facts)
             .filter_map(|(name, ((delay, is_pending), judged))| {
-                let hold = delay.hold.as_ref().map(node_hold);
+                let hold = delay.shown_hold();
                 let judged = judged.as_ref().filter(|it| it.verdict.is_in_rollout());
                 // A deleted node state does not return during a hold.
                 (judged.is_some() || hold.is_some()).then(|| LabeledNode {

@@ -1,7 +1,10 @@
 //! The flags and variables of the operator that decide if an object works.
 
+use std::time::Duration;
+
 use crate::settings::{
     ClusterType, ComponentSettings, DEFAULT_RESOURCE_PREFIX, InstallationSettings,
+    MISSING_LABEL_DELAY,
 };
 
 /// The settings of the operator that admission and the predictions depend on.
@@ -15,6 +18,8 @@ pub(crate) struct Installation {
     pub(crate) networks_in_all_namespaces: bool,
     /// The minor version of the API server at the start of the operator. `None` if it is unknown.
     pub(crate) kubernetes_minor: Option<u32>,
+    /// The time for which a node waits for a missing label.
+    pub(crate) missing_label_delay: Duration,
 }
 
 impl Default for Installation {
@@ -24,6 +29,7 @@ impl Default for Installation {
             cluster_type: None,
             networks_in_all_namespaces: true,
             kubernetes_minor: None,
+            missing_label_delay: MISSING_LABEL_DELAY,
         }
     }
 }
@@ -35,6 +41,7 @@ impl From<&ComponentSettings> for Installation {
             cluster_type: Some(settings.cluster_type),
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,
+            missing_label_delay: MISSING_LABEL_DELAY,
         }
     }
 }
@@ -50,6 +57,7 @@ impl From<&InstallationSettings> for Installation {
             cluster_type: settings.cluster_type,
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,
+            missing_label_delay: MISSING_LABEL_DELAY,
         }
     }
 }

@@ -65,6 +65,11 @@ impl ParsedLabelSelector {
         }
     }
 
+    /// Returns the keys of the labels that the selector reads.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|requirement| requirement.key.as_str())
+    }
+
     /// Returns true if an object meets the requirements. `label` returns the value of a label of the object.
     pub fn is_match<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
         self.0.iter().all(|requirement| {

@@ -57,7 +57,11 @@ pub use self::{
     node_summary::{CORDONED_BY_OPERATOR, NodeSummary},
     nodes::{Node, NodeSelection, Nodes},
 };
-use crate::{api::SriovNetworkNodePolicy, base::field_error::FieldError, settings::ClusterType};
+use crate::{
+    api::{SriovNetworkNodePolicy, node_policy::DEFAULT_POLICY_NAME},
+    base::field_error::FieldError,
+    settings::ClusterType,
+};
 
 /// The `syncStatus` of a node that the config daemon configures.
 const IN_PROGRESS: &str = "InProgress";
@@ -281,6 +285,20 @@ impl Cluster {
     /// Returns the names of the nodes whose `syncStatus` is `InProgress`, sorted.
     pub fn in_progress(&self) -> impl ExactSizeIterator<Item = &str> {
         self.in_progress.iter().map(AsRef::as_ref)
+    }
+
+    /// Returns true if a policy exists, even if it is invalid.
+    pub(crate) fn has_policy(&self, name: &str) -> bool {
+        self.policy(name).is_some() || self.invalid_policies.contains_key(name)
+    }
+
+    /// Returns true if a policy exists, other than the one that the upstream operator creates.
+    pub(crate) fn has_any_policy(&self) -> bool {
+        self.policies
+            .iter()
+            .map(|policy| policy.name())
+            .chain(self.invalid_policies().map(|(name, _)| name))
+            .any(|name| name != DEFAULT_POLICY_NAME)
     }
 
     /// Returns a valid policy.

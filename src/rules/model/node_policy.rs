@@ -10,6 +10,7 @@ use crate::{
     },
     base::{
         field_error::{FieldError, annotation_path},
+        fingerprint::stable_hash_of,
         text::non_empty,
     },
 };
@@ -28,6 +29,7 @@ pub struct ParsedPolicy {
     nics: NicQuery,
     spec: Box<SriovNetworkNodePolicySpec>,
     wait_for_nodes: Result<bool, FieldError>,
+    spec_hash: u32,
 }
 
 impl ParsedPolicy {
@@ -55,6 +57,7 @@ impl ParsedPolicy {
             nics,
             spec: Box::new(spec.clone()),
             wait_for_nodes: Ok(false),
+            spec_hash: stable_hash_of(spec),
         };
         (parsed, errors)
     }
@@ -77,6 +80,11 @@ impl ParsedPolicy {
 
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Returns a text that changes with the spec. A replaced policy with the same spec keeps it.
+    pub(crate) fn version(&self) -> String {
+        format!("{:08x}", self.spec_hash)
     }
 
     pub fn node_selector(&self) -> &BTreeMap<String, String> {

@@ -38,6 +38,10 @@ impl Node {
         self.labels.get(key)
     }
 
+    pub(crate) fn labels(&self) -> &LabelList {
+        &self.labels
+    }
+
     /// Returns true if the node has all labels of a node selector.
     pub fn has_labels(&self, selector: &BTreeMap<String, String>) -> bool {
         let mut labels = selector.iter();

@@ -66,6 +66,11 @@ impl Pool {
         selector.is_ok_and(|selector| selector.is_match(label))
     }
 
+    /// Returns the keys of the labels that the selector reads.
+    pub(crate) fn label_keys(&self) -> impl Iterator<Item = &str> {
+        self.selector.iter().flat_map(ParsedLabelSelector::keys)
+    }
+
     /// Returns the first error of an invalid selector.
     pub fn selector_error(&self) -> Option<&FieldError> {
         self.selector.as_ref().err()?.first()

@@ -55,6 +55,8 @@ pub struct SelectedNode {
     /// The NICs in the spec of its node state.
     configured: ConfiguredNics,
     policies: Vec<Arc<ParsedPolicy>>,
+    /// The names of the policies that cannot be parsed, so that their nodes are unknown.
+    pub(crate) invalid_policies: Vec<Box<str>>,
     nic_ids: NicIds,
     bridges: bool,
     rdma_mode: Option<Box<str>>,
@@ -96,6 +98,28 @@ impl SelectedNode {
             resources.retain(|it| socket_error(&self.resource_prefix, &it.resource_name).is_none());
         }
         plan
+    }
+
+    /// Returns the policies that select the node.
+    pub(crate) fn policies(&self) -> impl Iterator<Item = &ParsedPolicy> {
+        self.policies.iter().map(AsRef::as_ref)
+    }
+
+    /// Returns the policies that have an effect on a planned spec. A policy without VFs of its own
+    /// still shares a NIC with a policy of the same priority.
+    pub(crate) fn policies_in(&self, spec: &SriovNetworkNodeStateSpec) -> Vec<&ParsedPolicy> {
+        let has_vfs = |policy: &ParsedPolicy| {
+            spec.groups()
+                .any(|group| group.policy_name.as_deref() == Some(policy.name()))
+        };
+        let shares_nic = |policy: &ParsedPolicy, other: &ParsedPolicy| {
+            let is_common = |nic: &Nic| policy.nics().is_match(nic) && other.nics().is_match(nic);
+            policy.priority() == other.priority() && self.nics.iter().any(is_common)
+        };
+        let (mut used, mut others): (Vec<_>, Vec<_>) = self.policies().partition(|it| has_vfs(it));
+        others.retain(|policy| used.iter().any(|other| shares_nic(policy, other)));
+        used.extend(others);
+        used
     }
 
     /// Returns the resources of the device plugin for a spec that the policies may not describe.
@@ -140,6 +164,10 @@ pub fn find_placement<'a>(
         nics: cluster.shared_nics(name),
         configured: ConfiguredNics::default(),
         policies: cluster.policies_of(node).into_iter().cloned().collect(),
+        invalid_policies: cluster
+            .invalid_policies()
+            .map(|(name, _)| name.into())
+            .collect(),
         nic_ids: cluster.nic_ids().clone(),
         bridges: manages_bridges(config),
         rdma_mode: rdma_mode.map(Box::from),

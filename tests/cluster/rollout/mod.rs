@@ -1,4 +1,6 @@
 //! The holds and the conditions of a rollout.
 
+mod accidents;
 mod conditions;
+mod harness;
 mod hold;

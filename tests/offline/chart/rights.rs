@@ -69,6 +69,11 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
             patched.extend(secrets.clone());
             patched.insert(right(CONTROL_SWITCHES));
             patched.insert(plugin_config());
+            patched.insert((
+                String::new(),
+                "configmaps".to_owned(),
+                "sriov-operator-trials".to_owned(),
+            ));
             ensure!(
                 granted(&rules, "patch") == patched,
                 "dedicated: {dedicated}, OpenShift: {openshift}"

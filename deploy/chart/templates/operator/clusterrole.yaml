@@ -59,6 +59,7 @@ rules:
     resources: [events]
     verbs: [create, patch]
   # The CRDs of other products, such as Multus, show when their kinds become available.
+  # Those of policies and pools show that their objects were deleted with them.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]

@@ -50,6 +50,11 @@ rules:
     resources: [configmaps]
     resourceNames: [supported-nic-ids, nri-control-switches, device-plugin-config]
     verbs: [list, watch]
+  # The trials of the canaries.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [sriov-operator-trials]
+    verbs: [get, list, watch, patch]
   # `sriov-operator status` in a pod of the operator.
   - apiGroups: [apps]
     resources: [deployments]
@@ -66,7 +71,7 @@ rules:
     resources: [deviceattributes, sriovresourcepolicies]
     verbs: [list, watch, create, patch, delete]
   {{- end }}
-  # The operator creates two ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
+  # The operator creates three ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]

@@ -113,7 +113,7 @@ impl<'a, W: Write> Collector<'a, W> {
         let mut parts = vec![Part::SupportedNics, Part::Nodes, Part::NodeStates];
         parts.extend(ResourceKind::ALL.map(Part::Everywhere));
         parts.extend([Part::Nads, Part::ControlSwitches]);
-        parts.extend([Part::ConfigDaemon, Part::PluginConfig]);
+        parts.extend([Part::ConfigDaemon, Part::PluginConfig, Part::Trials]);
         parts.reverse();
         while let Some(part) = parts.pop() {
             let add = |object| list.push(&self.redactor.clean_object(object));

@@ -33,7 +33,7 @@ use crate::{
     rules::{
         model::{NodeSummary, pool::Pool},
         rollout::{
-            hold::HoldReason,
+            hold::{HoldReason, WaitReason},
             moves::{NO_DRIVER, is_used},
             status::{ConditionKind, DaemonReport, NodePhase},
             stored::StoredPool,
@@ -325,7 +325,7 @@ fn find_unfinished(
     }
     if let Some(hold) = &read.hold {
         let phase = match hold.reason {
-            HoldReason::CanaryFailed => RolloutPhase::Failed,
+            WaitReason::Held(HoldReason::CanaryFailed) => RolloutPhase::Failed,
             _ => RolloutPhase::Waiting,
         };
         return Some((

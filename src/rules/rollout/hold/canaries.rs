@@ -1,196 +1,226 @@
-//! The canaries of a pool: the nodes that change first.
+//! Chooses the canaries of a pool, holds the other nodes, and decides how the marks change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
 use super::{
     canary_mark::MarkChange,
-    decision::{CanaryProgress, HoldDecision, RolloutDecisions, RolloutNode, RolloutState},
+    decision::{CanaryProgress, HoldDecision, RolloutDecisions},
+    member::RolloutMember,
+    proofs::TrialPool,
     reason::{Hold, HoldReason},
+    trials::{PoolTrials, TRIALS, key_of},
 };
 use crate::{
-    base::{text::ShortList, time::after},
-    rules::{
-        model::rollout_settings::{CANARY_NODES, CanarySettings, RolloutSettings},
-        node::config_daemon::READ_WITHIN,
-    },
+    base::text::ShortList,
+    rules::{model::rollout_settings::CANARY_NODES, rollout::change::versions::Change},
     settings::format_duration,
 };
 
-/// The canaries for which no node has waited at some time, each with the time of its mark. A node that waits later can have another
-/// change. So such a canary holds the node until it has passed, and then makes room for a new canary.
-#[derive(Debug, Default)]
-pub(crate) struct LoneCanaries(BTreeMap<Box<str>, Timestamp>);
-
-impl LoneCanaries {
-    fn has(&self, node: &RolloutNode<'_>) -> bool {
-        node.canary
-            .is_some_and(|mark| self.0.get(node.name) == Some(&mark.since))
-    }
-}
-
-/// The nodes of one pool, or those without a pool.
-#[derive(Default)]
-pub(super) struct CanaryGroup<'a> {
-    /// True if a node has a pending change.
-    pub(super) is_pending: bool,
-    /// The nodes with a new spec that nothing else holds, sorted by name.
-    pub(super) free: Vec<&'a RolloutNode<'a>>,
-    /// The nodes that changed first.
-    pub(super) canaries: Vec<&'a RolloutNode<'a>>,
-}
-
-impl<'a> CanaryGroup<'a> {
-    /// Releases or holds the nodes in `free`, and decides how the marks of the canaries change.
-    pub(super) fn decide(
-        mut self,
-        settings: &RolloutSettings,
-        state: &RolloutState<'_>,
-        lone: &mut LoneCanaries,
+impl<'m, 'a> TrialPool<'m, 'a> {
+    /// Releases or holds the nodes in `free`, which have a new spec that nothing else holds.
+    pub(super) fn release(
+        &self,
+        mut free: Vec<&'m RolloutMember<'a>>,
+        trials: &mut PoolTrials,
         decisions: &mut RolloutDecisions<'a>,
     ) {
-        let passes_at =
-            |node: &RolloutNode<'_>| settings.canary.map(|canary| passes_at(node, canary));
-        let has_passed = |node: &RolloutNode<'_>| {
-            passes_at(node).is_none_or(|at| at.is_some_and(|at| at <= state.now))
-        };
-        let have_all_passed = self.canaries.iter().all(|node| has_passed(node));
-        self.canaries.retain(|node| {
-            // A node that waits can lose its pending change for a moment, for example with an incomplete report. So the lack of such
-            // nodes alone does not end the rollout.
-            let has_ended = if self.is_pending {
-                have_all_passed && lone.has(node)
-            } else {
-                has_passed(node)
-            };
-            if has_ended {
-                let removal = (node.name, MarkChange::Remove);
-                decisions.marks.extend(state.is_complete.then_some(removal));
-                return false;
+        // A correction goes to the failed canaries first. Among the other nodes, only a ready one
+        // can show if the change works.
+        free.sort_by_key(|member| match (member.is_marked(), member.is_ready()) {
+            (true, false) => 0,
+            (true, true) => 1,
+            (false, true) => 2,
+            (false, false) => 3,
+        });
+        let mut waiting = Vec::new();
+        for member in free {
+            let name = member.node.name;
+            let unproven = find_unproven(member, trials);
+            // The node may need the change to end its drain, and the canaries may need its share of
+            // `maxUnavailable`.
+            let is_exempt = member.node.is_draining_or_drained;
+            let full = unproven.iter().find(|it| !self.has_place(name, it, trials));
+            if !is_exempt && let Some(change) = full {
+                waiting.push((name, change.clone()));
+                continue;
+            }
+            let is_canary = member.is_marked() || (!unproven.is_empty() && !is_exempt);
+            if is_canary {
+                begin_trial(member, unproven, trials);
             }
             decisions
-                .marks
-                .extend(readiness_change(node).map(|change| (node.name, change)));
-            if !self.is_pending {
-                decisions.next = decisions
-                    .next
-                    .into_iter()
-                    .chain(passes_at(node).flatten())
-                    .min();
-                let mark = node.canary.filter(|_| state.is_complete);
-                lone.0
-                    .extend(mark.map(|mark| (node.name.into(), mark.since)));
-            }
-            true
-        });
-        if self.free.is_empty() {
-            return;
+                .nodes
+                .insert(name, HoldDecision::Release { is_canary });
         }
-        let Some(canary) = settings.canary else {
-            let release = HoldDecision::Release { is_canary: false };
-            let free = self.free.iter().map(|node| (node.name, release.clone()));
-            return decisions.nodes.extend(free);
-        };
-        self.choose(canary.nodes);
-        let (hold, next) = self.hold(settings, canary, state.now).unzip();
-        decisions.next = decisions.next.into_iter().chain(next.flatten()).min();
-        for node in &self.free {
-            let is_canary = self.canaries.iter().any(|canary| canary.name == node.name);
-            let decision = match &hold {
-                Some(hold) if !is_canary => HoldDecision::Hold {
-                    hold: hold.clone(),
-                    pool: settings.pool.clone(),
-                },
-                _ => HoldDecision::Release { is_canary },
+        let mut holds = BTreeMap::new();
+        for (name, change) in &waiting {
+            let hold = holds
+                .entry(change)
+                .or_insert_with(|| self.hold(change, trials, decisions));
+            let decision = HoldDecision::Hold {
+                hold: hold.clone(),
+                pool: self.name.map(Into::into),
             };
-            decisions.nodes.insert(node.name, decision);
+            decisions.nodes.insert(name, decision);
         }
     }
 
-    /// Adds canaries until there are enough. Prefers ready nodes, because a node that is not ready cannot show if the change works.
-    fn choose(&mut self, count: usize) {
-        let missing = count.saturating_sub(self.canaries.len());
-        let mut candidates = self.free.clone();
-        candidates.retain(|node| node.canary.is_none());
-        candidates.sort_by_key(|node| node.progress != CanaryProgress::Ready);
-        self.canaries.extend(candidates.into_iter().take(missing));
+    /// Returns the canaries that have not passed with any version of the subject of a change. They
+    /// keep their places, because an edit that leaves a failed canary as it is corrects nothing.
+    fn unfinished(&self, change: &Change, trials: &PoolTrials) -> Vec<&'m RolloutMember<'a>> {
+        // A canary without a record can have any change.
+        let mut canaries = self.marked.clone();
+        canaries.retain(|member| {
+            !trials.canaries.contains_key(member.node.name)
+                && (!self.has_passed(member) || member.is_uncompared)
+        });
+        for (name, record) in &trials.canaries {
+            let Some(member) = self.members.get(&**name).copied() else {
+                continue;
+            };
+            let is_testing = member.is_marked() && !self.has_passed(member);
+            let has_subject = record
+                .changes
+                .iter()
+                .any(|own| own.subject == change.subject && (is_testing || member.wants(own)));
+            // The correction can be a new policy that replaces the missing one.
+            if has_subject || (is_testing && member.has_absence) {
+                canaries.push(member);
+            }
+        }
+        canaries
     }
 
-    /// Returns why the other nodes wait, and when this can end. `None` if they may change.
-    fn hold(
-        &self,
-        settings: &RolloutSettings,
-        canary: CanarySettings,
-        now: Timestamp,
-    ) -> Option<(Hold, Option<Timestamp>)> {
-        let owner = match &settings.pool {
+    /// Returns true if a node may get an unproven change.
+    fn has_place(&self, name: &str, change: &Change, trials: &PoolTrials) -> bool {
+        let mut taken: BTreeSet<&str> = trials.testers(change).collect();
+        if taken.contains(name) {
+            return true;
+        }
+        let unfinished = self.unfinished(change, trials);
+        if unfinished.iter().all(|member| member.node.name != name) {
+            taken.extend(unfinished.iter().map(|member| member.node.name));
+        }
+        taken.len() < self.canary.nodes
+    }
+
+    /// Returns why the other nodes wait for a change.
+    fn hold(&self, change: &Change, trials: &PoolTrials, decisions: &RolloutDecisions<'_>) -> Hold {
+        let owner = match self.name {
             Some(pool) => format!("pool {pool}"),
             None => "the nodes without a pool".to_owned(),
         };
-        let hold = |reason, text: String| Hold {
-            reason,
-            text: text.into(),
-        };
-        let keeps_spec =
-            |node: &RolloutNode<'_>| node.change.is_none() || node.policy_hold.is_some();
-        let failed = self.canaries.iter().find_map(|node| match &node.progress {
-            CanaryProgress::Failed { reason } if keeps_spec(node) => Some((node.name, reason)),
-            _ => None,
-        });
-        if let Some((node, reason)) = failed {
+        let canaries: BTreeMap<&str, &RolloutMember<'_>> = self
+            .active_testers(trials, change)
+            .into_iter()
+            .chain(self.unfinished(change, trials))
+            .map(|member| (member.node.name, member))
+            .collect();
+        let failure = canaries
+            .values()
+            .filter(|member| member.is_marked() && !is_released(member, decisions))
+            .find_map(|member| match &member.node.progress {
+                CanaryProgress::Failed { reason } => Some((member.node.name, reason)),
+                _ => None,
+            });
+        let (reason, text) = if let Some((node, reason)) = failure {
             let text = format!(
                 "node {node} of {owner} changed first and has failed: {reason}. To continue, correct the policy, or remove the annotation {CANARY_NODES}"
             );
-            return Some((hold(HoldReason::CanaryFailed, text), None));
-        }
-        // `None` if a canary is not ready.
-        let ready_at = self.canaries.iter().map(|node| passes_at(node, canary));
-        let ready_at: Option<Vec<Timestamp>> = ready_at.collect();
-        let next = match ready_at.map(|times| times.into_iter().max()) {
-            Some(None) => return None,
-            Some(Some(at)) if at <= now => return None,
-            Some(at) => at,
-            None => {
-                let working = self
-                    .canaries
-                    .iter()
-                    .filter_map(|node| match &node.progress {
-                        CanaryProgress::Working { fails_at } => *fails_at,
-                        _ => None,
-                    });
-                working.min()
-            }
+            (HoldReason::CanaryFailed, text)
+        } else if canaries.is_empty() {
+            let text = format!(
+                "the canaries of {owner} for {change} were deleted or relabeled before they passed: {}. Correct the change, or remove the key {} from the ConfigMap {TRIALS} to start a new trial",
+                trials.testers(change).collect::<ShortList>().join(", "),
+                key_of(self.name)
+            );
+            (HoldReason::CanaryFailed, text)
+        } else {
+            let text = format!(
+                "the canaries of {owner} must be ready for {} before the others change: {}",
+                format_duration(self.canary.ready_for),
+                canaries.keys().collect::<ShortList>().join(", ")
+            );
+            (HoldReason::WaitingForCanary, text)
         };
-        let mut names = ShortList::default();
-        names.extend(self.canaries.iter().map(|node| node.name));
-        let text = format!(
-            "the canaries of {owner} must be ready for {} before the others change: {}",
-            format_duration(canary.ready_for),
-            names.join(", ")
-        );
-        Some((hold(HoldReason::WaitingForCanary, text), next))
+        Hold {
+            reason,
+            text: text.into(),
+        }
+    }
+
+    /// Decides how the marks change, and when the next canary passes.
+    pub(super) fn update_marks(&self, trials: &PoolTrials, decisions: &mut RolloutDecisions<'a>) {
+        let wanted = self.wanted();
+        for (name, member) in &self.members {
+            let Some(mark) = member.node.canary else {
+                continue;
+            };
+            let is_released = is_released(member, decisions);
+            let is_awaited = trials
+                .canaries
+                .get(*name)
+                .into_iter()
+                .flat_map(|record| &record.changes)
+                .chain(wanted.iter().copied())
+                .any(|change| member.has(change));
+            let has_ended =
+                self.has_passed(member) && !member.is_uncompared && !is_awaited && !is_released;
+            let change = match (mark.ready_since, member.is_ready() && !is_released) {
+                _ if has_ended => Some(MarkChange::Remove),
+                (None, true) => Some(MarkChange::Ready),
+                (Some(_), false) => Some(MarkChange::NotReady),
+                _ => None,
+            };
+            decisions.marks.extend(change.map(|change| (*name, change)));
+            let next = self.next_look_at(member, !wanted.is_empty());
+            decisions.next = decisions.next.into_iter().chain(next).min();
+        }
+    }
+
+    /// Returns when a canary passes, or when it fails if other nodes wait.
+    fn next_look_at(&self, member: &RolloutMember<'_>, has_waiting: bool) -> Option<Timestamp> {
+        match member.node.progress {
+            CanaryProgress::Working { fails_at } if has_waiting => fails_at,
+            _ => member.passes_at(self.canary).filter(|at| *at > self.now),
+        }
     }
 }
 
-/// Returns the time at which a canary has passed, or `None` while it is not ready.
-fn passes_at(node: &RolloutNode<'_>, canary: CanarySettings) -> Option<Timestamp> {
-    let mark = node.canary?;
-    if !is_ready(node) {
-        return None;
-    }
-    Some(after(mark.ready_since?, canary.ready_for).max(after(mark.since, READ_WITHIN)))
+/// Returns true if a canary gets a new spec now, with a new mark.
+fn is_released(member: &RolloutMember<'_>, decisions: &RolloutDecisions<'_>) -> bool {
+    decisions.nodes.get(member.node.name) == Some(&HoldDecision::Release { is_canary: true })
 }
 
-fn is_ready(node: &RolloutNode<'_>) -> bool {
-    node.progress == CanaryProgress::Ready && node.change.is_none()
+/// Returns the changes in the new spec of a node that need a trial.
+fn find_unproven(member: &RolloutMember<'_>, trials: &PoolTrials) -> Vec<Change> {
+    if member.content.changes.is_empty() {
+        // A version that is on trial can have had no effect on the node until a NIC appeared.
+        let known = member.origin.versions.known();
+        return known.filter(|change| trials.is_on_trial(change)).collect();
+    }
+    let mut changes = member.content.changes.clone();
+    changes.retain(|change| !trials.is_proven(change));
+    changes
 }
 
-fn readiness_change(node: &RolloutNode<'_>) -> Option<MarkChange> {
-    let was_ready = node.canary.is_some_and(|mark| mark.ready_since.is_some());
-    match (was_ready, is_ready(node)) {
-        (false, true) => Some(MarkChange::Ready),
-        (true, false) => Some(MarkChange::NotReady),
-        _ => None,
+/// Stores a node as a canary of these changes.
+fn begin_trial(member: &RolloutMember<'_>, changes: Vec<Change>, trials: &mut PoolTrials) {
+    // If a pool gets its canaries together with a change, nothing has proven its settings yet.
+    if member.is_ready() && !member.is_marked() {
+        for before in member.origin.versions.known() {
+            let is_same_subject = |change: &Change| change.subject == before.subject;
+            if changes.iter().any(is_same_subject)
+                && !trials.proven.iter().any(is_same_subject)
+                && !trials.is_on_trial(&before)
+            {
+                trials.proven.push(before);
+            }
+        }
     }
+    let record = trials.canaries.entry(member.node.name.into()).or_default();
+    record.changes.extend(changes);
+    record.marked_node = Some(member.uid.clone());
 }

@@ -23,11 +23,6 @@ impl HoldReason {
         Self::OutsideMaintenanceWindow,
     ];
 
-    /// Returns the hold with this reason of a condition.
-    pub(crate) fn parse(reason: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|hold| hold.as_str() == reason)
-    }
-
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Paused => "Paused",
@@ -47,11 +42,60 @@ pub struct Hold {
 }
 
 impl Hold {
-    /// Creates a hold that only a change by the administrator ends.
-    pub(super) fn paused(text: String) -> Self {
+    /// Creates a hold that no maintenance window and no canary ends.
+    pub(crate) fn paused(text: String) -> Self {
         Self {
             reason: HoldReason::Paused,
             text: text.into(),
+        }
+    }
+}
+
+/// Each reason why a node keeps its settings. The released [`HoldReason`] cannot get new variants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WaitReason {
+    Held(HoldReason),
+    /// The Node lacks the key of a label by which a policy or a pool selected it.
+    LabelMissing,
+    /// A policy or a pool of the node is deleted.
+    ObjectMissing,
+    /// No policy has existed since the installation.
+    NoPolicy,
+}
+
+impl WaitReason {
+    /// Reads the reason of a condition.
+    pub(crate) fn parse(reason: &str) -> Option<Self> {
+        HoldReason::ALL
+            .into_iter()
+            .map(Self::Held)
+            .chain([Self::LabelMissing, Self::ObjectMissing, Self::NoPolicy])
+            .find(|known| known.as_str() == reason)
+    }
+
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::Held(reason) => reason.as_str(),
+            Self::LabelMissing => "LabelMissing",
+            Self::ObjectMissing => "ObjectMissing",
+            Self::NoPolicy => "NoPolicy",
+        }
+    }
+}
+
+/// A [`Hold`], or the wait for something that is missing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NodeWait {
+    pub(crate) reason: WaitReason,
+    /// The reason for users.
+    pub(crate) text: Arc<str>,
+}
+
+impl From<Hold> for NodeWait {
+    fn from(hold: Hold) -> Self {
+        Self {
+            reason: WaitReason::Held(hold.reason),
+            text: hold.text,
         }
     }
 }

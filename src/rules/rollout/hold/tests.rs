@@ -9,6 +9,7 @@ use crate::{
     rules::{
         model::{
             daemon_settings::DaemonSettings,
+            pool::Pool,
             rollout_settings::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
         },
         node::config_daemon::{ReportedNode, ReportedPf},
@@ -362,34 +363,6 @@ fn a_rollout_ends_only_after_all_nodes_were_compared() {
         now: at(NOW),
     });
     assert_eq!(decisions.marks, []);
-}
-
-#[test]
-fn a_canary_for_which_nobody_has_waited_holds_a_later_change_but_does_not_release_it() {
-    let (pools, config) = ([pool(&[(CANARY_NODES, "1")])], no_config());
-    let mut lone = LoneCanaries::default();
-    let mut decision_about_b = |progress: CanaryProgress, is_b_waiting: bool| {
-        let mut nodes = vec![canary("a", "2026-12-19T10:01:00Z", progress)];
-        nodes.extend(is_b_waiting.then(|| changed("b")));
-        let state = RolloutState {
-            pools: &pools,
-            config: &config,
-            nodes: &nodes,
-            is_complete: true,
-            now: at(NOW),
-        };
-        decide_again(&state, &mut lone).nodes.get("b").cloned()
-    };
-    let failed = || CanaryProgress::Failed {
-        reason: "no".to_owned(),
-    };
-    assert_eq!(decision_about_b(failed(), false), None);
-    assert!(matches!(
-        decision_about_b(failed(), true),
-        Some(HoldDecision::Hold { .. })
-    ));
-    let release = HoldDecision::Release { is_canary: true };
-    assert_eq!(decision_about_b(CanaryProgress::Ready, true), Some(release));
 }
 
 #[test]

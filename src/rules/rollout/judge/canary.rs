@@ -1,30 +1,41 @@
 //! Passes a verdict to the decision about holds and canaries.
 
+use std::sync::Arc;
+
 use super::verdict::NodeVerdict;
 use crate::rules::{
-    model::Cluster,
+    model::{Cluster, NodeSummary},
     rollout::{
-        hold::{CanaryProgress, CurrentHolds, RolloutNode},
+        hold::{CanaryProgress, RolloutMember, RolloutNode},
         status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
     },
 };
 
 impl NodeVerdict {
-    /// Returns the node with its holds. The caller adds the pending change. The result is `None` if the node is not in the rollout.
-    pub(crate) fn rollout_node<'a>(
+    /// Returns the node with its holds. The caller adds the pending change and the uid. `pools` is
+    /// `None` while a pool of the node is missing.
+    pub(crate) fn rollout_member<'a>(
         &self,
-        (name, state): (&'a str, &NodeStateSummary),
-        holds: &CurrentHolds<'_>,
+        name: &'a str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+        pools: Option<Vec<usize>>,
         cluster: &Cluster,
-    ) -> Option<RolloutNode<'a>> {
-        let node = cluster.nodes().get(name)?;
+    ) -> RolloutMember<'a> {
         let policies = &state.written.policies;
-        self.is_in_rollout().then(|| RolloutNode {
-            pools: holds.pools_of(|key| node.label(key)),
-            policy_hold: policies.find_node_hold(cluster, name, &state.nics),
-            ..self.without_holds(name, state)
-        })
+        RolloutMember {
+            is_outside: pools.is_none() || !self.is_in_rollout(),
+            node: RolloutNode {
+                pools: pools.unwrap_or_default(),
+                policy_hold: policies.find_node_hold(cluster, name, &state.nics),
+                ..self.without_holds(name, state)
+            },
+            has_partial_drain: state.has_partial_drain(),
+            origin: Arc::clone(&state.origin),
+            mode: node.allocation().target(),
+            ..RolloutMember::default()
+        }
     }
 
     /// Returns the parts of a [`RolloutNode`] that depend only on the Node and its node state.

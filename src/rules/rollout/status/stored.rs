@@ -14,7 +14,7 @@ use crate::{
         },
     },
     base::fingerprint::fingerprint,
-    rules::rollout::hold::HoldReason,
+    rules::rollout::hold::WaitReason,
 };
 
 /// The conditions of an object in the cluster.
@@ -59,7 +59,7 @@ impl StoredVerdict {
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
-            reason => self.is_held |= HoldReason::parse(reason).is_some(),
+            reason => self.is_held |= WaitReason::parse(reason).is_some(),
         }
     }
 }

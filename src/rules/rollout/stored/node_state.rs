@@ -28,6 +28,7 @@ use crate::{
         node::resources::existing_vfs,
         node_state::{ConfiguredNics, ResourceNames, hash_spec},
         rollout::{
+            change::origin::{SPEC_ORIGIN, SpecOrigin},
             hold::{CanaryMark, UsedPolicies},
             status::{
                 ConditionKind, DaemonReport, NodePhase, OwnedFields, STATUS_MANAGER,
@@ -74,6 +75,8 @@ pub struct NodeStateSummary {
     pub(crate) details: NodeDetails,
     /// The number of existing VFs of each resource in the spec.
     pub(crate) vfs: Box<[(Box<str>, u32)]>,
+    /// The stored origin of the spec. Without one, the facts that the spec itself shows.
+    pub(crate) origin: Arc<SpecOrigin>,
     drain: DrainAnnotations,
 }
 
@@ -282,7 +285,13 @@ impl NodeStateSummary {
             _ => false,
         };
         let ignored_nics = retain_usable(&mut status.interfaces);
+        let origin = metadata
+            .annotations
+            .get(SPEC_ORIGIN)
+            .and_then(|text| SpecOrigin::parse(text))
+            .unwrap_or_else(|| SpecOrigin::of_spec(&spec));
         Ok(Self {
+            origin: Arc::new(origin),
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
             unfinished_since: metadata.last_change().filter(|_| is_unfinished),
             error: status.error(metadata.has_own_degraded()),
@@ -315,6 +324,7 @@ impl NodeStateSummary {
     pub fn created(written: WrittenState) -> Self {
         Self {
             nics: Arc::default(),
+            origin: Arc::default(),
             is_in_progress: false,
             unfinished_since: None,
             error: None,
@@ -341,7 +351,9 @@ impl NodeStateSummary {
     pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
         let annotations = answer.annotations.as_ref();
         let is_new = written.spec_hash != self.written.spec_hash;
+        let origin = annotations.and_then(|all| SpecOrigin::parse(all.get(SPEC_ORIGIN)?));
         Self {
+            origin: origin.map_or_else(|| Arc::clone(&self.origin), Arc::new),
             written,
             generation: answer.generation,
             changed_at: changed_at(answer).or(self.changed_at),
@@ -419,6 +431,12 @@ impl NodeStateSummary {
     /// Returns true if the config daemon has applied a spec without NICs.
     pub(crate) fn is_applied_empty(&self) -> bool {
         !self.written.configures && self.report == DaemonReport::Applied
+    }
+
+    /// Returns true if a drain has begun that evicts only the pods with VFs.
+    pub(crate) fn has_partial_drain(&self) -> bool {
+        is_draining_or_drained(self.drain_progress())
+            && self.drain_request(None) != Some(REBOOT_REQUIRED)
     }
 
     /// Returns true if the node reports a VF.

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::rules::rollout::hold::{HoldDecision, PendingChange};
+use crate::rules::rollout::{
+    change::versions::ChangeContent,
+    hold::{HoldDecision, NodeWait, PendingChange},
+};
 
 /// Something that a controller has done or found.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +28,12 @@ pub(crate) enum RolloutEvent<'a> {
         node: &'a str,
         spec_hash: u64,
         change: PendingChange,
+        content: &'a ChangeContent,
     },
+    /// A node waits for something that is missing. The next other result of a reconcile ends this.
+    Waits { node: &'a str, wait: &'a NodeWait },
+    /// The annotations of a pool or of the config have changed, so no earlier release counts.
+    HoldsChanged,
     /// A node has no change that must wait.
     NoChange(&'a str),
     /// A node does not run the config daemon.

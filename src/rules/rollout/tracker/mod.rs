@@ -13,6 +13,7 @@
 //! | --- | --- | --- |
 //! | the node state is not yet compared with the policies | `policies` | `rollout_status` |
 //! | a change waits for a decision, is held, or is released | `policies` | `policies`, `rollout_status` |
+//! | a node waits for something that is missing | `policies` | `policies`, `rollout_status` |
 //! | another field manager keeps changing the node state | `policies` | `rollout_status` |
 //! | the drain request can be for an earlier spec | `policies` | `drain` |
 //! | the drain is blocked | `drain` | `drain`, `rollout_status` |
@@ -78,15 +79,26 @@ impl RolloutTracker {
                 node,
                 spec_hash,
                 change,
+                content,
             } => {
                 self.mark_checked(node);
-                let release = self.update(node, &mut next, |node| node.request(spec_hash, change));
+                let release = self.update(node, &mut next, |node| {
+                    node.request(spec_hash, change, content)
+                });
                 next.needs_decision = release.is_none();
             }
             RolloutEvent::NoChange(node) => {
                 self.mark_checked(node);
+                next.needs_decision = self.update(node, &mut next, |node| node.end_change(None));
+            }
+            RolloutEvent::Waits { node, wait } => {
+                self.mark_checked(node);
                 next.needs_decision =
-                    self.update(node, &mut next, |node| node.waiting.take().is_some());
+                    self.update(node, &mut next, |node| node.end_change(Some(wait)));
+            }
+            RolloutEvent::HoldsChanged => {
+                self.update_all(&mut next, TrackedNode::revoke_release);
+                next.needs_decision = true;
             }
             RolloutEvent::Unselected(node) => {
                 next = self.apply(RolloutEvent::NoChange(node), now);
@@ -129,6 +141,22 @@ impl RolloutTracker {
         let reconciles = self.reconciles.as_ref();
         reconciles.is_none_or(|reconciles| reconciles.has_node(name))
             || node.is_some_and(|node| node.is_undecided || node.has_conflict)
+    }
+
+    /// Returns true if a reconcile of the node is to come. One that keeps failing does not count.
+    pub(crate) fn awaits_reconcile(&self, name: &str) -> bool {
+        self.reconciles
+            .as_ref()
+            .is_none_or(|it| it.has_node(name) && !it.has_failed(name))
+    }
+
+    /// Returns the nodes that wait for something that is missing.
+    pub(crate) fn with_absence(&self) -> Vec<Box<str>> {
+        self.nodes
+            .iter()
+            .filter(|(_, node)| node.absence.is_some())
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     /// Returns true while many nodes wait for their spec.
@@ -215,9 +243,11 @@ impl RolloutTracker {
         change: impl FnOnce(&mut TrackedNode) -> T,
     ) -> T {
         let mut node = self.nodes.remove(name).unwrap_or_default();
-        let (hold, blocked_drain) = (node.hold.clone(), node.blocked_drain.clone());
+        let hold = node.hold.clone();
+        let absence = node.absence.clone();
+        let blocked_drain = node.blocked_drain.clone();
         let result = change(&mut node);
-        if node.hold != hold || node.blocked_drain != blocked_drain {
+        if node.hold != hold || node.absence != absence || node.blocked_drain != blocked_drain {
             next.outdated_status.push(name.into());
         }
         if node != TrackedNode::default() {

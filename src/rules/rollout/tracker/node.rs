@@ -2,7 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use crate::rules::rollout::hold::{Hold, HoldDecision, PendingChange};
+use crate::rules::rollout::{
+    change::versions::ChangeContent,
+    hold::{Hold, HoldDecision, NodeWait, PendingChange},
+    status::NodeHold,
+};
 
 /// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not report which spec it has read. Newer
 /// config daemons keep their request.
@@ -14,6 +18,8 @@ pub(crate) struct TrackedNode {
     pub(crate) waiting: Option<WaitingChange>,
     /// The reason why an administrator holds the change or the drain.
     pub(crate) hold: Option<Hold>,
+    /// The wait for something that is missing.
+    pub(crate) absence: Option<NodeWait>,
     /// The node has a change, and nobody knows yet if it is held.
     pub(crate) is_undecided: bool,
     /// The reason why the node cannot drain until a user does something.
@@ -24,11 +30,12 @@ pub(crate) struct TrackedNode {
 }
 
 /// A change that is not in the node state yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WaitingChange {
     /// The hash of the new spec, and of the facts that decide about its effect.
     pub(crate) spec_hash: u64,
     pub(crate) change: PendingChange,
+    pub(crate) content: ChangeContent,
     pub(crate) release: Option<ChangeRelease>,
 }
 
@@ -51,7 +58,32 @@ enum NewSpec {
 impl TrackedNode {
     /// Returns the permission to apply the change, if there is one.
     pub(crate) fn release(&self) -> Option<ChangeRelease> {
-        self.waiting?.release
+        self.waiting.as_ref()?.release
+    }
+
+    /// Returns the reason that the conditions show. A hold comes first, because it lasts longer.
+    pub(crate) fn shown_hold(&self) -> Option<NodeHold<'_>> {
+        let (reason, text) = match (&self.hold, &self.absence) {
+            (Some(hold), _) => (hold.reason.as_str(), &hold.text),
+            (None, Some(wait)) => (wait.reason.as_str(), &wait.text),
+            (None, None) => return None,
+        };
+        Some(NodeHold { reason, text })
+    }
+
+    /// Records that no change waits for a decision. Returns true if the holds must decide again.
+    pub(super) fn end_change(&mut self, absence: Option<&NodeWait>) -> bool {
+        let needs_decision = self.waiting.is_some() || self.absence.as_ref() != absence;
+        self.waiting = None;
+        self.absence = absence.cloned();
+        needs_decision
+    }
+
+    pub(super) fn revoke_release(&mut self) {
+        if let Some(waiting) = &mut self.waiting {
+            self.is_undecided |= waiting.release.is_some();
+            waiting.release = None;
+        }
     }
 
     /// Returns true if a drain request can be for an earlier spec. After a revert of a policy, such a drain would evict pods for
@@ -72,14 +104,19 @@ impl TrackedNode {
         &mut self,
         spec_hash: u64,
         change: PendingChange,
+        content: &ChangeContent,
     ) -> Option<ChangeRelease> {
-        let is_known = self.waiting.is_some_and(|known| {
-            known.spec_hash == spec_hash && known.change.has_new_spec == change.has_new_spec
+        self.absence = None;
+        let is_known = self.waiting.as_ref().is_some_and(|known| {
+            known.spec_hash == spec_hash
+                && known.content == *content
+                && known.change.has_new_spec == change.has_new_spec
         });
         if !is_known {
             self.waiting = Some(WaitingChange {
                 spec_hash,
                 change,
+                content: content.clone(),
                 release: None,
             });
             // Otherwise, the policy would count as applied until the decision.

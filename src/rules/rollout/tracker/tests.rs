@@ -29,6 +29,7 @@ fn request(tracker: &mut RolloutTracker, node: &str, spec_hash: u64) -> Option<C
             node,
             spec_hash,
             change,
+            content: &crate::rules::rollout::change::versions::ChangeContent::default(),
         },
     );
     let release = tracker.node(node).release();

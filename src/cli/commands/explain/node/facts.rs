@@ -23,7 +23,7 @@ use crate::{
     k8s::pod::find_pod,
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::{hold::Hold, status::changed_at},
+        rollout::{hold::NodeWait, status::changed_at},
     },
 };
 
@@ -48,7 +48,7 @@ pub(crate) struct NodeFacts {
     /// The log of the config daemon, if it has not finished.
     pub(super) log: Option<DaemonLog>,
     /// The reason why a change of the node or its drain waits.
-    pub(super) held: Option<Hold>,
+    pub(super) held: Option<NodeWait>,
     pub(super) is_operator_stopped: bool,
     /// The pods that have lost their VFs, or keep those of another resource.
     pub(super) pod_problems: Vec<Explanation>,

@@ -31,15 +31,15 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::explain::node::tests::facts,
-        rules::rollout::hold::{Hold, HoldReason},
+        rules::rollout::hold::{HoldReason, NodeWait, WaitReason},
     };
 
     #[test]
     fn a_held_node_has_the_reason() {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
-        facts.held = Some(Hold {
-            reason: HoldReason::Paused,
+        facts.held = Some(NodeWait {
+            reason: WaitReason::Held(HoldReason::Paused),
             text: "an annotation pauses the rollout".into(),
         });
         let answers = explain(&facts);

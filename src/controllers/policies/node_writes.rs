@@ -1,0 +1,240 @@
+//! Writes the objects of one node: its node state, its key in the ConfigMap and its label.
+
+use std::time::Duration;
+
+use serde_json::json;
+use tracing::{debug, warn};
+
+use super::{
+    PolicyController, ReconcileOutcome, mode::label_patch, snapshot::NodeTarget,
+    writer::NodeWriteError,
+};
+use crate::{
+    api::{PLUGIN_DISABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
+    base::time,
+    caches::ObjectKey,
+    controllers::drift::WriteCause,
+    k8s::{apply::RepairReason, call::found},
+    rules::{
+        drain::{IDLE, STATE},
+        node_state::{FORMER_RESOURCES, NodePlan, ResourceNames, hash_spec},
+        rollout::{
+            change::{next::NextChange, origin::SpecOrigin},
+            hold::CanaryMark,
+            plugin_map::PluginEdit,
+            stored::{NodeStateSummary, WrittenState},
+            tracker::{ChangeRelease, RolloutEvent},
+        },
+    },
+};
+
+/// The desired state of a node that nothing holds.
+pub(super) struct NodeWrites<'a> {
+    pub(super) plan: &'a NodePlan,
+    pub(super) spec_hash: u64,
+    pub(super) origin: SpecOrigin,
+    /// The reason why the stored spec differs. The error is the pause before the next repair.
+    pub(super) cause: Result<Option<WriteCause>, Duration>,
+    pub(super) next: NextChange,
+    pub(super) release: ChangeRelease,
+}
+
+impl PolicyController {
+    /// Writes the objects of a node that differ from its desired state.
+    pub(super) async fn write_node(
+        &self,
+        target: NodeTarget<'_>,
+        writes: &NodeWrites<'_>,
+        edit: Option<PluginEdit>,
+    ) -> Result<(), NodeWriteError> {
+        let NodeTarget {
+            name,
+            known,
+            snapshot,
+            ..
+        } = target;
+        let plan = writes.plan;
+        let owner = &snapshot.selected.owner;
+        if let (NextChange::Spec, Some(known)) = (&writes.next, known) {
+            self.retire_resources(name, known, &plan.spec).await?;
+        }
+        if known.is_none() && snapshot.selected.label.is_none() && !plan.enabled {
+            self.initialize_node(name).await;
+        }
+        let write_config = async || match edit {
+            Some(edit) => self.plugin.edit(edit, owner).await,
+            None => Ok(()),
+        };
+        if plan.enabled {
+            write_config().await?;
+            self.write_label(name, plan.enabled, known).await?;
+            self.write_spec(target, writes).await?;
+        } else {
+            self.write_spec(target, writes).await?;
+            self.write_label(name, plan.enabled, known).await?;
+            write_config().await?;
+        }
+        self.restart_plugin(name, owner).await?;
+        // This comes after the node state, because a canary needs its mark first.
+        if let NextChange::Move(_) = writes.next {
+            self.begin_move(name, snapshot.node.allocation()).await?;
+        }
+        Ok(())
+    }
+
+    async fn write_spec(
+        &self,
+        target: NodeTarget<'_>,
+        writes: &NodeWrites<'_>,
+    ) -> Result<(), NodeWriteError> {
+        let NodeTarget {
+            name,
+            state,
+            known,
+            snapshot,
+        } = target;
+        let Ok(cause) = writes.cause else {
+            return Ok(());
+        };
+        let spec = &writes.plan.spec;
+        let spec_hash = writes.spec_hash;
+        let wanted = WrittenState {
+            canary: match writes.release {
+                ChangeRelease::Normal => known.and_then(|known| known.written.canary),
+                ChangeRelease::Canary => Some(CanaryMark::new(time::now())),
+            },
+            ..WrittenState::new(spec, spec_hash, Some(snapshot.selected.owner.clone()))
+        };
+        // The config daemon may have sent a request during the other writes.
+        self.record_spec(name, writes.next == NextChange::Spec);
+        let written = self
+            .writer
+            .write_state(name, state, spec, wanted, &writes.origin)
+            .await?;
+        self.queue.record(RolloutEvent::SpecWritten(name));
+        let node: Box<str> = name.into();
+        match cause {
+            None => self.drift.record_unchanged(&node, spec_hash),
+            Some(cause) => {
+                self.drift
+                    .record_write(&node, spec_hash, cause, state.is_some(), None);
+            }
+        }
+        let Some(written) = written else {
+            return Ok(());
+        };
+        if cause == Some(WriteCause::Drifted) {
+            let repair = state.map_or(RepairReason::Deleted, |_| RepairReason::Changed(None));
+            let note = repair.describe(format!("SriovNetworkNodeState {name}"));
+            let about = self.state_reference(name, &written);
+            self.events.publish(&about, Reason::DriftRepaired, &note);
+        }
+        self.states
+            .record(&ObjectKey::new(&self.namespace, name), written);
+        Ok(())
+    }
+
+    /// Keeps the settings of a node, and repairs everything that does not depend on the policies.
+    pub(super) async fn keep_settings(
+        &self,
+        target: NodeTarget<'_>,
+        origin: &SpecOrigin,
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
+        let NodeTarget {
+            name,
+            state,
+            known,
+            snapshot,
+        } = target;
+        let selected = &snapshot.selected;
+        let has_settings = known.is_some_and(|known| known.written.has_settings())
+            || self.is_serving(name, selected.label.as_deref());
+        if state.is_none() && has_settings {
+            // Without a node state, the config daemon changes nothing. With an empty one, it deletes the virtual functions.
+            return Ok(ReconcileOutcome::Done);
+        }
+        let owner = Some(selected.owner.clone());
+        if let Some(state) = state {
+            let written = WrittenState {
+                owner,
+                keep_until: None,
+                away_until: None,
+                ..state.written.clone()
+            };
+            self.repair_state(name, state, written, origin).await?;
+        } else {
+            // The config daemon reports the NICs only if there is a node state.
+            let spec = SriovNetworkNodeStateSpec::default();
+            let written = WrittenState::new(&spec, hash_spec(&spec), owner);
+            let written = self.writer.write_state(name, None, &spec, written, origin);
+            if let Some(state) = written.await? {
+                let key = ObjectKey::new(&self.namespace, name);
+                self.states.record(&key, state);
+            }
+        }
+        let is_enabled = state.is_some_and(|state| state.written.configures);
+        // Without its key, a device plugin does not start. The policies describe the held change, so the key comes from the spec.
+        if is_enabled
+            && self.plugin.get(name).is_none()
+            && let Some(spec) = self.writer.read_spec(name).await?
+            && let Some(edit) =
+                PluginEdit::of_resources(name, &selected.resources_of(&spec), None, false)
+        {
+            self.plugin.edit(edit, &selected.owner).await?;
+        }
+        self.write_label(name, is_enabled, state).await?;
+        self.restart_plugin(name, &selected.owner).await?;
+        Ok(ReconcileOutcome::Done)
+    }
+
+    /// Saves the controller of drains its own write of a new Node. After a failure, the usual write sets the label or reports the error.
+    async fn initialize_node(&self, name: &str) {
+        let node = self.nodes.get("", name);
+        let Some(node) = node.filter(|node| node.daemon_request().is_none()) else {
+            return;
+        };
+        let mut patch = label_patch(Some(PLUGIN_DISABLED));
+        patch["metadata"]["annotations"] = json!({ STATE: IDLE });
+        if let Err(error) = self.patcher.patch(name, &node, patch).await {
+            debug!(node = name, %error, "failed to initialize a new Node");
+        }
+    }
+
+    /// Records the resources that a new spec lacks. This comes before the spec, because the spec can cause a drain.
+    async fn retire_resources(
+        &self,
+        name: &str,
+        state: &NodeStateSummary,
+        spec: &SriovNetworkNodeStateSpec,
+    ) -> Result<(), NodeWriteError> {
+        let (node, next) = (self.nodes.get("", name), ResourceNames::new(spec));
+        let former = node.and_then(|node| {
+            state
+                .written
+                .resources
+                .retire(&next, node.former_resources())
+        });
+        let Some(former) = former else {
+            return Ok(());
+        };
+        let patch = json!({ "metadata": { "annotations": { FORMER_RESOURCES: former } } });
+        match found(self.patcher.patch_any(name, patch).await) {
+            Ok(_) => {}
+            // A node can fill its annotations, which must not keep its spec from changing.
+            Err(error) if error.is_invalid() => {
+                warn!(node = name, %error, "failed to record the former resources of a node");
+            }
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
+    }
+
+    /// Restarts the device plugin if it has to read its new configuration.
+    async fn restart_plugin(&self, name: &str, owner: &str) -> Result<(), NodeWriteError> {
+        if self.plugin.is_restart_due(name) {
+            self.writer.restart_plugin(name).await?;
+            self.plugin.edit(PluginEdit::restarted(name), owner).await?;
+        }
+        Ok(())
+    }
+}

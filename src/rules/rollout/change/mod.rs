@@ -1,0 +1,16 @@
+//! Decides the next change of one node.
+//!
+//! The config daemon never withdraws a drain request, so a spec that is wrong for one second costs
+//! a drain. The controller of policies, `plan` and `diff` all take this path before a spec changes:
+//!
+//! ```text
+//! stored origin, labels, policies, pools --> waits --+
+//! stored spec, wanted spec, wanted mode -------------+--> next_change --> hold::decide_rollout
+//! ```
+
+pub(crate) mod next;
+pub(crate) mod origin;
+#[cfg(test)]
+mod tests;
+pub(crate) mod versions;
+pub(crate) mod waits;

@@ -1,0 +1,256 @@
+//! Compares a node with its desired state, and names the one change that comes next.
+
+use super::{
+    origin::{SelectedBy, SpecOrigin},
+    versions::{Change, ChangeContent, Versions},
+};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec},
+    rules::{
+        drain::protocol::has_drain_request,
+        model::{
+            Cluster, NodeSummary, ParsedPolicy, allocation::AllocationMode,
+            daemon_settings::DaemonSettings, pool::Pool,
+        },
+        node::config_daemon::{
+            NodeEffect, ReportedNode, RolloutView, adds_reboot, predict_changes,
+        },
+        node_state::{hash_spec, placement::SelectedNode},
+        rollout::{
+            hold::{NodeWait, PendingChange, is_drain_needed},
+            moves::{can_begin, is_unused},
+            status::DaemonReport,
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The next change of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum NextChange {
+    /// The settings stay. The operator may repair its objects, and nothing holds a repair.
+    Nothing,
+    /// The node keeps its settings, because something that is missing may return.
+    Wait(NodeWait),
+    Spec,
+    /// Only the configuration of the device plugin changes, which needs no drain.
+    PluginConfig,
+    /// The node begins to move to the DRA driver, or back.
+    Move(AllocationMode),
+}
+
+/// The stored and the desired state of a node.
+pub(crate) struct ComparedNode<'a> {
+    pub(crate) node: &'a NodeSummary,
+    /// The node state, or the deleted one. `None` if its content is unknown.
+    pub(crate) stored: Option<&'a NodeStateSummary>,
+    pub(crate) selected: &'a SelectedNode,
+    /// The desired spec, and its [`hash_spec`].
+    pub(crate) spec: &'a SriovNetworkNodeStateSpec,
+    pub(crate) spec_hash: u64,
+    /// True if the operator has written the desired spec, and somebody else has changed it.
+    pub(crate) is_drifted: bool,
+    /// True if the device plugin has a configuration that differs from the desired one.
+    pub(crate) has_other_plugin_config: bool,
+    /// The desired mode. `None` without a node state.
+    pub(crate) mode: Option<AllocationMode>,
+    /// The wait for something that is missing. Previews pass `None`, to show the result after it.
+    pub(crate) wait: Option<&'a NodeWait>,
+}
+
+impl NextChange {
+    /// Returns the change as the holds see it.
+    pub(crate) fn pending(&self) -> Option<PendingChange> {
+        match self {
+            Self::Nothing | Self::Wait(_) => None,
+            Self::Spec => Some(PendingChange {
+                has_new_spec: true,
+                needs_drain: None,
+            }),
+            Self::PluginConfig => Some(PendingChange {
+                has_new_spec: false,
+                needs_drain: Some(false),
+            }),
+            Self::Move(_) => Some(PendingChange::DRAIN),
+        }
+    }
+}
+
+impl ComparedNode<'_> {
+    /// Returns the next change. The spec comes first, and a move comes last.
+    pub(crate) fn next_change(&self) -> NextChange {
+        let change = if self.is_drifted {
+            NextChange::Nothing
+        } else if self.has_new_spec() {
+            NextChange::Spec
+        } else if self.has_other_plugin_config {
+            NextChange::PluginConfig
+        } else {
+            self.find_move()
+                .map_or(NextChange::Nothing, NextChange::Move)
+        };
+        // A drain waits too, because the pool that limits it can be the missing object.
+        let has_work =
+            change != NextChange::Nothing || has_drain_request(self.node.drain_request());
+        match self.wait {
+            Some(wait) if has_work => NextChange::Wait(wait.clone()),
+            _ => change,
+        }
+    }
+
+    /// Returns true if the desired spec can change the node.
+    pub(crate) fn has_new_spec(&self) -> bool {
+        if self.is_drifted {
+            return false;
+        }
+        if let Some(stored) = self.stored {
+            return stored.written.spec_hash != self.spec_hash;
+        }
+        // A new node has no settings. Those of a node that offers VFs are unknown.
+        let label = self.node.labels.get(DEVICE_PLUGIN_LABEL);
+        self.node.allocation().is_serving(label)
+            || self.spec_hash != hash_spec(&SriovNetworkNodeStateSpec::default())
+    }
+
+    fn find_move(&self) -> Option<AllocationMode> {
+        let mode = self.mode?;
+        let stored = self.stored?;
+        let allocation = self.node.allocation();
+        let is_pending = allocation.step.is_none() && allocation.mode != mode;
+        let needs_move = is_pending && !is_unused(self.node, stored);
+        (needs_move && can_begin(self.node, stored)).then_some(mode)
+    }
+
+    /// Returns the content of a change, which decides if it needs a trial.
+    pub(crate) fn content(&self, next: &NextChange, cluster: &Cluster) -> ChangeContent {
+        match next {
+            NextChange::Spec => {
+                let origin = self.stored_origin();
+                let versions = self.versions();
+                ChangeContent {
+                    changes: origin.versions.changes_to(&versions, cluster),
+                    is_restoration: !self.is_applied() && origin.was_applied(self.spec, &versions),
+                }
+            }
+            NextChange::Move(mode) => ChangeContent {
+                changes: vec![Change::move_to(*mode)],
+                is_restoration: false,
+            },
+            _ => ChangeContent::default(),
+        }
+    }
+
+    /// Returns the origin to store while the node keeps its spec. A held node without settings
+    /// needs one too, or a missing label would end its hold.
+    pub(crate) fn kept_origin(&self, installation: Option<u32>, pools: &[Pool]) -> SpecOrigin {
+        let mut origin = self.stored_origin();
+        if self.is_applied() {
+            origin.forget_earlier_spec();
+        }
+        self.with_selection(origin, installation, pools)
+    }
+
+    /// Returns the origin to store with the desired spec. `is_complete` is false if that spec keeps
+    /// stored parts, because the report lacks NICs.
+    pub(crate) fn new_origin(
+        &self,
+        installation: Option<u32>,
+        pools: &[Pool],
+        is_complete: bool,
+    ) -> SpecOrigin {
+        let mut origin = self.stored_origin();
+        if self.has_new_spec() {
+            origin.replace(self.spec, self.versions(), self.is_applied());
+        } else if is_complete && self.wait.is_none() {
+            origin.confirm(self.spec, self.versions());
+            let has_vfs = self.stored.is_some_and(NodeStateSummary::has_vfs);
+            if origin.versions.is_empty() && self.is_applied() && !has_vfs {
+                origin = SpecOrigin::default();
+            }
+        }
+        // A node without settings has nothing to lose, so it waits for nothing that is missing.
+        if origin == SpecOrigin::default() {
+            return origin;
+        }
+        self.with_selection(origin, installation, pools)
+    }
+
+    fn with_selection(
+        &self,
+        mut origin: SpecOrigin,
+        installation: Option<u32>,
+        pools: &[Pool],
+    ) -> SpecOrigin {
+        if self.wait.is_some() {
+            return origin;
+        }
+        let is_used = |name: &str| origin.versions.policies().any(|used| used == name);
+        let policies: Vec<&ParsedPolicy> = self
+            .selected
+            .policies()
+            .filter(|policy| is_used(policy.name()))
+            .collect();
+        let installation = installation.or(origin.selected_by.installation);
+        let mut selected_by = SelectedBy::new(installation, &self.node.labels, &policies, pools);
+        // The correction of an invalid policy can come as a replacement too.
+        let invalid = self.selected.invalid_policies.iter();
+        selected_by
+            .policies
+            .extend(invalid.filter(|name| is_used(name)).cloned());
+        origin.selected_by = selected_by;
+        origin
+    }
+
+    fn stored_origin(&self) -> SpecOrigin {
+        self.stored
+            .map(|stored| (*stored.origin).clone())
+            .unwrap_or_default()
+    }
+
+    fn versions(&self) -> Versions {
+        Versions::new(self.spec, &self.selected.policies_in(self.spec))
+    }
+
+    fn is_applied(&self) -> bool {
+        self.stored
+            .is_some_and(|stored| stored.report == DaemonReport::Applied)
+    }
+}
+
+/// A new spec with the report of its node.
+pub(crate) struct SpecEffect<'a> {
+    pub(crate) state: &'a NodeStateSummary,
+    pub(crate) reported: &'a ReportedNode,
+    pub(crate) stored: &'a SriovNetworkNodeStateSpec,
+    pub(crate) new: &'a SriovNetworkNodeStateSpec,
+    pub(crate) is_restoration: bool,
+}
+
+impl SpecEffect<'_> {
+    /// Returns true if the spec causes a drain that the node has not requested yet, or may do so.
+    pub(crate) fn needs_drain(&self, settings: DaemonSettings) -> bool {
+        if self.state.has_partial_drain() {
+            return adds_reboot(self.reported, self.stored, self.new, settings);
+        }
+        if !self.is_restoration {
+            return is_drain_needed(self.reported, self.stored, self.new, settings);
+        }
+        let mut reported = self.reported.clone();
+        if has_drain_request(self.state.drain_request(None)) && !settings.disables_drain {
+            // The config daemon has not touched the node, because it still waits for its drain.
+            reported.is_synced = false;
+            let changes = predict_changes(&RolloutView {
+                reported: &reported,
+                before: self.new,
+                after: self.new,
+                is_spec_changed: false,
+                settings_before: settings,
+                settings,
+            });
+            return changes.iter().any(|it| it.effect >= NodeEffect::Drain);
+        }
+        // The report of a failed attempt shows the VFs that the attempt has left.
+        reported.is_synced |= self.state.error.is_some();
+        is_drain_needed(&reported, self.stored, self.new, settings)
+    }
+}

@@ -1,0 +1,187 @@
+//! The origin of a spec, which is stored with it: the objects and labels that selected the node,
+//! and the versions of the policies. With it, a new leader sees that something is missing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::versions::Versions;
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    base::fingerprint::stable_hash_of,
+    rules::model::{
+        LabelList, ParsedPolicy,
+        pool::{Pool, selecting_pools},
+    },
+};
+
+/// Annotation of a node state: its [`SpecOrigin`] as JSON.
+pub(crate) const SPEC_ORIGIN: &str = "sriovnetwork.openshift.io/spec-origin";
+/// The longest annotation that is read, because a compromised node can write a longer one.
+const MAX_BYTES: usize = 64 * 1024;
+
+/// The origin of the spec of a node state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(crate) struct SpecOrigin {
+    /// This part also follows the cluster while a change is held.
+    pub(crate) selected_by: SelectedBy,
+    pub(crate) versions: Versions,
+    /// The hash of the spec.
+    spec: Option<u32>,
+    /// The hash of the last earlier spec that the node has applied.
+    applied_before: Option<u32>,
+}
+
+/// The objects that select a node, and the labels by which they do it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct SelectedBy {
+    /// A hash of the uids of the config and of the CRDs of policies and pools.
+    pub(crate) installation: Option<u32>,
+    pub(crate) policies: BTreeSet<Box<str>>,
+    pub(crate) pools: BTreeSet<Box<str>>,
+    pub(crate) labels: BTreeMap<Box<str>, Box<str>>,
+}
+
+impl SpecOrigin {
+    /// Reads the annotation. Returns `None` if it is malformed.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        if text.len() > MAX_BYTES {
+            return None;
+        }
+        serde_json::from_str(text).ok()
+    }
+
+    /// Returns the facts that a spec without the annotation shows about its origin.
+    pub(crate) fn of_spec(spec: &SriovNetworkNodeStateSpec) -> Self {
+        let versions = Versions::new(spec, &[]);
+        Self {
+            selected_by: SelectedBy {
+                policies: versions.policies().map(Box::from).collect(),
+                ..SelectedBy::default()
+            },
+            versions,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the value of the annotation. A node without settings needs none.
+    pub(crate) fn annotation(&self) -> Option<String> {
+        if *self == Self::default() {
+            return None;
+        }
+        serde_json::to_string(self).ok()
+    }
+
+    /// Returns true if the spec has settings, and the operator has compared it with the policies.
+    pub(crate) fn has_known_versions(&self) -> bool {
+        self.spec.is_some()
+    }
+
+    /// Records that the stored spec is the result of these versions.
+    pub(crate) fn confirm(&mut self, spec: &SriovNetworkNodeStateSpec, versions: Versions) {
+        if self.versions != versions || (self.spec.is_none() && !versions.is_empty()) {
+            self.spec = hash(spec, &versions);
+            self.versions = versions;
+        }
+    }
+
+    /// Records a new spec. `is_applied` is true if the node has applied the stored one.
+    pub(crate) fn replace(
+        &mut self,
+        spec: &SriovNetworkNodeStateSpec,
+        versions: Versions,
+        is_applied: bool,
+    ) {
+        if is_applied {
+            self.applied_before = if self.versions.is_empty() {
+                Some(EMPTY_SPEC)
+            } else {
+                self.spec
+            };
+        }
+        self.spec = hash(spec, &versions);
+        self.versions = versions;
+    }
+
+    /// Records that the node has applied the stored spec, so that no earlier one is a restoration.
+    pub(crate) fn forget_earlier_spec(&mut self) {
+        self.applied_before = None;
+    }
+
+    /// Returns true if the node had applied this spec before it got the stored one.
+    pub(crate) fn was_applied(
+        &self,
+        spec: &SriovNetworkNodeStateSpec,
+        versions: &Versions,
+    ) -> bool {
+        self.applied_before == Some(hash(spec, versions).unwrap_or(EMPTY_SPEC))
+    }
+}
+
+/// Stands for the hash of a spec without settings.
+const EMPTY_SPEC: u32 = 0;
+
+fn hash(spec: &SriovNetworkNodeStateSpec, versions: &Versions) -> Option<u32> {
+    (!versions.is_empty()).then(|| stable_hash_of(spec))
+}
+
+impl SelectedBy {
+    /// Describes a node with these labels. `policies` select it, and `pools` are all pools.
+    pub(crate) fn new(
+        installation: Option<u32>,
+        labels: &LabelList,
+        policies: &[&ParsedPolicy],
+        pools: &[Pool],
+    ) -> Self {
+        // The keys of all pools count, because a pool can select the nodes that lack a label.
+        let keys = policies
+            .iter()
+            .flat_map(|policy| policy.node_selector().keys())
+            .map(String::as_str)
+            .chain(pools.iter().flat_map(Pool::label_keys));
+        Self {
+            installation,
+            policies: policies.iter().map(|policy| policy.name().into()).collect(),
+            pools: pools
+                .iter()
+                .filter(|pool| pool.is_match(|key| labels.get(key)))
+                .map(|pool| Box::from(&**pool.name()))
+                .collect(),
+            labels: keys
+                .filter_map(|key| Some((key.into(), labels.get(key)?.into())))
+                .collect(),
+        }
+    }
+
+    /// Returns the value of a label of the node, or the stored value if the key is missing.
+    pub(crate) fn kept_label<'a>(&'a self, labels: &'a LabelList, key: &str) -> Option<&'a str> {
+        labels
+            .get(key)
+            .or_else(|| self.labels.get(key).map(AsRef::as_ref))
+    }
+
+    /// Returns the pools of the node that do not exist.
+    pub(crate) fn missing_pools<'a>(&'a self, pools: &'a [Pool]) -> impl Iterator<Item = &'a str> {
+        self.pools
+            .iter()
+            .map(AsRef::as_ref)
+            .filter(|name: &&str| pools.iter().all(|pool| **pool.name() != **name))
+    }
+
+    /// Returns the indexes of the pools that the node keeps while labels are missing. Returns
+    /// `None` if one of its pools is missing, because the holds of the node are unknown then.
+    pub(crate) fn kept_pools(&self, labels: &LabelList, pools: &[Pool]) -> Option<Vec<usize>> {
+        if self.missing_pools(pools).next().is_some() {
+            return None;
+        }
+        Some(selecting_pools(pools, |key| self.kept_label(labels, key)))
+    }
+
+    /// Returns true if a missing pool or label gives the node other pools. This needs no clock,
+    /// because the operator stores the new pools at the end of the wait.
+    pub(crate) fn awaits_pool(&self, labels: &LabelList, pools: &[Pool]) -> bool {
+        self.kept_pools(labels, pools) != Some(selecting_pools(pools, |key| labels.get(key)))
+    }
+}

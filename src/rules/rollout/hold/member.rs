@@ -1,0 +1,75 @@
+//! A node with all facts that the decision about a rollout needs.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+
+use super::decision::{CanaryProgress, RolloutNode};
+use crate::{
+    base::time::after,
+    rules::{
+        model::{allocation::AllocationMode, rollout_settings::CanarySettings},
+        node::config_daemon::READ_WITHIN,
+        rollout::change::{
+            origin::SpecOrigin,
+            versions::{Change, ChangeContent},
+        },
+    },
+};
+
+/// A [`RolloutNode`] with the facts about its trials, for which that released type has no fields.
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub(crate) struct RolloutMember<'a> {
+    pub(crate) node: RolloutNode<'a>,
+    /// The uid of the Node.
+    pub(crate) uid: Box<str>,
+    pub(crate) origin: Arc<SpecOrigin>,
+    /// The mode that the node has, or moves to.
+    pub(crate) mode: AllocationMode,
+    /// The content of the pending change.
+    pub(crate) content: ChangeContent,
+    /// True if the node waits for a reconcile or for something that is missing, so that it can have
+    /// another pending change.
+    pub(crate) is_uncompared: bool,
+    /// True if the node waits for something that is missing.
+    pub(crate) has_absence: bool,
+    /// True if the drain of the node leaves the pods without VFs. A change then needs a drain only
+    /// if it reboots the node.
+    pub(crate) has_partial_drain: bool,
+    /// True if the node runs no config daemon, or if its pool is missing.
+    pub(crate) is_outside: bool,
+}
+
+impl RolloutMember<'_> {
+    pub(super) fn is_marked(&self) -> bool {
+        self.node.canary.is_some()
+    }
+
+    pub(super) fn is_ready(&self) -> bool {
+        self.node.progress == CanaryProgress::Ready
+    }
+
+    /// Returns true if the change is pending. A node with an invalid policy can wait for days, so
+    /// no trial waits for its changes.
+    pub(super) fn wants(&self, change: &Change) -> bool {
+        self.node.policy_hold.is_none() && self.content.changes.contains(change)
+    }
+
+    /// Returns true if the node has got a change.
+    pub(super) fn has(&self, change: &Change) -> bool {
+        if change.is_move() {
+            return *change == Change::move_to(self.mode);
+        }
+        self.origin.versions.has(change) && !self.wants(change)
+    }
+
+    /// Returns the time at which a canary has passed, or `None` while it is not ready.
+    pub(super) fn passes_at(&self, canary: CanarySettings) -> Option<Timestamp> {
+        let mark = self.node.canary?;
+        if !self.is_ready() {
+            return None;
+        }
+        Some(after(mark.ready_since?, canary.ready_for).max(after(mark.since, READ_WITHIN)))
+    }
+}

@@ -1,0 +1,206 @@
+//! Decides about all nodes: first by the pauses and windows, and then by the trials of their pools.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::{
+    canary_mark::MarkChange,
+    current::CurrentHolds,
+    decision::{HoldDecision, RolloutDecisions, RolloutNode},
+    member::RolloutMember,
+    proofs::TrialPool,
+    reason::{Hold, HoldReason},
+    trials::{PoolTrials, Trials, key_of},
+};
+use crate::rules::model::{pool::Pool, rollout_settings::RolloutSettings};
+
+/// The input of [`decide_rollout`].
+pub(crate) struct RolloutInput<'m, 'a> {
+    pub(crate) pools: &'m [Pool],
+    pub(crate) config: &'m RolloutSettings,
+    /// Sorted by name. A pool with canaries needs all of its nodes here, and its stored canaries.
+    pub(crate) members: &'m [RolloutMember<'a>],
+    /// False if some nodes were not compared with their node state yet.
+    pub(crate) is_complete: bool,
+    pub(crate) now: Timestamp,
+}
+
+/// The nodes of one pool, or those without a pool.
+#[derive(Default)]
+struct PoolMembers<'m, 'a> {
+    all: BTreeMap<&'a str, &'m RolloutMember<'a>>,
+    /// The nodes with a new spec that only a trial can hold.
+    free: Vec<&'m RolloutMember<'a>>,
+}
+
+/// Decides which nodes may change now. Store the changed `trials` before you act on the result.
+pub(crate) fn decide_rollout<'a>(
+    input: &RolloutInput<'_, 'a>,
+    trials: &mut Trials,
+) -> RolloutDecisions<'a> {
+    let current = CurrentHolds::new(input.pools, input.config, input.now);
+    let mut decisions = RolloutDecisions::default();
+    let mut groups: BTreeMap<Option<usize>, PoolMembers<'_, 'a>> = BTreeMap::new();
+    for member in input.members.iter().filter(|member| !member.is_outside) {
+        let node = &member.node;
+        let group = groups.entry(canary_pool(node, input.pools)).or_default();
+        group.all.insert(node.name, member);
+        let needs_drain = match node.change {
+            Some(change) => change.needs_drain,
+            None if node.waits_for_drain => Some(true),
+            None => continue,
+        };
+        let decision = decide_node(member, &current, needs_drain.unwrap_or(true));
+        if needs_drain.is_none() && decision != decide_node(member, &current, false) {
+            decisions.unclear.push(node.name);
+        }
+        if let Some(decision) = decision {
+            decisions.nodes.insert(node.name, decision);
+        } else if node.change.is_some() {
+            group.free.push(member);
+        }
+    }
+    for (index, pool) in input.pools.iter().enumerate() {
+        let group = groups.remove(&Some(index)).unwrap_or_default();
+        decide_pool(input, pool.rollout(), group, trials, &mut decisions);
+    }
+    let without_pool = groups.remove(&None).unwrap_or_default();
+    decide_pool(input, input.config, without_pool, trials, &mut decisions);
+    if !input.is_complete {
+        decisions.marks.retain(|(_, it)| *it != MarkChange::Remove);
+    }
+    record_removed_marks(&decisions, trials);
+    // A window that closes also holds the drains that have not begun.
+    if !decisions.nodes.is_empty() || input.members.iter().any(|it| it.node.waits_for_drain) {
+        decisions.next = decisions.next.into_iter().chain(current.changes_at()).min();
+    }
+    decisions
+}
+
+/// Takes back the decisions that depend on trials which the operator has failed to store. A
+/// correction still reaches the canaries that have their marks.
+pub(crate) fn hold_new_canaries(
+    members: &[RolloutMember<'_>],
+    error: &str,
+    decisions: &mut RolloutDecisions<'_>,
+) {
+    decisions.marks.retain(|(_, it)| *it != MarkChange::Remove);
+    for member in members.iter().filter(|member| !member.is_marked()) {
+        if let Some(decision @ HoldDecision::Release { is_canary: true }) =
+            decisions.nodes.get_mut(member.node.name)
+        {
+            let hold = Hold::paused(format!("the trial cannot begin: {error}"));
+            *decision = HoldDecision::Hold { hold, pool: None };
+        }
+    }
+}
+
+/// Returns the decision about a node that does not depend on other nodes, if there is one.
+fn decide_node(
+    member: &RolloutMember<'_>,
+    current: &CurrentHolds<'_>,
+    needs_drain: bool,
+) -> Option<HoldDecision> {
+    let node = &member.node;
+    if let (Some(hold), Some(_)) = (&node.policy_hold, node.change) {
+        let hold = hold.clone();
+        return Some(HoldDecision::Hold { hold, pool: None });
+    }
+    if member.content.is_restoration && (node.is_draining_or_drained || !needs_drain) {
+        let is_canary = member.is_marked();
+        return Some(HoldDecision::Release { is_canary });
+    }
+    // A window protects pods, so it holds a drained node only if more of them would have to leave.
+    let evicts_more = member.has_partial_drain && needs_drain;
+    let hold = if node.is_draining_or_drained && !evicts_more {
+        current
+            .hold(&node.pools, needs_drain)
+            .filter(|(hold, _)| hold.reason == HoldReason::Paused)
+    } else {
+        current.hold(&node.pools, needs_drain)
+    };
+    if let Some((hold, pool)) = hold {
+        return Some(HoldDecision::Hold {
+            hold: hold.clone(),
+            pool: pool.cloned(),
+        });
+    }
+    let changes_only_plugin = node.change.is_some_and(|change| !change.has_new_spec);
+    changes_only_plugin.then_some(HoldDecision::Release { is_canary: false })
+}
+
+fn decide_pool<'m, 'a>(
+    input: &RolloutInput<'m, 'a>,
+    settings: &'m RolloutSettings,
+    group: PoolMembers<'m, 'a>,
+    trials: &mut Trials,
+    decisions: &mut RolloutDecisions<'a>,
+) {
+    // An invalid annotation pauses the pool, and must not end its trials.
+    if !settings.errors.is_empty() && settings.canary.is_none() {
+        return;
+    }
+    let key = key_of(settings.pool.as_deref());
+    let mut own = trials.0.remove(key).unwrap_or_default();
+    let Some(canary) = settings.canary else {
+        for member in group.free {
+            let release = HoldDecision::Release { is_canary: false };
+            decisions.nodes.insert(member.node.name, release);
+        }
+        // The nodes of a pool with an invalid selector are here only until its correction.
+        let has_guests =
+            settings.pool.is_none() && input.pools.iter().any(|it| it.selector_error().is_some());
+        for (name, member) in group.all {
+            if member.is_marked() && !has_guests {
+                decisions.marks.push((name, MarkChange::Remove));
+            }
+        }
+        return;
+    };
+    let pool = TrialPool {
+        name: settings.pool.as_deref(),
+        canary,
+        marked: group
+            .all
+            .values()
+            .copied()
+            .filter(|it| it.is_marked())
+            .collect(),
+        members: group.all,
+        now: input.now,
+    };
+    pool.update(&mut own, input.members);
+    pool.release(group.free, &mut own, decisions);
+    pool.update_marks(&own, decisions);
+    if own != PoolTrials::default() {
+        trials.0.insert(key.to_owned(), own);
+    }
+}
+
+/// Stores which marks the operator removes, because only the removal by a person frees a place.
+fn record_removed_marks(decisions: &RolloutDecisions<'_>, trials: &mut Trials) {
+    for (name, change) in &decisions.marks {
+        for pool in trials.0.values_mut() {
+            if *change == MarkChange::Remove
+                && let Some(record) = pool.canaries.get_mut(*name)
+            {
+                record.marked_node = None;
+            }
+        }
+    }
+}
+
+/// Returns the pool whose canaries a node waits for. If several pools select the node, one of them
+/// may have no canaries.
+fn canary_pool(node: &RolloutNode<'_>, pools: &[Pool]) -> Option<usize> {
+    let known = || {
+        node.pools
+            .iter()
+            .filter_map(|index| Some((*index, pools.get(*index)?)))
+    };
+    known()
+        .find(|(_, pool)| pool.rollout().canary.is_some())
+        .or_else(|| known().next())
+        .map(|(index, _)| index)
+}

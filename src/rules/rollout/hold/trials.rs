@@ -1,0 +1,127 @@
+//! The stored trials: for each pool, the changes that are proven, and the nodes that have got a
+//! change that is not. The ConfigMap has no owner, so it outlasts the nodes, the pools and the
+//! config.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::rules::rollout::change::versions::Change;
+
+/// The name of the ConfigMap. It has one key for each pool with canaries.
+pub(crate) const TRIALS: &str = "sriov-operator-trials";
+/// The key of the nodes without a pool. No pool can have this name.
+const WITHOUT_POOL: &str = "_default";
+/// The number of proven changes that a pool remembers although no node has them any more.
+const MAX_UNUSED: usize = 32;
+
+/// Returns the key of a pool in the ConfigMap.
+pub(super) fn key_of(pool: Option<&str>) -> &str {
+    pool.unwrap_or(WITHOUT_POOL)
+}
+
+/// The trials of all pools, by key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "TrialsObject")]
+pub(crate) struct Trials(pub(super) BTreeMap<String, PoolTrials>);
+
+#[derive(Deserialize)]
+struct TrialsObject {
+    data: Option<BTreeMap<String, String>>,
+}
+
+impl From<TrialsObject> for Trials {
+    /// Ignores a malformed key, so that its pool proves each change again.
+    fn from(object: TrialsObject) -> Self {
+        let pools = object
+            .data
+            .into_iter()
+            .flatten()
+            .filter_map(|(key, text)| Some((key, serde_json::from_str(&text).ok()?)));
+        Self(pools.collect())
+    }
+}
+
+impl Trials {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the names of the nodes that have got an unproven change.
+    pub(crate) fn canaries(&self) -> impl Iterator<Item = &str> {
+        self.0
+            .values()
+            .flat_map(|pool| pool.canaries.keys())
+            .map(AsRef::as_ref)
+    }
+
+    /// Returns the keys of the ConfigMap that differ from `stored`. `None` removes a key.
+    pub(crate) fn changed_keys<'a>(
+        &'a self,
+        stored: &'a Self,
+    ) -> BTreeMap<&'a str, Option<String>> {
+        let mut data = BTreeMap::new();
+        for key in self.0.keys().chain(stored.0.keys()) {
+            let pool = self.0.get(key);
+            if pool != stored.0.get(key) {
+                let text = pool.and_then(|pool| serde_json::to_string(pool).ok());
+                data.insert(key.as_str(), text);
+            }
+        }
+        data
+    }
+}
+
+/// The trials of one pool.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct PoolTrials {
+    /// The oldest change comes first.
+    pub(super) proven: Vec<Change>,
+    /// A node is stored here before it gets its change, and stays after its deletion.
+    pub(super) canaries: BTreeMap<Box<str>, CanaryRecord>,
+}
+
+/// The unproven changes of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct CanaryRecord {
+    pub(super) changes: BTreeSet<Change>,
+    /// The uid of the Node, until the operator removes its mark. If this Node lacks the mark, a
+    /// person has removed it.
+    pub(super) marked_node: Option<Box<str>>,
+}
+
+impl PoolTrials {
+    pub(super) fn is_proven(&self, change: &Change) -> bool {
+        self.proven.contains(change)
+    }
+
+    /// Returns the names of the nodes that have got a change as canaries.
+    pub(super) fn testers<'a>(&'a self, change: &'a Change) -> impl Iterator<Item = &'a str> {
+        self.canaries
+            .iter()
+            .filter(|(_, record)| record.changes.contains(change))
+            .map(|(name, _)| &**name)
+    }
+
+    pub(super) fn is_on_trial(&self, change: &Change) -> bool {
+        self.testers(change).next().is_some()
+    }
+
+    /// Removes the oldest of the proven changes that are not in use.
+    pub(super) fn forget_unused(&mut self, is_used: impl Fn(&Change) -> bool) {
+        if self.proven.len() <= MAX_UNUSED {
+            return;
+        }
+        let forgotten: Vec<Change> = self
+            .proven
+            .iter()
+            .rev()
+            .filter(|change| !is_used(change))
+            .skip(MAX_UNUSED)
+            .cloned()
+            .collect();
+        self.proven.retain(|change| !forgotten.contains(change));
+    }
+}

@@ -1,0 +1,65 @@
+//! The settings for which the released [`Settings`](super::Settings) has no field, because callers
+//! can build that struct. Its command has their flags, so that help, `diff` and the reference know
+//! them like all others.
+
+use std::time::Duration;
+
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+
+use super::values::duration;
+
+/// The default of `--missing-label-delay`.
+pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
+
+/// The values of the added settings.
+#[derive(Clone, Copy, Debug, Args)]
+pub(crate) struct AddedSettings {
+    /// Time for which a node keeps its settings, its pool and its holds after the key of a label
+    /// has disappeared. Policies and pools have the same time to return after a new installation.
+    /// With 0s, a missing label acts at once.
+    #[arg(long, env, value_name = "DURATION", default_value = "2m", value_parser = duration)]
+    #[arg(help_heading = "Rollouts")]
+    pub(crate) missing_label_delay: Duration,
+}
+
+/// Returns the flags of [`AddedSettings`].
+pub(super) fn flags() -> Vec<Arg> {
+    let command = AddedSettings::augment_args(Command::new("added"));
+    command.get_arguments().cloned().collect()
+}
+
+/// Reads [`AddedSettings`] in a command that has their flags through `Settings`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AddedValues(pub(crate) AddedSettings);
+
+impl Args for AddedValues {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}
+
+impl FromArgMatches for AddedValues {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        AddedSettings::from_arg_matches(matches).map(Self)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.0.update_from_arg_matches(matches)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_flag_and_the_library_have_the_same_default() {
+        let matches = Command::new("run").args(flags()).get_matches_from(["run"]);
+        let settings = AddedSettings::from_arg_matches(&matches).unwrap();
+        assert_eq!(settings.missing_label_delay, MISSING_LABEL_DELAY);
+    }
+}

@@ -1,0 +1,175 @@
+//! Labels and objects that are missing for a while, lost canaries, and upgrades during a trial.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+
+use super::harness::{CANARY_NODES, CANARY_READY_FOR, NODES, PAUSED, Rollout, policy};
+use crate::support::{
+    cli,
+    config_daemons::{COMPLETE, CURRENT, annotation},
+    kinds::{CONFIG_MAP, CRD, DAEMON_SET, NODE, NODE_STATE, POLICY, POOL},
+    world::condition,
+};
+
+const CAPABLE: &str = "feature.node.kubernetes.io/network-sriov.capable";
+const ORIGIN: &str = "sriovnetwork.openshift.io/spec-origin";
+const POLICY_CRD: &str = "sriovnetworknodepolicies.sriovnetwork.openshift.io";
+
+impl Rollout {
+    async fn label(&self, value: Option<&str>) -> Result<()> {
+        let patch = json!({ "metadata": { "labels": { CAPABLE: value } } });
+        for node in &NODES[..2] {
+            self.admin.merge(NODE, node, &patch).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns values that change with each spec, and with each restart of a node program.
+    async fn generations(&self) -> Result<Vec<Value>> {
+        let mut objects = self.admin.list(NODE_STATE).await?;
+        objects.extend(self.admin.list(DAEMON_SET).await?);
+        let mut values: Vec<Value> = objects
+            .iter()
+            .map(|it| json!([it["metadata"]["uid"], it["metadata"]["generation"]]))
+            .collect();
+        let plugins = self
+            .admin
+            .must_get(CONFIG_MAP, "device-plugin-config")
+            .await?;
+        values.push(plugins["metadata"]["resourceVersion"].clone());
+        Ok(values)
+    }
+
+    /// Waits until `status` says that both nodes wait for this reason.
+    async fn both_wait(&mut self, reason: &str, says: &str) -> Result<()> {
+        self.is_in_status(&NODES[..2], reason, says).await
+    }
+
+    async fn until_origins_contain(&mut self, text: &str) -> Result<()> {
+        self.run_until("the origins must be stored", async |rollout| {
+            let states = rollout.admin.list(NODE_STATE).await?;
+            Ok(states
+                .iter()
+                .all(|it| annotation(it, ORIGIN).contains(text)))
+        })
+        .await
+    }
+
+    async fn restart(&mut self) -> Result<()> {
+        self.scene.operator.kill();
+        self.scene.operator.start()?;
+        self.scene.operator.ready().await
+    }
+}
+
+#[tokio::test]
+async fn a_node_keeps_its_policy_and_its_pause_while_a_label_is_missing() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(2, &["--missing-label-delay=1h"]).await?;
+    rollout.label(Some("true")).await?;
+    let labels = json!({ CAPABLE: "true" });
+    let of_policy = json!({ "spec": { "nodeSelector": labels } });
+    let of_pool = json!({ "spec": { "nodeSelector": { "matchLabels": labels } } });
+    rollout.admin.merge(POLICY, "fast", &of_policy).await?;
+    rollout.admin.merge(POOL, "workers", &of_pool).await?;
+    rollout.annotate(&json!({ PAUSED: "true" })).await?;
+    rollout.until_origins_contain(CAPABLE).await?;
+    let before = rollout.generations().await?;
+
+    rollout.scene.operator.kill();
+    rollout.label(None).await?;
+    rollout.restart().await?;
+    rollout.both_wait("LabelMissing", CAPABLE).await?;
+    rollout
+        .run_until("the policy must wait", async |rollout| {
+            let policy = rollout.admin.must_get(POLICY, "fast").await?;
+            Ok(condition(&policy, "Progressing").is_ok_and(|it| it["reason"] == "LabelMissing"))
+        })
+        .await?;
+    let kubeconfig = rollout.scene.cluster.admin_kubeconfig();
+    let arguments = ["rollout", "status", "fast", "--watch=false", "-o", "json"];
+    let report: Value = serde_json::from_str(&cli::run(&kubeconfig, &arguments).await?.out)?;
+    ensure!(report["state"] == "Waiting", "{report}");
+    rollout.label(Some("true")).await?;
+    rollout.until_ready().await?;
+    ensure!(rollout.generations().await? == before);
+
+    // A label that stays missing is an order.
+    rollout.scene.operator.argument("--missing-label-delay=1s");
+    rollout.restart().await?;
+    rollout.label(None).await?;
+    rollout.until_specs(&[0; 2]).await?;
+    rollout.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn the_nodes_keep_their_settings_without_the_crd_of_policies() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(2, &[]).await?;
+    rollout.until_ready().await?;
+    let before = rollout.generations().await?;
+    let mut crd = rollout.admin.must_get(CRD, POLICY_CRD).await?;
+    // The control plane must not return to the pool with another CRD.
+    rollout.scene.cluster.stop_api_server();
+    rollout.scene.cluster.start_api_server().await?;
+    rollout.restart().await?;
+    rollout.admin.delete(CRD, POLICY_CRD).await?;
+    rollout
+        .run_until("the condition must name the CRD", async |rollout| {
+            let state = rollout.admin.must_get(NODE_STATE, "w-0").await?;
+            let message = condition(&state, "Progressing")?["message"].to_string();
+            Ok(message.contains("apply the CRDs"))
+        })
+        .await?;
+    rollout.scene.is_deleted(CRD, POLICY_CRD).await?;
+
+    crd["metadata"] = json!({ "name": POLICY_CRD });
+    rollout.admin.create(&crd).await?;
+    rollout
+        .run_until("the kind must return", async |rollout| {
+            Ok(rollout.admin.ask_create(&policy(4)).await?.allowed())
+        })
+        .await?;
+    rollout
+        .both_wait("NoPolicy", "until you apply a policy")
+        .await?;
+    rollout.admin.create(&policy(4)).await?;
+    rollout.until_ready().await?;
+    ensure!(rollout.generations().await? == before);
+    Ok(())
+}
+
+/// With `PREVIOUS_OPERATOR`, the first restart is an upgrade in the middle of a drain.
+#[tokio::test]
+async fn a_trial_outlasts_the_leader_and_its_failed_canary() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(3, &[]).await?;
+    rollout.daemons.fail_with(64);
+    let canaries = json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" });
+    rollout.annotate(&canaries).await?;
+    rollout.until_ready().await?;
+    rollout.change(64).await?;
+    let others = &NODES[1..3];
+    rollout
+        .is_shown(others, "CanaryFailed", "has failed")
+        .await?;
+    let before = rollout.generations().await?;
+
+    rollout.restart().await?;
+    rollout
+        .is_shown(others, "CanaryFailed", "has failed")
+        .await?;
+    rollout.keeps(&[64, 4, 4]).await?;
+    ensure!(rollout.generations().await? == before);
+    let canary = rollout.admin.must_get(NODE_STATE, "w-0").await?;
+    ensure!(annotation(&canary, CURRENT) == COMPLETE, "{canary}");
+
+    rollout.admin.delete(NODE, "w-0").await?;
+    let advice = "remove the key workers from the ConfigMap sriov-operator-trials";
+    rollout.is_shown(others, "CanaryFailed", advice).await?;
+    ensure!(rollout.specs().await? == [64, 4, 4]);
+    let removal = json!({ "data": { "workers": null } });
+    rollout
+        .admin
+        .merge(CONFIG_MAP, "sriov-operator-trials", &removal)
+        .await?;
+    rollout.until_specs(&[64, 64, 4]).await?;
+    rollout.scene.was_allowed_everything()
+}

@@ -1,0 +1,239 @@
+//! A cluster with one policy and one pool, and a stand-in for its config daemons.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+
+use crate::support::cli;
+use crate::support::config_daemons::{COMPLETE, CURRENT, ConfigDaemons, annotation};
+use crate::support::kinds::{EVENT, NODE_STATE, POLICY, POOL, text};
+use crate::support::scene::{PATIENCE, Scene};
+use crate::support::user::User;
+use crate::support::wait::Wait;
+use crate::support::world::{condition, custom};
+
+pub(super) const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
+pub(super) const CANARY_NODES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
+pub(super) const CANARY_READY_FOR: &str = "sriovnetwork.openshift.io/rollout-canary-ready-for";
+pub(super) const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
+pub(super) const WORKER: &str = "node-role.kubernetes.io/worker";
+
+pub(super) const NODES: [&str; 5] = ["w-0", "w-1", "w-2", "w-3", "w-4"];
+/// The time during which something must not happen. The operator decides within two seconds.
+pub(super) const A_WHILE: Duration = Duration::from_secs(4);
+
+/// A cluster whose nodes have four virtual functions each, and one pool.
+pub(super) struct Rollout {
+    pub(super) scene: Scene,
+    pub(super) admin: User,
+    pub(super) daemons: ConfigDaemons,
+}
+
+impl Rollout {
+    pub(super) async fn start() -> Result<Self> {
+        Self::with_nodes(NODES.len(), &[]).await
+    }
+
+    /// Starts a cluster with this number of nodes, and an operator with these arguments.
+    pub(super) async fn with_nodes(count: usize, arguments: &[&str]) -> Result<Self> {
+        let mut scene = Scene::empty().await?;
+        let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
+        scene.configure(&without_webhooks).await?;
+        let admin = scene.admin().clone();
+        let pool =
+            json!({ "maxUnavailable": 1, "nodeSelector": { "matchLabels": { WORKER: "" } } });
+        admin.create(&custom(POOL, "workers", &pool)).await?;
+        for number in 0..count {
+            let name = format!("w-{number}");
+            let labels = json!({ "kubernetes.io/os": "linux", WORKER: "" });
+            let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": name, "labels": labels } });
+            admin.create(&node).await?;
+        }
+        admin.create(&policy(4)).await?;
+        scene.operator.argument("--leader-elect=false");
+        for argument in arguments {
+            scene.operator.argument(argument);
+        }
+        scene.operator.start()?;
+        let mut rollout = Self {
+            scene,
+            admin,
+            daemons: ConfigDaemons::default(),
+        };
+        rollout.until(&vec![4; count]).await?;
+        Ok(rollout)
+    }
+
+    pub(super) async fn change(&self, num_vfs: i64) -> Result<()> {
+        let patch = json!({ "spec": { "numVfs": num_vfs } });
+        self.admin.merge(POLICY, "fast", &patch).await.map(drop)
+    }
+
+    pub(super) async fn annotate(&self, annotations: &Value) -> Result<()> {
+        let patch = json!({ "metadata": { "annotations": annotations } });
+        self.admin.merge(POOL, "workers", &patch).await.map(drop)
+    }
+
+    /// Returns the number of virtual functions in the spec of each node state.
+    pub(super) async fn specs(&self) -> Result<Vec<i64>> {
+        let states = self.admin.list(NODE_STATE).await?;
+        let spec = |state: &Value| state["spec"]["interfaces"][0]["numVfs"].as_i64();
+        Ok(states
+            .iter()
+            .map(|state| spec(state).unwrap_or_default())
+            .collect())
+    }
+
+    /// Runs the config daemons until this is true.
+    pub(super) async fn run_until(
+        &mut self,
+        what: &str,
+        mut is_true: impl AsyncFnMut(&Self) -> Result<bool>,
+    ) -> Result<()> {
+        let mut wait = Wait::new(PATIENCE * 2, what);
+        loop {
+            self.daemons.turn(&self.admin).await?;
+            if is_true(self).await? {
+                return Ok(());
+            }
+            if let Err(error) = wait.sees(&self.daemons.reported()) {
+                return Err(error.context(format!("the specs are {:?}", self.specs().await?)));
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+
+    /// Runs the config daemons until they report these numbers of virtual functions.
+    pub(super) async fn until(&mut self, expected: &[i64]) -> Result<()> {
+        let what = format!("the nodes must have {expected:?}");
+        self.run_until(&what, async |rollout| {
+            Ok(rollout.daemons.reported() == expected)
+        })
+        .await
+    }
+
+    /// Runs the config daemons until the specs have these numbers of virtual functions.
+    pub(super) async fn until_specs(&mut self, expected: &[i64]) -> Result<()> {
+        let what = format!("the specs must have {expected:?}");
+        self.run_until(
+            &what,
+            async |rollout| Ok(rollout.specs().await? == expected),
+        )
+        .await
+    }
+
+    /// Runs the config daemons for a while, and checks that the nodes have these specs all the time.
+    pub(super) async fn keeps(&mut self, expected: &[i64]) -> Result<()> {
+        let began = Instant::now();
+        self.run_until("the specs must not change", async |rollout| {
+            let specs = rollout.specs().await?;
+            ensure!(
+                specs == expected,
+                "the specs are {specs:?}, not {expected:?}"
+            );
+            Ok(began.elapsed() > A_WHILE)
+        })
+        .await
+    }
+
+    /// Waits until `sriov-operator status` says that nodes wait for this reason. The text must contain `says`.
+    pub(super) async fn is_in_status(
+        &mut self,
+        nodes: &[&str],
+        reason: &str,
+        says: &str,
+    ) -> Result<()> {
+        let kubeconfig = self.scene.cluster.admin_kubeconfig();
+        self.run_until("status must show the held nodes", async |_| {
+            let status = cli::run(&kubeconfig, &["status", "-o", "json"]).await?;
+            let status: Value = serde_json::from_str(&status.succeeded()?)?;
+            let held = &status["heldNodes"][0];
+            Ok(held["reason"] == reason
+                && held["nodes"] == json!(nodes)
+                && text(held, "/text").contains(says))
+        })
+        .await
+    }
+
+    /// Like [`Self::is_in_status`], and the metric must count the nodes too.
+    pub(super) async fn is_shown(
+        &mut self,
+        nodes: &[&str],
+        reason: &str,
+        says: &str,
+    ) -> Result<()> {
+        self.is_in_status(nodes, reason, says).await?;
+        let expected = f64::from(u32::try_from(nodes.len())?);
+        let name = format!("sriov_operator_held_nodes{{reason=\"{reason}\"}} ");
+        self.run_until("the metric must count the held nodes", async |rollout| {
+            let value = rollout.scene.operator.metric(&name).await?;
+            Ok(value == Some(expected))
+        })
+        .await
+    }
+
+    pub(super) async fn has_event(&mut self, reason: &str, says: &str) -> Result<()> {
+        self.run_until(&format!("an Event {reason} must exist"), async |rollout| {
+            let events = rollout.admin.list(EVENT).await?;
+            Ok(events.iter().any(|event| {
+                event["reason"] == reason
+                    && event["involvedObject"]["name"] == "workers"
+                    && text(event, "/message").contains(says)
+            }))
+        })
+        .await
+    }
+
+    /// Returns the number of drains that have begun.
+    pub(super) async fn drains(&self) -> Result<usize> {
+        let events = self.admin.list(EVENT).await?;
+        Ok(events
+            .iter()
+            .filter(|event| event["reason"] == "DrainStarted")
+            .count())
+    }
+
+    /// Runs the config daemons until a node is drained.
+    pub(super) async fn until_drained(&mut self, nodes: &[&str]) -> Result<()> {
+        self.run_until("a node must be drained", async |rollout| {
+            let states = rollout.admin.list(NODE_STATE).await?;
+            Ok(states.iter().any(|state| {
+                nodes.contains(&text(state, "/metadata/name"))
+                    && annotation(state, CURRENT) == COMPLETE
+            }))
+        })
+        .await
+    }
+
+    /// Runs the config daemons until the policy is ready.
+    pub(super) async fn until_ready(&mut self) -> Result<()> {
+        self.run_until("the policy must be ready", async |rollout| {
+            let policy = rollout.admin.must_get(POLICY, "fast").await?;
+            Ok(condition(&policy, "Ready").is_ok_and(|ready| {
+                ready["status"] == "True"
+                    && ready["observedGeneration"] == policy["metadata"]["generation"]
+            }))
+        })
+        .await
+    }
+
+    /// Returns the nodes that changed first.
+    pub(super) async fn canaries(&self) -> Result<Vec<String>> {
+        let states = self.admin.list(NODE_STATE).await?;
+        let marked = states
+            .iter()
+            .filter(|state| !state["metadata"]["annotations"][CANARY_SINCE].is_null());
+        Ok(marked
+            .map(|state| text(state, "/metadata/name").to_owned())
+            .collect())
+    }
+}
+
+pub(super) fn policy(num_vfs: i64) -> Value {
+    let spec = json!({
+        "resourceName": "fast", "nodeSelector": { WORKER: "" }, "numVfs": num_vfs, "priority": 10,
+        "nicSelector": { "pfNames": ["ens1f0"] },
+    });
+    custom(POLICY, "fast", &spec)
+}
