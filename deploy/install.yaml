@@ -251,6 +251,7 @@ rules:
     resources: [events]
     verbs: [create, patch]
   # The CRDs of other products, such as Multus, show when their kinds become available.
+  # Those of policies and pools show that their objects were deleted with them.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]
@@ -621,6 +622,11 @@ rules:
     resources: [configmaps]
     resourceNames: [supported-nic-ids, nri-control-switches, device-plugin-config]
     verbs: [list, watch]
+  # The trials of the canaries.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [sriov-operator-trials]
+    verbs: [get, list, watch, patch]
   # `sriov-operator status` in a pod of the operator.
   - apiGroups: [apps]
     resources: [deployments]
@@ -818,7 +824,7 @@ rules:
     verbs:
     - list
     - watch
-  # The operator creates two ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
+  # The operator creates three ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]
