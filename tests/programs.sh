@@ -70,7 +70,9 @@ conda_forge() {
 go_build() (
   part=$(dirname "$2")/.$(basename "$2").$$
   trap 'rm -f "$part"' EXIT
-  cd "$1" && CGO_ENABLED=0 GOWORK=off go build -v -mod=readonly -buildvcs=false -o "$part" -ldflags "-s -w $4" "$3" && mv "$part" "$2"
+  # The linker drops the debug information, so the compiler need not write it.
+  cd "$1" && CGO_ENABLED=0 GOWORK=off go build -v -mod=readonly -buildvcs=false -gcflags=all=-dwarf=false \
+    -o "$part" -ldflags "-s -w $4" "$3" && mv "$part" "$2"
 )
 
 # build_missing DIRECTORY FUNCTION: calls the function with the name of each missing program. The function builds it into the directory.
