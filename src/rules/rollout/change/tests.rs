@@ -354,6 +354,6 @@ fn the_loss_of_a_policy_needs_a_trial_unless_a_label_causes_it() {
 #[test]
 fn the_stored_origin_keeps_its_format_and_its_hashes() {
     let origin = TestNode::new().stored.unwrap().origin;
-    let expected = r"ORIGIN";
+    let expected = r#"{"selectedBy":{"installation":1,"policies":["fast"],"pools":["bm"],"labels":{"nic":"yes","rack":"1"}},"versions":{"policy/fast":"796d8aa9"},"spec":1396780203,"appliedBefore":null}"#;
     assert_eq!(origin.annotation().unwrap(), expected);
 }
