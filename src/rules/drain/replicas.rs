@@ -96,10 +96,8 @@ pub(crate) fn can_run_on(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool 
         });
     !node.is_down
         && !node.is_cordoned()
-        && node
-            .taints
-            .as_ref()
-            .is_some_and(|taints| taints.iter().all(|taint| taint.allows(tolerations)))
+        && !node.has_more_taints
+        && node.taints.iter().all(|taint| taint.allows(tolerations))
         && pod
             .node_selector
             .iter()

@@ -44,8 +44,9 @@ pub struct NodeSummary {
     pub(crate) boot: Option<u64>,
     /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the status.
     pub(crate) devices: Option<Devices>,
-    /// `None` if the Node has more than [`MAX_TAINTS`].
-    pub(crate) taints: Option<Box<[NodeTaint]>>,
+    /// The first [`MAX_TAINTS`] taints.
+    pub(crate) taints: Box<[NodeTaint]>,
+    pub(crate) has_more_taints: bool,
     unschedulable: bool,
     /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
     annotations: Option<Box<NodeAnnotations>>,
@@ -166,7 +167,8 @@ impl From<NodeBody> for NodeSummary {
                     &allocation.dra_devices,
                 )
             }),
-            taints: (taints.len() <= MAX_TAINTS).then_some(taints),
+            has_more_taints: taints.len() > MAX_TAINTS,
+            taints: taints.into_iter().take(MAX_TAINTS).collect(),
             unschedulable: spec.unschedulable.unwrap_or_default(),
             annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
             allocation: (allocation != AllocationAnnotations::default())
