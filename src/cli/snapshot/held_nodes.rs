@@ -193,6 +193,7 @@ fn member<'a>(
         spec_hash: hash_spec(&plan.spec),
         is_drifted: false,
         has_other_plugin_config: stored.is_some() && plugin_edit.is_some(),
+        can_be_held: true,
         mode: planner.mode(name, &plan.spec).map(|choice| choice.mode),
         wait: None,
     };

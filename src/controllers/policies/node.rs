@@ -87,6 +87,7 @@ impl PolicyController {
             spec_hash,
             is_drifted: !matches!(cause, Ok(None | Some(WriteCause::Wanted))),
             has_other_plugin_config: keeps_plugin && edit.is_some(),
+            can_be_held: snapshot.can_be_held(),
             mode: mode.as_ref().map(|choice| choice.mode),
             wait,
         };
@@ -125,7 +126,7 @@ impl PolicyController {
             return None;
         }
         if let Some(change) = next.pending()
-            && (target.snapshot.can_be_held() || self.has_invalid_policy(node))
+            && (compared.can_be_held || self.has_invalid_policy(node))
         {
             let state = target.state.map(|state| &state.body);
             self.queue.record(RolloutEvent::ChangeFound {

@@ -507,6 +507,29 @@ async fn pools_set_the_rdma_mode(admin: &User) -> Result<()> {
     mode(Some("shared")).await
 }
 
+/// Runs the operator until it has stored the origin of the spec of `node-0`, which must be its only
+/// change. Returns the new versions.
+async fn start_and_store_origin(scene: &mut Scene) -> Result<Vec<String>> {
+    const ORIGIN: &str = "sriovnetwork.openshift.io/spec-origin";
+    let admin = &scene.admin().clone();
+    let mut expected = versions(admin).await?;
+    let mut state = admin.must_get(NODE_STATE, "node-0").await?;
+    let first_version = version_of(&state);
+    scene.operator.start()?;
+    scene.is_ready().await?;
+    state["metadata"]["annotations"][ORIGIN] = eventually(PATIENCE, "the origin", async || {
+        let state = admin.must_get(NODE_STATE, "node-0").await?;
+        let origin = state["metadata"]["annotations"].get(ORIGIN);
+        origin.cloned().context("the node state has no origin")
+    })
+    .await?;
+    scene.operator.stop().await?;
+    for version in &mut expected {
+        *version = version.replace(&first_version, &version_of(&state));
+    }
+    Ok(expected)
+}
+
 #[tokio::test]
 async fn equal_objects_of_the_upstream_operator_and_of_an_older_process_are_not_written()
 -> Result<()> {
@@ -562,7 +585,7 @@ async fn equal_objects_of_the_upstream_operator_and_of_an_older_process_are_not_
         "data": { "node-0": resources.to_string() },
     });
     admin.create(&map).await?;
-    let before = versions(admin).await?;
+    let before = start_and_store_origin(&mut scene).await?;
     let same = async || {
         let now = versions(admin).await?;
         ensure!(before == now, "{before:?} changed to {now:?}");

@@ -52,6 +52,8 @@ pub(crate) struct ComparedNode<'a> {
     pub(crate) is_drifted: bool,
     /// True if the device plugin has a configuration that differs from the desired one.
     pub(crate) has_other_plugin_config: bool,
+    /// True if a pool or the config has annotations that can hold the node.
+    pub(crate) can_be_held: bool,
     /// The desired mode. `None` without a node state.
     pub(crate) mode: Option<AllocationMode>,
     /// The wait for something that is missing. Previews pass `None`, to show the result after it.
@@ -162,7 +164,13 @@ impl ComparedNode<'_> {
         if self.has_new_spec() {
             origin.replace(self.spec, self.versions(), self.is_applied());
         } else if is_complete && self.wait.is_none() {
-            origin.confirm(self.spec, self.versions());
+            // Only trials need the version of an edit without an effect, so other nodes are spared
+            // the write.
+            let versions = self.versions();
+            let has_same_policies = origin.versions.policies().eq(versions.policies());
+            if self.can_be_held || !origin.has_known_versions() || !has_same_policies {
+                origin.confirm(self.spec, versions);
+            }
             let has_vfs = self.stored.is_some_and(NodeStateSummary::has_vfs);
             if origin.versions.is_empty() && self.is_applied() && !has_vfs {
                 origin = SpecOrigin::default();
