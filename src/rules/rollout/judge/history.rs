@@ -96,7 +96,7 @@ impl NodeHistory {
         let was_rebooting = state.conditions.verdict.phase == Some(NodePhase::Rebooting);
         let is_working = phase.is_some_and(|it| it.is_failure() || it.at_timeout().is_some());
         let skips_drains = is_working
-            && phase != Some(NodePhase::VfsLost)
+            && !matches!(phase, Some(NodePhase::VfsLost | NodePhase::OfferLost))
             && state.conditions.verdict.has_pending_drain;
         Self {
             // Release 0.1.0 calls a node ready that does not offer its resources. So another first phase is no step.
@@ -223,6 +223,7 @@ impl NodeHistory {
     ) -> Option<Duration> {
         let has_limit = self.phase.and_then(NodePhase::at_timeout).is_some()
             || self.phase == Some(NodePhase::Moving)
+            || self.seen.is_held_without_offer
             || self.evidence.has_relapses();
         let settles =
             self.activity == Some(NodePhase::Offering) || state.details.without_link.is_some();
@@ -337,6 +338,9 @@ impl NodeHistory {
         let wanted = failure.unwrap_or(activity);
         let at_timeout = match wanted {
             NodePhase::Moving if awaits_offer => Some(NodePhase::NotOffered),
+            NodePhase::WaitingForDrain if self.seen.is_held_without_offer => {
+                Some(NodePhase::OfferLost)
+            }
             _ => wanted.at_timeout(),
         };
         let was_late = self.phase.is_some() && self.phase == at_timeout;

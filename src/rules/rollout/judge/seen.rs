@@ -21,6 +21,8 @@ pub(super) struct SeenNode {
     /// The config daemon requests a drain. A move needs none of its requests.
     pub(super) has_request: bool,
     pub(super) is_drained_for_reboot: bool,
+    /// A hold delays the drain, and pods get no VF until then.
+    pub(super) is_held_without_offer: bool,
     /// `None` if the config is unknown.
     daemon: Option<DaemonSettings>,
     /// `disableDrain` is true, or seems to be.
@@ -30,6 +32,15 @@ pub(super) struct SeenNode {
     /// The fingerprint and the time of the report.
     pub(super) report: (u64, Option<Timestamp>),
     pub(super) error: u64,
+}
+
+/// Returns true if a node has VFs, or can have some, and offers none. A new pod of the device plugin
+/// can wait for the drain.
+fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    let may_have_vfs =
+        state.vfs.iter().any(|(_, count)| *count > 0) || state.written.nics.has_gaps(&state.nics);
+    let mut resources = state.written.resources.with_former(node.former_resources());
+    may_have_vfs && resources.all(|resource| node.offered(None, resource) == Some(0))
 }
 
 impl SeenNode {
@@ -48,6 +59,9 @@ impl SeenNode {
             drain,
             has_request: has_drain_request(node.daemon_request().or(request)),
             is_drained_for_reboot: drain == DrainPhase::Drained && request == Some(REBOOT_REQUIRED),
+            is_held_without_offer: drain == DrainPhase::Requested
+                && state.conditions.verdict.is_held
+                && has_lost_offer(node, state),
             daemon,
             skips_drains: daemon.map_or(skipped_drains, |it| it.disables_drain),
             allocation: node.allocation(),
@@ -90,6 +104,7 @@ impl SeenNode {
     /// Returns true if the node has advanced. A report with other details, such as the names of VFs, is no step.
     pub(super) fn has_step(&self, before: &Self) -> bool {
         (self.drain, self.allocation) != (before.drain, before.allocation)
+            || self.is_held_without_offer != before.is_held_without_offer
             || self.has_booted(before)
     }
 }

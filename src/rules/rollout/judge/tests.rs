@@ -562,6 +562,23 @@ fn a_node_that_has_lost_its_vfs_is_degraded_while_its_drain_is_held() {
 }
 
 #[test]
+fn a_held_node_that_offers_nothing_is_degraded_after_the_timeout() {
+    let mut node = Followed::working();
+    node.drain(0, "Drain_Required", "Idle");
+    node.hold = Some(PAUSE);
+    node.change_leader(10, 0);
+    assert_eq!(node.degraded(5000), None);
+    node.offer(5000, 0);
+    assert_eq!(node.degraded(6799), None);
+    assert!(node.degraded(6800).unwrap().contains("offers no VFs"));
+    node.hold = Some(PAUSE);
+    node.change_leader(6900, 0);
+    assert_eq!(node.phase(6900), NodePhase::OfferLost);
+    node.offer(7000, 4);
+    assert_eq!(node.phase(7000), NodePhase::WaitingForDrain);
+}
+
+#[test]
 fn a_held_node_that_waits_for_its_first_vfs_has_lost_nothing() {
     let mut node = Followed::working();
     node.state["status"]["interfaces"][0]["numVfs"] = 0.into();

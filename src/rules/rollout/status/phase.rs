@@ -9,6 +9,7 @@ pub(crate) const PHASE: &str = "Phase";
 
 const LOST_VFS: &str =
     "the node has lost its VFs, and the config daemon creates them only after a drain";
+const LOST_OFFER: &str = "the node offers no VFs while its drain is held";
 
 /// The one thing that a node does now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +33,7 @@ pub(crate) enum NodePhase {
     Stalled,
     NotOffered,
     VfsLost,
+    OfferLost,
     Failing,
     RebootLoop,
     DrainLoop,
@@ -49,7 +51,7 @@ enum PhaseLimit {
 }
 
 impl NodePhase {
-    pub(crate) const ALL: [Self; 22] = [
+    pub(crate) const ALL: [Self; 23] = [
         Self::Starting,
         Self::Reading,
         Self::Configuring,
@@ -69,6 +71,7 @@ impl NodePhase {
         Self::Stalled,
         Self::NotOffered,
         Self::VfsLost,
+        Self::OfferLost,
         Self::Failing,
         Self::RebootLoop,
         Self::DrainLoop,
@@ -103,6 +106,8 @@ impl NodePhase {
             Self::WaitingWithoutVfs => ("WaitingWithoutVfs", Open, LOST_VFS),
             // The end of the hold, or a drain that evicts no pod.
             Self::VfsLost => ("VfsLost", Failure(RESOURCE_NOT_OFFERED), LOST_VFS),
+            // The end of the hold, or a device plugin that starts.
+            Self::OfferLost => ("OfferLost", Failure(RESOURCE_NOT_OFFERED), LOST_OFFER),
             // The end of the last pod, or the `drain-timeout` of the pool. `DrainDegraded` names a pod that stays.
             Self::Draining => ("Draining", Open, "the operator drains the node"),
             // A ready Node.
