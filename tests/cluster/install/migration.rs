@@ -148,7 +148,11 @@ async fn inventory(admin: &User) -> Result<Vec<String>> {
         }
     }
     for kind in [NODE_STATE, POLICY, POOL] {
-        for object in admin.list(kind).await? {
+        for mut object in admin.list(kind).await? {
+            // The operator adds this one annotation, which the upstream operator does not have.
+            if let Some(annotations) = object["metadata"]["annotations"].as_object_mut() {
+                annotations.remove("sriovnetwork.openshift.io/spec-origin");
+            }
             for field in ["generation", "annotations", "finalizers"] {
                 all.push(identity(kind, &object, field));
             }
