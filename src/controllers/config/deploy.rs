@@ -76,7 +76,7 @@ impl ConfigController {
             Some(InstallationVerdict::Alone) => self.accept(config, &mut report).await,
             Some(InstallationVerdict::Second(other)) => report.add_lasting_error("operator", other),
             Some(InstallationVerdict::Unknown(error)) => {
-                report.add_lasting_error("operator", error)
+                report.add_lasting_error("operator", error);
             }
             // The verdict triggers another reconcile.
             None => {}

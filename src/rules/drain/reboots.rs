@@ -81,7 +81,7 @@ mod tests {
         json!({"interfaces": [{"pciAddress": "a.0", "numVfs": num_vfs, "vfGroups": [group]}]})
     }
 
-    /// Decides for a ConnectX NIC whose firmware has four VFs, and whose last attempt has failed.
+    /// Decides for a Mellanox NIC whose firmware has four VFs, and whose last attempt has failed.
     fn decide(
         annotations: &Value,
         stored: &Value,
