@@ -6,9 +6,13 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
+    intent::NodeGroup,
+    kubelet::is_workload,
     objects::{
-        ALLOCATION_MOVE, CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE, ObjectFields,
+        ALLOCATION_MOVE, CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE, DRAIN_COMPLETE,
+        NODES, ObjectFields,
     },
+    server::Server,
     world::World,
 };
 use crate::k8s::fake_api::ObjectChange;
@@ -29,8 +33,15 @@ pub(super) struct NodeActivity {
     /// The last moments at which something was true. The node state shows if it still is.
     pub(super) last_in_drain: Option<Instant>,
     pub(super) last_degraded: Option<Instant>,
-    pub(super) last_call_for_help: Option<Instant>,
+
     pub(super) last_label_change: Option<Instant>,
+    pub(super) registered_at: Option<Instant>,
+    /// The write that has cordoned the Node came from the operator.
+    pub(super) has_our_cordon: bool,
+    /// The current drain has cordoned the Node, evicted a pod, or ended its evictions.
+    pub(super) has_drain_acted: bool,
+    /// The group in which the current drain began, if the operator must have known it.
+    pub(super) drain_group: Option<NodeGroup>,
     /// The starts of the drains and the boots since the last change of the spec.
     pub(super) drains: Vec<Instant>,
     pub(super) boots: Vec<Instant>,
@@ -51,18 +62,23 @@ impl Activity {
         node.last_write = now;
         if kind == "nodes" {
             node.node = Arc::clone(&change.after);
-            if before["status"]["nodeInfo"] != after["status"]["nodeInfo"] {
+            if !before.is_null()
+                && !after.is_null()
+                && before["status"]["nodeInfo"] != after["status"]["nodeInfo"]
+            {
                 node.boots.extend(now);
             }
             // The deletion of a Node is the way to end the wait for it.
             if before.is_null() {
                 node.last_label_change = None;
+                node.registered_at = now;
             } else if before.label(DAEMON_LABEL) != after.label(DAEMON_LABEL) {
                 node.last_label_change = now;
             }
         } else if kind == "sriovnetworknodestates" {
             node.record_state(change);
         }
+        node.record_drain(world, server, change);
         let (old, new) = (phases(before), phases(after));
         for phase in new.iter().filter(|phase| !old.contains(phase)) {
             world.journal.count(
@@ -78,7 +94,9 @@ impl Activity {
 
     /// Returns true if the operator has had the time to react to the last write.
     pub(super) fn is_calm(&self, world: &World, time: Duration) -> bool {
-        !is_within(self.last_write, time) && world.operator.is_current_for(time)
+        !is_within(self.last_write, time)
+            && world.operator.is_current_for(time)
+            && !world.lacks_object.get()
     }
 }
 
@@ -98,17 +116,54 @@ impl NodeActivity {
         if before.is("Degraded") {
             self.last_degraded = now;
         }
-        if calls_for_help(before) {
-            self.last_call_for_help = now;
+    }
+
+    /// Returns true if a drain keeps the node from running pods, or lets its config daemon change it.
+    pub(super) fn is_unavailable(&self) -> bool {
+        self.has_our_cordon || self.state.is_in_drain() && self.node.label(DAEMON_LABEL) == "true"
+    }
+
+    fn record_drain(&mut self, world: &World, server: &Server, change: &ObjectChange) {
+        self.has_our_cordon =
+            self.node.is_cordoned() && (self.has_our_cordon || is_cordon_by_operator(change));
+        let is_complete = |state: &Value| state.annotation(CURRENT_STATE) == DRAIN_COMPLETE;
+        self.has_drain_acted |=
+            self.has_our_cordon || is_eviction(change) || is_complete(&self.state);
+        if change.after.is_in_drain()
+            && !change.before.is_in_drain()
+            && let [group] = world.possible_groups(&server.name)[..]
+        {
+            self.drain_group = Some(group);
+        }
+        if is_complete(&change.after) && !is_complete(&change.before) {
+            let is_alone = world.api.list(NODES).len() == 1;
+            server.change(|truth| truth.was_drained_alone = is_alone);
+        }
+        let is_foreign_uncordon = change.before.is_cordoned()
+            && !change.after.is_null()
+            && !change.after.is_cordoned()
+            && !is_by_operator(change);
+        let is_early =
+            is_complete(&self.state) && (is_foreign_uncordon || server.truth().is_uncordoned_early);
+        server.change(|truth| truth.is_uncordoned_early = is_early);
+        if !self.has_our_cordon && !self.state.is_in_drain() {
+            self.has_drain_acted = false;
+            self.drain_group = None;
         }
     }
 }
 
-/// Returns true if a condition of a node state names something that only a person can change.
-pub(super) fn calls_for_help(state: &Value) -> bool {
-    let is_held = ["Paused", "CanaryFailed", "OutsideMaintenanceWindow"]
-        .contains(&state.reason("Progressing"));
-    is_held || state.is("Degraded") || state.is("DrainDegraded")
+pub(super) fn is_by_operator(change: &ObjectChange) -> bool {
+    change.manager.starts_with("sriov-operator")
+}
+
+pub(super) fn is_cordon_by_operator(change: &ObjectChange) -> bool {
+    is_by_operator(change) && change.after.is_cordoned() && !change.before.is_cordoned()
+}
+
+/// Returns true if the operator ends a pod of a user.
+pub(super) fn is_eviction(change: &ObjectChange) -> bool {
+    is_by_operator(change) && change.path.plural() == "pods" && is_workload(&change.before)
 }
 
 pub(super) fn is_within(moment: Option<Instant>, period: Duration) -> bool {

@@ -3,12 +3,15 @@
 use std::{rc::Rc, time::Duration};
 
 use jiff::{SignedDuration, Unit};
+use tokio::{task::spawn_local, time::sleep};
 
 use super::{
+    checks::GRACE,
     installation,
-    intent::{Holds, Intent, NicSettings, NodeChoice, Policy, Pool, Window},
+    intent::{Holds, Intent, NO_ZONE, NicSettings, NodeChoice, Policy, Pool, Window},
     machine_pool,
     nic::{MAX_MTU, Nic},
+    objects::ObjectFields,
     random::Random,
     world::World,
 };
@@ -50,6 +53,25 @@ pub(super) const ACTIONS: [(&str, u64, AdminAction); 17] = [
     ),
 ];
 
+/// The further actions of a seed with accidents.
+pub(super) const RISKY_ACTIONS: [(&str, u64, AdminAction); 5] = [
+    ("change two policies in one step", 6, change_two_policies),
+    ("request an MTU that the NICs refuse", 2, |world, intent| {
+        if let Some(number) = some_key(&world.random, intent.policies.keys()) {
+            intent.policies.get_mut(&number).unwrap().settings.mtu = Some(MAX_MTU + 500);
+        }
+    }),
+    ("require a reboot during a drain", 4, |world, intent| {
+        if world.members().any(|it| world.state(it).is_in_drain()) {
+            for policy in intent.policies.values_mut() {
+                policy.settings.is_vfio = true;
+            }
+        }
+    }),
+    ("close a window during a drain", 3, close_window),
+    ("remove the zone of a node", 2, remove_zone),
+];
+
 /// Changes the intent and its objects. Returns false if nothing has changed.
 pub(super) fn act(world: &World, name: &str, action: impl FnOnce(&World, &mut Intent)) -> bool {
     let before = world.intent();
@@ -62,6 +84,11 @@ pub(super) fn act(world: &World, name: &str, action: impl FnOnce(&World, &mut In
         "administrator",
         format_args!("{name}: {}", difference(&before, &intent)),
     );
+    for server in &world.servers {
+        if !before.has_same_effect(&intent, &server.name, &server.truth().nics) {
+            server.change(|truth| truth.has_only_accident = false);
+        }
+    }
     world.push_intent(intent);
     world.stay_active_for(Duration::ZERO);
     installation::write_intent(world, &before, &world.intent());
@@ -178,11 +205,24 @@ pub(super) fn create_policy(world: &World, intent: &mut Intent) {
 }
 
 fn change_policy(world: &World, intent: &mut Intent) {
-    let random = &world.random;
-    let Some(number) = some_key(random, intent.policies.keys()) else {
-        return;
-    };
-    let policy = intent.policies.get_mut(&number).unwrap();
+    if let Some(number) = some_key(&world.random, intent.policies.keys()) {
+        edit_policy(
+            &world.random,
+            number,
+            intent.policies.get_mut(&number).unwrap(),
+        );
+    }
+}
+
+fn change_two_policies(world: &World, intent: &mut Intent) {
+    if intent.policies.len() > 1 {
+        for (number, policy) in intent.policies.iter_mut().take(2) {
+            edit_policy(&world.random, *number, policy);
+        }
+    }
+}
+
+fn edit_policy(random: &Random, number: usize, policy: &mut Policy) {
     let settings = &mut policy.settings;
     match random.number(1..=12) {
         1..=5 => settings.num_vfs = random.number(2..=6),
@@ -252,6 +292,25 @@ fn move_node(world: &World, intent: &mut Intent) {
         .insert(some_node(world), world.random.pick(&ZONES));
 }
 
+/// Removes a label for good. The operator waits for its return, and each new leader may wait again.
+fn remove_zone(world: &World, intent: &mut Intent) {
+    const LABEL_WAIT: Duration = Duration::from_secs(120);
+    let server = world.some_server();
+    if intent.zones[&server.name] == NO_ZONE || server.truth().former_zone.is_some() {
+        return;
+    }
+    let zone = intent.zones.insert(server.name.clone(), NO_ZONE);
+    server.change(|truth| truth.former_zone = zone);
+    let operator = world.operator.clone();
+    spawn_local(async move {
+        sleep(LABEL_WAIT + GRACE).await;
+        while !operator.is_current_for(LABEL_WAIT + GRACE) {
+            sleep(GRACE).await;
+        }
+        server.change(|truth| truth.former_zone = None);
+    });
+}
+
 fn toggle_firmware_plugin(world: &World, intent: &mut Intent) {
     let has_mellanox = |name: &String| {
         world
@@ -282,6 +341,20 @@ fn set_window(world: &World, intent: &mut Intent) {
         holds_all,
     });
     world.stay_active_for(wait);
+}
+
+/// Sets a window that has just closed.
+fn close_window(world: &World, intent: &mut Intent) {
+    if world.members().any(|it| world.state(it).is_in_drain()) {
+        let closes = (time::now() - SignedDuration::from_mins(1))
+            .round(Unit::Minute)
+            .unwrap();
+        some_holds(world, intent).window = Some(Window {
+            opens: closes - SignedDuration::from_hours(1),
+            closes,
+            holds_all: world.random.percent(30),
+        });
+    }
 }
 
 fn toggle_cordon(world: &World, intent: &mut Intent) {

@@ -14,17 +14,21 @@ use super::{
     activity::{Activity, node_of},
     administrator::{self, ZONES},
     installation,
-    intent::Intent,
+    intent::{Intent, NodeChoice},
     journal::Detail,
     kubelet::Kubelet,
     machine_pool,
     nic::Nic,
-    operator::Platform,
+    operator::{DaemonVersion, Platform},
     random::Random,
-    server::{Server, ServerPace},
+    server::{Membership, Server, ServerPace},
     world::World,
 };
 use crate::{base::time, k8s::fake_api::ObjectChange};
+
+/// Separates the numbers that decide about accidents from the other numbers of a seed. With this
+/// value, the rare seeds have no accidents.
+const ACCIDENT_STREAM: u64 = 20680;
 
 /// Runs a future in virtual time, which begins at the same moment in each run.
 pub(super) fn in_virtual_time<T>(run: impl Future<Output = T>) -> T {
@@ -46,7 +50,7 @@ pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     let has_dra = !is_openshift && !has_old_daemons && random.percent(30);
     let has_mellanox = random.percent(35);
     let count = random.weighted(&[(8, 2), (6, 3), (3, 4), (1, 5), (1, 6)]);
-    let servers: Vec<Server> = (0..count)
+    let mut servers: Vec<Server> = (0..count)
         .map(|index| server(index, has_mellanox, random.fork()))
         .collect();
     let mut intent = Intent::default();
@@ -67,13 +71,47 @@ pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     intent.holds.canaries = administrator::canaries(&random, 30);
     intent.disables_drain = random.percent(5);
     intent.pauses_machine_pool = is_openshift && random.percent(30);
+    let has_accidents = Random::new(seed ^ ACCIDENT_STREAM).percent(70);
+    if has_accidents {
+        add_risks(&random, has_mellanox, &mut servers, &mut intent);
+    }
+    let daemons = if has_old_daemons {
+        DaemonVersion::V1_5
+    } else if has_accidents && !has_dra && random.percent(35) {
+        DaemonVersion::V1_6
+    } else {
+        DaemonVersion::Latest
+    };
     let platform = Platform {
         is_openshift,
-        has_old_daemons,
+        daemons,
+        has_accidents,
         has_dra,
         has_period: seed.is_multiple_of(4),
     };
     Rc::new(World::new(platform, servers, intent, random, detail))
+}
+
+/// Adds servers that can join, pods that are slow to stop, and policies for parts of a pool.
+fn add_risks(random: &Random, has_mellanox: bool, servers: &mut Vec<Server>, intent: &mut Intent) {
+    for _ in 0..random.number(1..=2) {
+        let added = server(servers.len(), has_mellanox, random.fork());
+        if servers.len() > 2 {
+            added.leave(Membership::Spare);
+        }
+        intent.zones.insert(added.name.clone(), random.pick(&ZONES));
+        servers.push(added);
+    }
+    for server in servers {
+        server.pace.has_slow_pods = random.percent(20);
+    }
+    if random.percent(30) {
+        for (number, zone) in ZONES.into_iter().enumerate() {
+            let mut policy = administrator::new_policy(random, number);
+            policy.nodes = NodeChoice::Zone(zone);
+            intent.policies.insert(number, policy);
+        }
+    }
 }
 
 fn server(index: usize, has_mellanox: bool, random: Random) -> Server {
@@ -99,6 +137,7 @@ fn server(index: usize, has_mellanox: bool, random: Random) -> Server {
         } else {
             random.seconds(2..=20)
         },
+        has_slow_pods: false,
     };
     let is_mellanox = has_mellanox && random.percent(80);
     let nic = |slot: usize| {

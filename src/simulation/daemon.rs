@@ -6,19 +6,19 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use super::{
+    checks::harm,
     nic::{Nic, NicGlitch, is_vfio},
     objects::{
-        CURRENT_STATE, DESIRED_STATE, DEVICE_PLUGIN, DRAIN_COMPLETE, EVENTS, IDLE, NAMESPACE,
-        NODE_REQUEST, NODES, ObjectFields, PODS, STATES, WAIT_FOR_CONFIG, annotation_patch,
-        interface, now_text,
+        CURRENT_STATE, DESIRED_STATE, DEVICE_PLUGIN, DRAIN_COMPLETE, DRAIN_REQUIRED, EVENTS, IDLE,
+        NAMESPACE, NODE_REQUEST, NODES, ObjectFields, PODS, REBOOT_REQUIRED, STATES,
+        WAIT_FOR_CONFIG, annotation_patch, interface, now_text,
     },
+    operator::DaemonVersion,
     server::{Server, ServerFault, ServerTruth, SpecWork},
     world::World,
 };
 use crate::k8s::fake_api::FakeWriter;
 
-const DRAIN_REQUIRED: &str = "Drain_Required";
-const REBOOT_REQUIRED: &str = "Reboot_Required";
 /// The longest wait for a pod of the device plugin.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(120);
 const FIRST_BACKOFF: Duration = Duration::from_millis(5);
@@ -165,8 +165,9 @@ impl ConfigDaemon {
             state.annotation(CURRENT_STATE),
         );
         if state.is_in_drain() {
-            // A drain for a reboot evicts more pods, so the config daemon ends the other drain first.
-            if needs_reboot && request != REBOOT_REQUIRED {
+            // A drain for a reboot evicts more pods, so the latest version ends the other drain first.
+            if needs_reboot && request != REBOOT_REQUIRED && !self.world.platform.has_old_daemons()
+            {
                 self.request(IDLE);
                 return Some(Requeue::Poll);
             }
@@ -178,7 +179,7 @@ impl ConfigDaemon {
         if needs_drain {
             self.server.change(|truth| {
                 truth.work.requests += u32::from(request == IDLE);
-                truth.is_failing |= truth.work.requests > 1;
+                truth.is_failing |= truth.work.requests > 2;
             });
             self.request(if needs_reboot {
                 REBOOT_REQUIRED
@@ -187,15 +188,17 @@ impl ConfigDaemon {
             });
             return Some(Requeue::Poll);
         }
-        // Only an old config daemon withdraws a request that it no longer needs.
-        (request != IDLE && !self.world.platform.has_old_daemons).then_some(Requeue::Never)
+        // Only version 1.5 withdraws a request that it no longer needs.
+        (request != IDLE && self.world.platform.daemons != DaemonVersion::V1_5)
+            .then_some(Requeue::Never)
     }
 
     async fn apply(&mut self, state: &Value, needs_reboot: bool) -> Requeue {
-        let (spec, is_old) = (&state["spec"], self.world.platform.has_old_daemons);
+        let (spec, is_old) = (&state["spec"], self.world.platform.has_old_daemons());
         self.server.change(|truth| {
             truth.work.attempts += 1;
-            truth.is_failing |= truth.work.attempts > 2;
+            truth.is_failing |= truth.work.attempts > 3;
+            truth.work.skips_drain = !state.is_in_drain() && self.world.intent().disables_drain;
         });
         if !is_old {
             self.restart_plugin().await;
@@ -207,7 +210,7 @@ impl ConfigDaemon {
         if !self.configure_nics(spec).await {
             self.note("fails to configure a NIC");
             self.server.change(ServerTruth::record_setback);
-            if is_old {
+            if self.world.platform.daemons == DaemonVersion::V1_5 {
                 self.report("Failed", "cannot configure sriov interfaces".into());
             }
             return Requeue::Backoff;
@@ -230,7 +233,8 @@ impl ConfigDaemon {
         self.report("Succeeded", Value::Null);
         self.applied_generation = state.generation();
         self.server.change(|truth| {
-            truth.work.has_succeeded = true;
+            truth.applied_spec = spec.clone();
+            truth.has_lost_vfs = false;
             truth.record_idle();
         });
         Requeue::Poll
@@ -248,9 +252,8 @@ impl ConfigDaemon {
                 nic.differs(entry)
             };
             let is_missing = nic.glitch == Some(NicGlitch::Missing);
-            // The operator cannot know the VFs of a NIC that neither the spec nor the report has, so the checks must not see them.
-            if is_missing && entry.is_null() {
-                server.change(|truth| truth.nics[index].reset());
+            if is_missing && has_work && entry.is_null() {
+                server.change(|truth| truth.nics[index].has_forgotten_vfs = true);
             }
             if !has_work || is_missing {
                 continue;
@@ -261,7 +264,10 @@ impl ConfigDaemon {
                 server.change(ServerTruth::record_setback);
                 server.wait_until(|| !hangs()).await;
             }
+            harm::check_nic_change(&self.world, server, index);
             sleep(server.pace.per_nic).await;
+            // A pod can have started during the work.
+            harm::check_nic_change(&self.world, server, index);
             let has_succeeded = server.change(|truth| {
                 let nic = &mut truth.nics[index];
                 nic.reset();
@@ -306,6 +312,7 @@ impl ConfigDaemon {
         });
         self.writer().create(EVENTS, event);
         sleep(Duration::from_secs(2)).await;
+        harm::check_reboot(&self.world, &self.server);
         self.server.reboot();
     }
 

@@ -102,6 +102,7 @@ fn end_after(world: &Rc<World>, duration: Option<Duration>, end: impl FnOnce(&Wo
             Some(duration) => drop(timeout(duration, world.repair.cancelled()).await),
             None => world.repair.cancelled().await,
         }
+        world.wait_for_objects().await;
         end(&world);
     });
 }
@@ -115,7 +116,7 @@ fn disturb(
 ) {
     server.change_host(|truth| {
         truth.disturbances += 1;
-        truth.is_recovering = true;
+        truth.record_trouble();
         set(truth, true);
     });
     let server = Rc::clone(server);
@@ -128,7 +129,7 @@ fn disturb(
     });
 }
 
-fn break_server(world: &Rc<World>, server: &Rc<Server>, fault: ServerFault) -> bool {
+pub(super) fn break_server(world: &Rc<World>, server: &Rc<Server>, fault: ServerFault) -> bool {
     if server.truth().fault.is_some() {
         return false;
     }
@@ -139,6 +140,7 @@ fn break_server(world: &Rc<World>, server: &Rc<Server>, fault: ServerFault) -> b
         .then(|| world.random.seconds(300..=3000));
     disturb(world, server, duration, move |truth, is_on| {
         truth.fault = is_on.then_some(fault);
+        truth.set_plugin_blind(false);
         truth.work.setbacks = 0;
     });
     true
@@ -192,6 +194,7 @@ fn replace(world: &Rc<World>, server: &Rc<Server>) -> bool {
     }
     server.change(|truth| {
         (truth.boots_with_iommu, truth.rebuilt_at) = (false, Some(Instant::now()));
+        truth.applied_spec.take();
         for nic in &mut truth.nics {
             nic.move_to_other_slot();
         }
@@ -227,7 +230,7 @@ fn glitch(world: &Rc<World>, server: &Rc<Server>, glitch: NicGlitch, after_reboo
     }
     server.change_host(|truth| {
         truth.disturbances += 1;
-        truth.is_recovering = true;
+        truth.record_trouble();
         truth.nics[0].glitch = Some(glitch);
     });
     let duration = world

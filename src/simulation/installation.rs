@@ -1,20 +1,23 @@
 //! The objects that the administrator, the chart and the controller of the config write.
 
+use std::{collections::BTreeMap, time::Duration};
+
 use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::{
-    intent::{Holds, Intent, NodeChoice, Policy, Pool, policy_name},
+    intent::{Holds, Intent, NO_ZONE, NodeChoice, Policy, Pool, policy_name},
     machine_pool,
     nic::INTEL,
     objects::{
-        ALLOCATION, CONFIG_DAEMON, CONFIGS, CORDONED_BY, DAEMON_LABEL, DAEMON_SETS, DEVICE_PLUGIN,
-        HOSTNAME_LABEL, NAMESPACE, NODES, ObjectFields, PODS, POLICIES, POOLS, ZONE_LABEL,
-        now_text,
+        ALLOCATION, CONFIG_DAEMON, CONFIG_MAPS, CONFIGS, CORDONED_BY, DAEMON_LABEL, DAEMON_SETS,
+        DEVICE_PLUGIN, DRA_ATTRIBUTES, DRA_POLICIES, FEATURE_LABEL, HOSTNAME_LABEL, NAMESPACE,
+        NODES, ObjectFields, PODS, POLICIES, POOLS, STATES, ZONE_LABEL, now_text,
     },
     server::Server,
     world::World,
 };
-use crate::base::time;
+use crate::{base::time, installation::NodeRelease};
 
 const API_VERSION: &str = "sriovnetwork.openshift.io/v1";
 pub(super) const BUDGETS: &str = "/apis/policy/v1/namespaces/apps/poddisruptionbudgets";
@@ -23,7 +26,7 @@ const ADMIN: &str = "kubectl";
 /// Creates the cluster and the installation. The Nodes have been ready for hours.
 pub(super) fn install(world: &World) {
     let ready_since = time::annotation_text(time::now() - jiff::SignedDuration::from_hours(5));
-    for server in &world.servers {
+    for server in world.members() {
         world
             .api
             .writer("kubelet")
@@ -41,43 +44,35 @@ pub(super) fn install(world: &World) {
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "supported-nic-ids" },
         "data": { "Intel_i40e_25G_SFP28": "8086 158b 154c", "Nvidia_mlx5_ConnectX-5": "15b3 1017 1018" },
     });
-    world
-        .api
-        .put_as("helm", "/api/v1/namespaces/sriov/configmaps", nics);
+    world.api.put_as("helm", CONFIG_MAPS, nics);
+    write_intent(world, &world.intent(), &world.intent());
+}
+
+fn write_device_plugin(world: &World) {
     let selector =
         json!({ DAEMON_LABEL: "true", "sriovnetwork.openshift.io/device-plugin": "Enabled" });
     let mut plugin = daemon_set(DEVICE_PLUGIN, &selector, &[]);
-    if !world.platform.has_old_daemons {
+    if !world.platform.has_old_daemons() {
         plugin["spec"]["template"]["spec"]["initContainers"] =
             json!([{ "name": "sriov-device-plugin-init", "image": "daemon" }]);
     }
     world.api.put_as("helm", DAEMON_SETS, plugin);
-    write_intent(world, &world.intent(), &world.intent());
 }
 
 /// Writes the objects of an intent, and deletes those that only the earlier intent has.
 pub(super) fn write_intent(world: &World, before: &Intent, intent: &Intent) {
     write_config(world, intent);
-    let pools = intent.pools.iter().map(|(name, it)| pool(name, it));
-    replace_all(world, POOLS, pools.collect());
-    let policies = intent
-        .policies
-        .iter()
-        .map(|(number, it)| policy(*number, it));
-    replace_all(world, POLICIES, policies.collect());
+    write_pools_and_policies(world, intent);
     replace_all(
         world,
         BUDGETS,
         intent.protected.iter().map(|node| budget(node)).collect(),
     );
     let writer = world.api.writer(ADMIN);
-    for server in &world.servers {
+    for server in world.members() {
         let name = &server.name;
-        writer.merge(
-            NODES,
-            name,
-            &json!({ "metadata": { "labels": { ZONE_LABEL: intent.zones[name] } } }),
-        );
+        // The labels follow the intent.
+        server.wake();
         let cordons = intent.cordoned.contains(name);
         if cordons != before.cordoned.contains(name)
             && !world.node(server).has_annotation(CORDONED_BY)
@@ -91,6 +86,61 @@ pub(super) fn write_intent(world: &World, before: &Intent, intent: &Intent) {
     }
     if intent.pauses_machine_pool != before.pauses_machine_pool {
         machine_pool::set_paused(world, intent.pauses_machine_pool);
+    }
+}
+
+pub(super) fn write_pools_and_policies(world: &World, intent: &Intent) {
+    let pools = intent.pools.iter().map(|(name, it)| pool(name, it));
+    replace_all(world, POOLS, pools.collect());
+    let policies = intent
+        .policies
+        .iter()
+        .map(|(number, it)| policy(*number, it));
+    replace_all(world, POLICIES, policies.collect());
+}
+
+pub(super) fn delete_pools_and_policies(world: &World) {
+    write_pools_and_policies(world, &Intent::default());
+}
+
+/// Deletes the config, and does the work of its finalizer and of the garbage collector.
+pub(super) async fn delete_config(world: &World) {
+    let config = world.api.read(CONFIGS, "default").unwrap();
+    let finalizer = json!({ "metadata": { "finalizers": ["operatorconfig.finalizers.sriovnetwork.openshift.io"] } });
+    world
+        .api
+        .writer("helm")
+        .merge(CONFIGS, "default", &finalizer);
+    world.api.writer(ADMIN).delete(CONFIGS, "default", None);
+    // The finalizer shares its caches with the other controllers, so it cannot be ahead of them.
+    while !world.operator.is_current_for(Duration::from_secs(1)) {
+        sleep(Duration::from_secs(1)).await;
+    }
+    for name in [CONFIG_DAEMON, DEVICE_PLUGIN] {
+        world.api.writer("helm").delete(DAEMON_SETS, name, None);
+    }
+    let client = world.api.client();
+    loop {
+        sleep(Duration::from_secs(2)).await;
+        let outcome = Box::pin(NodeRelease::new(&client, NAMESPACE, false).release()).await;
+        if outcome.stopping.is_empty() && outcome.errors.is_empty() {
+            break;
+        }
+    }
+    world.api.delete(CONFIGS, "default");
+    let collector = world.api.writer("garbage-collector");
+    for collection in [
+        STATES,
+        CONFIG_MAPS,
+        DAEMON_SETS,
+        DRA_POLICIES,
+        DRA_ATTRIBUTES,
+    ] {
+        for object in world.api.list(collection) {
+            if object["metadata"]["ownerReferences"][0]["uid"] == config.uid() {
+                collector.delete(collection, object.name(), None);
+            }
+        }
     }
 }
 
@@ -109,7 +159,8 @@ fn replace_all(world: &World, collection: &str, objects: Vec<Value>) {
 }
 
 /// Writes the config, and does the work of its controller.
-fn write_config(world: &World, intent: &Intent) {
+pub(super) fn write_config(world: &World, intent: &Intent) {
+    write_device_plugin(world);
     let disabled: &[&str] = if intent.disables_firmware_plugin {
         &["mellanox"]
     } else {
@@ -122,7 +173,7 @@ fn write_config(world: &World, intent: &Intent) {
             "configDaemonNodeSelector": { DAEMON_LABEL: "true" }, "enableInjector": false, "enableOperatorWebhook": false,
             "disableDrain": intent.disables_drain, "disablePlugins": disabled,
             "featureGates": {
-                "blockDevicePluginUntilConfigured": !world.platform.has_old_daemons, "draPools": world.platform.has_dra,
+                "blockDevicePluginUntilConfigured": !world.platform.has_old_daemons(), "draPools": world.platform.has_dra,
             },
         },
     });
@@ -229,7 +280,7 @@ fn pool(name: &str, pool: &Pool) -> Value {
 
 fn policy(number: usize, policy: &Policy) -> Value {
     let nodes = match &policy.nodes {
-        NodeChoice::All => json!({ "kubernetes.io/os": "linux" }),
+        NodeChoice::All => json!({ FEATURE_LABEL: "true" }),
         NodeChoice::Zone(zone) => json!({ ZONE_LABEL: zone }),
         NodeChoice::Node(name) => json!({ HOSTNAME_LABEL: name }),
     };
@@ -259,12 +310,31 @@ fn budget(node: &str) -> Value {
     })
 }
 
+/// Returns the labels that other programs than the kubelet give a Node. `None` is a missing label.
+pub(super) fn changing_labels(
+    world: &World,
+    server: &Server,
+    has_daemon: bool,
+) -> BTreeMap<&'static str, Option<&'static str>> {
+    let zone = world.intent().zones[&server.name];
+    let mut labels = BTreeMap::from([
+        (FEATURE_LABEL, Some("true")),
+        (ZONE_LABEL, (zone != NO_ZONE).then_some(zone)),
+        (
+            DAEMON_LABEL,
+            Some(if has_daemon { "true" } else { "false" }),
+        ),
+    ]);
+    for key in server.truth().lost_labels {
+        labels.insert(key, None);
+    }
+    labels
+}
+
 pub(super) fn node(world: &World, server: &Server, ready_since: &str) -> Value {
     let name = &server.name;
-    let labels = json!({
-        HOSTNAME_LABEL: name, ZONE_LABEL: world.intent().zones[name], DAEMON_LABEL: "false",
-        "kubernetes.io/os": "linux", "node-role.kubernetes.io/worker": "",
-    });
+    let mut labels = json!({ HOSTNAME_LABEL: name, "kubernetes.io/os": "linux", "node-role.kubernetes.io/worker": "" });
+    json_patch::merge(&mut labels, &json!(changing_labels(world, server, false)));
     json!({
         "apiVersion": "v1", "kind": "Node",
         "metadata": { "name": name, "labels": labels, "annotations": machine_pool::node_annotations(world) },
@@ -313,13 +383,19 @@ pub(super) fn daemon_pod(daemon_set: &Value, name: &str, node: &str) -> Value {
     pod
 }
 
-pub(super) fn workload_pod(name: &str, node: &str, resource: &str) -> Value {
+/// Returns a pod of a user. The budget of the node protects only a pod with a VF.
+pub(super) fn workload_pod(world: &World, server: &Server, resource: Option<&str>) -> Value {
+    let node = server.name.as_str();
+    let app = if resource.is_some() { node } else { "web" };
+    let name = world.unique_name(&format!("app-{app}"));
+    let grace = if server.pace.has_slow_pods { 300 } else { 60 };
     let owner = json!({ "apiVersion": "apps/v1", "kind": "ReplicaSet", "name": node, "uid": node, "controller": true });
-    let resources = json!({ "requests": { resource: "1" }, "limits": { resource: "1" } });
+    let amounts: Value = resource.into_iter().map(|it| (it, "1")).collect();
+    let resources = json!({ "requests": amounts, "limits": amounts });
     json!({
         "apiVersion": "v1", "kind": "Pod",
-        "metadata": { "name": name, "namespace": "apps", "labels": { "app": node }, "ownerReferences": [owner] },
-        "spec": { "nodeName": node, "terminationGracePeriodSeconds": 60, "containers": [{ "name": "app", "image": "app", "resources": resources }] },
+        "metadata": { "name": name, "namespace": "apps", "labels": { "app": app }, "ownerReferences": [owner] },
+        "spec": { "nodeName": node, "terminationGracePeriodSeconds": grace, "containers": [{ "name": "app", "image": "app", "resources": resources }] },
         "status": { "phase": "Pending" },
     })
 }

@@ -1,10 +1,19 @@
 //! What the administrator wants, as plain data. The checks compute from it what each server should get.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
-use super::nic::{INTEL, MAX_MTU, Nic};
+use super::{
+    nic::{INTEL, MAX_MTU, Nic},
+    objects::RESOURCE_PREFIX,
+};
+
+/// The zone of a node without the label. No pool selects such a node.
+pub(super) const NO_ZONE: &str = "";
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Intent {
@@ -82,8 +91,33 @@ pub(super) fn policy_name(number: usize) -> String {
     format!("p{number}")
 }
 
+impl NodeGroup {
+    /// Returns the key of the group in the ConfigMap of the trials.
+    pub(super) fn key(self) -> &'static str {
+        match self {
+            Self::Pool(name) => name,
+            Self::WithoutPool | Self::SeveralPools => "_default",
+        }
+    }
+}
+
+impl NicSettings {
+    pub(super) fn full_resource(&self) -> String {
+        format!("{RESOURCE_PREFIX}/{}", self.resource)
+    }
+
+    pub(super) fn are_on(&self, nic: &Nic) -> bool {
+        nic.num_vfs() == self.num_vfs
+            && nic.mtu >= self.mtu.unwrap_or(0)
+            && nic.vfs.iter().all(|vf| vf.is_vfio == self.is_vfio)
+    }
+}
+
 impl Intent {
     pub(super) fn group_of(&self, node: &str) -> NodeGroup {
+        if self.zones[node] == NO_ZONE {
+            return NodeGroup::WithoutPool;
+        }
         let mut pools = self
             .pools
             .keys()
@@ -111,14 +145,35 @@ impl Intent {
         }
     }
 
-    /// Returns the number of canaries of this node's group.
-    pub(super) fn canaries(&self, node: &str) -> usize {
-        let canaries = match self.group_of(node) {
+    /// Returns the number of canaries of a group, and the time for which they must be ready.
+    pub(super) fn canaries(&self, group: NodeGroup) -> Option<(usize, Duration)> {
+        let (count, ready_for) = match group {
             NodeGroup::WithoutPool => self.holds.canaries,
-            NodeGroup::Pool(name) => self.pools[name].holds.canaries,
+            NodeGroup::Pool(name) => self.pools.get(name)?.holds.canaries,
             NodeGroup::SeveralPools => None,
-        };
-        canaries.map_or(0, |(count, _)| count)
+        }?;
+        Some((
+            count,
+            ready_for.parse::<SignedDuration>().unwrap().unsigned_abs(),
+        ))
+    }
+
+    pub(super) fn uses_dra(&self, node: &str) -> bool {
+        self.pool_of(node).is_some_and(|pool| pool.uses_dra)
+    }
+
+    /// Returns the annotations of the config and of each pool that selects a node.
+    fn holds_of(&self, node: &str) -> impl Iterator<Item = &Holds> {
+        let zone = self.zones[node];
+        self.pools
+            .iter()
+            .filter(move |(name, _)| zone != NO_ZONE && ["all", zone].contains(name))
+            .map(|(_, pool)| &pool.holds)
+            .chain([&self.holds])
+    }
+
+    pub(super) fn is_paused(&self, node: &str) -> bool {
+        self.holds_of(node).any(|it| it.is_paused)
     }
 
     /// Returns true if a pause or a window forbids a new spec, or with `is_drain` a new drain.
@@ -126,7 +181,7 @@ impl Intent {
         let is_closed =
             |it: &Window| (is_drain || it.holds_all) && !(it.opens..it.closes).contains(&at);
         let holds = |it: &Holds| it.is_paused || it.window.as_ref().is_some_and(is_closed);
-        holds(&self.holds) || self.pool_of(node).is_some_and(|pool| holds(&pool.holds))
+        self.holds_of(node).any(holds)
     }
 
     pub(super) fn selects(&self, policy: &Policy, node: &str) -> bool {
@@ -155,6 +210,27 @@ impl Intent {
     /// Returns the number and the settings of the policy that applies to a NIC.
     pub(super) fn wanted(&self, node: &str, nic: &Nic) -> Option<(usize, &NicSettings)> {
         self.policies_of(node, nic).last()
+    }
+
+    /// Returns the number of devices that a node should offer of each resource.
+    pub(super) fn resources(&self, node: &str, nics: &[Nic]) -> BTreeMap<String, u64> {
+        let mut counts = BTreeMap::new();
+        for (_, wanted) in nics.iter().filter_map(|nic| self.wanted(node, nic)) {
+            *counts.entry(wanted.full_resource()).or_default() += wanted.num_vfs;
+        }
+        counts
+    }
+
+    /// Returns true if the step from one intent to the other gives a node no work.
+    pub(super) fn has_same_effect(&self, other: &Self, node: &str, nics: &[Nic]) -> bool {
+        let allocation = |it: &Self| {
+            let is_unclear = it.disables_drain || it.group_of(node) == NodeGroup::SeveralPools;
+            (it.uses_dra(node), is_unclear)
+        };
+        nics.iter()
+            .all(|nic| self.wanted(node, nic) == other.wanted(node, nic))
+            && allocation(self) == allocation(other)
+            && self.disables_firmware_plugin == other.disables_firmware_plugin
     }
 
     /// Returns true if a policy requests more VFs than a NIC can get.

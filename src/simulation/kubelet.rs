@@ -17,14 +17,15 @@ use tokio::{
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
+    checks::harm,
     daemon::ConfigDaemon,
     installation,
     objects::{
-        CONFIG_DAEMON, DAEMON_LABEL, DAEMON_SETS, DEVICE_PLUGIN, NODES, ObjectFields, PODS,
+        CONFIG_DAEMON, DAEMON_SETS, DEVICE_PLUGIN, NODES, ObjectFields, PODS, RESOURCE_PREFIX,
         WAIT_FOR_CONFIG, annotation_patch, interface, now_text,
     },
     offers::{self, RunningPlugin},
-    server::{Server, ServerFault},
+    server::{Membership, Server, ServerFault},
     world::World,
 };
 use crate::k8s::fake_api::FakeWriter;
@@ -73,12 +74,16 @@ impl Kubelet {
         let node = self.world.node(&self.server);
         let pods = self.world.pods_on(&self.server.name);
         if node.is_null() {
+            // Kubernetes keeps the pods of a deleted Node for longer than a kubelet needs to register.
+            if !self.server.truth().is_down() {
+                return;
+            }
             for pod in &pods {
                 self.writer().delete(PODS, &key(pod), Some(0));
             }
             return;
         }
-        self.sync_label(&node);
+        self.sync_labels(&node);
         self.sync_daemon_sets(&node, &pods);
         if self.server.truth().is_down() {
             return;
@@ -105,7 +110,8 @@ impl Kubelet {
             self.server.truth().boots_at,
             self.server.truth().is_unplugged,
         );
-        if !is_unplugged && self.has_reached("boot", boots_at.unwrap()) {
+        let is_member = self.server.truth().membership == Membership::Member;
+        if is_member && !is_unplugged && self.has_reached("boot", boots_at.unwrap()) {
             self.boot();
         }
     }
@@ -131,11 +137,15 @@ impl Kubelet {
         self.stop_pods();
     }
 
-    fn sync_label(&mut self, node: &Value) {
+    fn sync_labels(&mut self, node: &Value) {
         let has_driver = self.has_run_for("driver", self.server.pace.driver_start);
-        let label = (has_driver && !self.server.truth().is_excluded).to_string();
-        if node.label(DAEMON_LABEL) != label {
-            let patch = json!({ "metadata": { "labels": { DAEMON_LABEL: label } } });
+        let has_daemon = has_driver && !self.server.truth().is_excluded;
+        let labels = installation::changing_labels(&self.world, &self.server, has_daemon);
+        if labels
+            .iter()
+            .any(|(key, value)| node.label(key) != value.unwrap_or_default())
+        {
+            let patch = json!({ "metadata": { "labels": labels } });
             self.world
                 .api
                 .writer("labeler")
@@ -193,6 +203,8 @@ impl Kubelet {
         if is_terminating(pod) {
             let seconds = if owner(pod)["kind"] == "DaemonSet" {
                 1..=6
+            } else if self.server.pace.has_slow_pods {
+                100..=280
             } else {
                 1..=60
             };
@@ -210,6 +222,19 @@ impl Kubelet {
             }
             return;
         }
+        // A pod that requests a VF starts only if it gets one.
+        let mut nic = None;
+        if !pod.is("Ready")
+            && let Some(resource) = requested_resource(pod)
+        {
+            nic = self
+                .plugin
+                .as_ref()
+                .and_then(|it| it.find_nic(&self.server, resource));
+            if nic.is_none() {
+                return;
+            }
+        }
         let seconds = if app == CONFIG_DAEMON { 5..=50 } else { 2..=12 };
         if pod.is("Ready")
             || pod.has_annotation(WAIT_FOR_CONFIG)
@@ -218,7 +243,11 @@ impl Kubelet {
             return;
         }
         self.set_pod_ready(pod, "True");
-        if app == DEVICE_PLUGIN {
+        if let Some(nic) = nic {
+            self.server
+                .change(|truth| truth.nics[nic].users.insert(name.to_owned()));
+        } else if app == DEVICE_PLUGIN {
+            harm::check_plugin_start(&self.world, &self.server, pod);
             self.plugin = Some(RunningPlugin::start(&self.world, &self.server, pod));
         } else if app == CONFIG_DAEMON {
             let has_firmware_plugin = pod["spec"]["containers"][0]["args"][1].is_null();
@@ -243,20 +272,23 @@ impl Kubelet {
         }
     }
 
-    /// Keeps one pod with a VF on the node.
+    /// Keeps one pod with a VF and one without on the node.
     fn sync_workload(&mut self, node: &Value, pods: &[Arc<Value>]) {
+        if node.is_cordoned() {
+            return;
+        }
+        let has_pod = |with_vf: bool| {
+            pods.iter()
+                .any(|pod| is_workload(pod) && requested_resource(pod).is_some() == with_vf)
+        };
         let resource = self.server.truth().offered.keys().next().cloned();
-        let has_pod = pods.iter().any(|pod| owner(pod)["kind"] != "DaemonSet");
-        if let Some(resource) = resource
-            && !has_pod
-            && !node.is_cordoned()
-            && self.is_due("schedule", 10..=60)
-        {
-            let name = self.world.unique_name(&format!("app-{}", node.name()));
-            self.writer().create(
-                PODS,
-                installation::workload_pod(&name, node.name(), &resource),
-            );
+        if resource.is_some() && !has_pod(true) && self.is_due("schedule", 10..=60) {
+            let pod = installation::workload_pod(&self.world, &self.server, resource.as_deref());
+            self.writer().create(PODS, pod);
+        }
+        if !has_pod(false) && self.is_due("schedule without a VF", 10..=60) {
+            let pod = installation::workload_pod(&self.world, &self.server, None);
+            self.writer().create(PODS, pod);
         }
     }
 
@@ -338,7 +370,7 @@ impl Kubelet {
 }
 
 /// Returns the name of a pod in the collection of all namespaces.
-fn key(pod: &Value) -> String {
+pub(super) fn key(pod: &Value) -> String {
     format!("{}/{}", pod["metadata"]["namespace"].text(), pod.name())
 }
 
@@ -348,4 +380,17 @@ fn owner(pod: &Value) -> &Value {
 
 fn is_terminating(pod: &Value) -> bool {
     pod["metadata"]["deletionTimestamp"].is_string()
+}
+
+/// Returns true for a pod of a user, which a drain can evict.
+pub(super) fn is_workload(pod: &Value) -> bool {
+    owner(pod)["kind"] == "ReplicaSet"
+}
+
+pub(super) fn requested_resource(pod: &Value) -> Option<&str> {
+    let limits = pod["spec"]["containers"][0]["resources"]["limits"].as_object()?;
+    limits
+        .keys()
+        .map(String::as_str)
+        .find(|name| name.starts_with(RESOURCE_PREFIX))
 }

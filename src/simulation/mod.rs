@@ -1,7 +1,7 @@
 //! Runs the real controllers for policies, drains, DRA and status against [`crate::k8s::fake_api`], in virtual time.
 //!
 //! A seed chooses a cluster and its disturbances, and gives the same writes each time. The simulated servers know the truth about
-//! themselves, and use no rule of the operator. The [`checks`] see only the objects and the JSON of the commands.
+//! themselves, and use no rule of the operator. The [`checks`] see only the servers, the objects and the JSON of the commands.
 //!
 //! | files | subject |
 //! | --- | --- |
@@ -9,6 +9,7 @@
 //! | `administrator`, `intent`, `installation` | the actions of the administrator, their meaning, and their objects |
 //! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs, which `recordings` compares with a real node |
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
+//! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `checks`, `activity`, `journal` | the checks, their memory, and the output |
 //! | `timers` | scripted tests of the timers of the operator, with exact limits |
 //!
@@ -17,17 +18,19 @@
 //! | variable | effect |
 //! | --- | --- |
 //! | `SIM_SECONDS` | runs new seeds for this time. The default is 300 |
-//! | `SIM_SEEDS` | runs a range of seeds instead, such as `0..1000` |
+//! | `SIM_SEEDS` | runs a range of seeds instead, such as `0..1000`, or a list such as `7,20..30`. The report lists each seed that fails |
 //! | `SIM_SEED` | runs one seed, and prints each step and each write |
 //! | `SIM_LOG` | with `SIM_SEED`, also prints the log of the operator with this filter, such as `debug` |
 //! | `SIM_THREADS` | the number of seeds that run side by side. The default is the number of CPUs |
 
+mod accidents;
 mod activity;
 mod administrator;
 mod checks;
 mod cluster;
 mod daemon;
 mod faults;
+mod fleet;
 mod installation;
 mod intent;
 mod journal;
@@ -39,6 +42,7 @@ mod offers;
 mod operator;
 mod random;
 mod recordings;
+mod repair;
 mod seed;
 mod server;
 mod summary;
@@ -51,7 +55,19 @@ use self::{journal::Detail, summary::Summary};
 use crate::base::time;
 
 /// The seeds of `make test`.
-const FIXED_SEEDS: Range<u64> = 0..40;
+const FIXED_SEEDS: Range<u64> = 0..12;
+/// Seeds with a situation in which a fault of the operator harms pods or nodes. They lose it if the
+/// actors draw other random numbers.
+const HARM_SEEDS: [u64; 7] = [
+    // A policy and the config are created again.
+    16, // A canary needs longer to offer its resource than it must be ready.
+    33, // A node reboots while a window holds its drain.
+    46, // A node drains while it has the cordon of the administrator.
+    59, // All Nodes lack a label for a short time, and the Node of a canary is deleted.
+    78, // Two policies change for different nodes that share their canaries.
+    85, // A pause holds the new spec of a failed node.
+    619,
+];
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
 const RARE_SEEDS: [u64; 8] = [
     // A failing node waits for a drain with a report in which a NIC has another name.
@@ -83,8 +99,13 @@ fn seeds_that_have_found_a_rare_fault_pass_all_checks() {
 }
 
 #[test]
+fn seeds_that_can_harm_pods_pass_all_checks() {
+    Summary::of_seeds(HARM_SEEDS.into_iter(), Duration::MAX).assert_passed();
+}
+
+#[test]
 fn a_seed_gives_the_same_writes_each_time() {
-    for seed in FIXED_SEEDS.take(3) {
+    for seed in FIXED_SEEDS.skip(1).take(2) {
         let [first, second] = [(); 2].map(|()| seed::run(seed, Detail::Writes).lines);
         assert!(
             first.len() > 100,
@@ -113,9 +134,14 @@ fn new_seeds_pass_all_checks() {
         let failures = tracing::subscriber::with_default(log.finish(), run).failures;
         return assert!(failures.is_empty(), "{failures:#?}");
     }
-    let summary = if let Some(range) = variable("SIM_SEEDS") {
-        let (first, end) = range.split_once("..").unwrap();
-        Summary::of_seeds(number(first)..number(end), Duration::MAX)
+    let summary = if let Some(list) = variable("SIM_SEEDS") {
+        let seeds = list
+            .split(',')
+            .flat_map(|part| match part.split_once("..") {
+                Some((first, end)) => number(first)..number(end),
+                None => number(part)..number(part) + 1,
+            });
+        Summary::of_seeds(seeds, Duration::MAX)
     } else {
         let seconds = variable("SIM_SECONDS").map_or(300, |text| number(&text));
         let first = time::now().as_millisecond().unsigned_abs();

@@ -1,5 +1,7 @@
 //! A physical NIC of a simulated server, and how the config daemon reports and configures it.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::objects::ObjectFields;
@@ -20,6 +22,11 @@ pub(super) struct Nic {
     pub(super) mtu: u64,
     pub(super) is_up: bool,
     pub(super) vfs: Vec<Vf>,
+    /// The pods that have got one of the current VFs.
+    pub(super) users: BTreeSet<String>,
+    /// The NIC was unreadable when the config daemon should have removed its VFs. They stay until
+    /// the next spec, and the operator cannot tell them from the VFs of another program.
+    pub(super) has_forgotten_vfs: bool,
     pub(super) glitch: Option<NicGlitch>,
 }
 
@@ -54,6 +61,8 @@ impl Nic {
             mtu: DEFAULT_MTU,
             is_up: false,
             vfs: Vec::new(),
+            users: BTreeSet::new(),
+            has_forgotten_vfs: false,
             glitch: None,
         }
     }
@@ -81,6 +90,8 @@ impl Nic {
 
     pub(super) fn reset(&mut self) {
         self.vfs.clear();
+        self.has_forgotten_vfs = false;
+        self.users.clear();
         self.mtu = DEFAULT_MTU;
     }
 

@@ -17,6 +17,7 @@ macro_rules! own_collection {
 pub(super) const NODES: &str = "/api/v1/nodes";
 pub(super) const PODS: &str = "/api/v1/pods";
 pub(super) const EVENTS: &str = "/api/v1/events";
+pub(super) const CONFIG_MAPS: &str = "/api/v1/namespaces/sriov/configmaps";
 pub(super) const SLICES: &str = "/apis/resource.k8s.io/v1/resourceslices";
 pub(super) const DAEMON_SETS: &str = own_collection!("apps/v1", "daemonsets");
 pub(super) const CONFIGS: &str =
@@ -38,11 +39,15 @@ pub(super) const DRA_ATTRIBUTES: &str = own_collection!(
 
 pub(super) const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
 pub(super) const DEVICE_PLUGIN: &str = "sriov-device-plugin";
+/// The ConfigMap with the trials of the pools.
+pub(super) const TRIALS: &str = "sriov-operator-trials";
 pub(super) const RESOURCE_PREFIX: &str = "openshift.io";
 
 /// The label of `configDaemonNodeSelector`.
 pub(super) const DAEMON_LABEL: &str = "example.com/sriov-ready";
 pub(super) const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
+pub(super) const FEATURE_LABEL: &str = "feature.node.kubernetes.io/network-sriov.capable";
+pub(super) const DRA_LABEL: &str = "sriovnetwork.openshift.io/dra-driver";
 pub(super) const ZONE_LABEL: &str = "example.com/zone";
 
 pub(super) const NODE_REQUEST: &str = "sriovnetwork.openshift.io/state";
@@ -57,6 +62,8 @@ pub(super) const ALLOCATION_MOVE: &str = "sriovnetwork.openshift.io/device-alloc
 pub(super) const ALLOCATION_PROBLEM: &str = "sriovnetwork.openshift.io/device-allocation-problem";
 
 pub(super) const IDLE: &str = "Idle";
+pub(super) const DRAIN_REQUIRED: &str = "Drain_Required";
+pub(super) const REBOOT_REQUIRED: &str = "Reboot_Required";
 pub(super) const DRAINING: &str = "Draining";
 pub(super) const DRAIN_COMPLETE: &str = "DrainComplete";
 

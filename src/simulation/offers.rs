@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::{
     nic::{group_of, is_vfio},
     objects::{
-        DRA_ATTRIBUTES, DRA_POLICIES, NODES, ObjectFields, RESOURCE_PREFIX, SLICES, interface,
+        DRA_ATTRIBUTES, DRA_LABEL, DRA_POLICIES, NODES, ObjectFields, RESOURCE_PREFIX, SLICES,
+        interface,
     },
     server::{Server, ServerFault},
     world::World,
@@ -35,15 +36,31 @@ impl RunningPlugin {
                 vfs.insert(nic.vf_address(id), resource);
             }
         }
+        let is_dra = pod.label(DRA_LABEL) == "true";
+        server.change(|truth| {
+            truth.runs_dra = is_dra;
+            truth.set_plugin_blind(truth.fault == Some(ServerFault::OffersNothing));
+        });
         Self {
             pod: pod.name().to_owned(),
-            is_dra: pod.label("sriovnetwork.openshift.io/dra-driver") == "true",
+            is_dra,
             vfs,
         }
     }
 
+    /// Returns the index of a NIC from which a pod can get a VF of this resource.
+    pub(super) fn find_nic(&self, server: &Server, resource: &str) -> Option<usize> {
+        server.truth().nics.iter().position(|nic| {
+            let known = self.vfs.get(&nic.vf_address(0));
+            nic.num_vfs() > 0 && known.is_some_and(|it| it.as_deref() == Some(resource))
+        })
+    }
+
     /// Returns the number of devices of each resource.
     pub(super) fn devices(&self, world: &World, server: &Server) -> BTreeMap<String, u64> {
+        if server.truth().is_plugin_blind {
+            return BTreeMap::new();
+        }
         let resources = if self.is_dra {
             self.dra_resources(world, server)
         } else {

@@ -48,11 +48,29 @@ static RENDERER: LazyLock<Arc<Renderer>> =
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Platform {
     pub(super) is_openshift: bool,
-    /// The config daemons have version 1.5, so that the device plugin does not wait for them.
-    pub(super) has_old_daemons: bool,
+    pub(super) daemons: DaemonVersion,
+    /// The seed has accidents, and nodes that join and leave.
+    pub(super) has_accidents: bool,
     pub(super) has_dra: bool,
     /// The controllers reconcile each key periodically. Most seeds lack this, so that they find forgotten wake-ups.
     pub(super) has_period: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum DaemonVersion {
+    /// Reports its failures, and withdraws a request that it no longer needs.
+    V1_5,
+    /// Keeps each request, even if its drain becomes a reboot.
+    V1_6,
+    /// Asks again if its drain becomes a reboot, and lets the device plugin wait for its work.
+    #[default]
+    Latest,
+}
+
+impl Platform {
+    pub(super) fn has_old_daemons(self) -> bool {
+        self.daemons != DaemonVersion::Latest
+    }
 }
 
 /// Returns the settings of the controllers.

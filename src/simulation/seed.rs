@@ -3,24 +3,24 @@
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
 use futures::StreamExt as _;
-use serde_json::Value;
+
 use tokio::{
     task::spawn_local,
     time::{Instant, sleep, sleep_until, timeout},
 };
 
 use super::{
+    accidents::ACCIDENTS,
     activity::Activity,
-    administrator::{self, ACTIONS, AdminAction},
+    administrator::{self, ACTIONS, AdminAction, RISKY_ACTIONS},
     checks::{GRACE, commands, readiness, settled, writes::WriteChecks},
     cluster,
     faults::{self, FAULTS, Fault},
+    fleet::FLEET_EVENTS,
     intent::Intent,
     journal::{Detail, SeedResult},
-    objects::{
-        CANARY_SINCE, CONFIG_DAEMON, DESIRED_STATE, IDLE, NAMESPACE, ObjectFields, PODS, STATES,
-        annotation_patch,
-    },
+    objects::ObjectFields,
+    repair,
     server::Server,
     world::World,
 };
@@ -37,6 +37,15 @@ const SUBJECTS: [&[&str]; 7] = [
     &["reboot", "replaced", "switched off", "disableDrain"],
     &["pause or resume", "window", "pool"],
     &["leader", "answers", "watch"],
+];
+/// The further groups of a seed with accidents.
+const ACCIDENT_SUBJECTS: [&[&str]; 6] = [
+    &["accident", "leader"],
+    &["accident", "pause or resume", "canaries"],
+    &["close a window", "kured", "refuse", "revert the policies"],
+    &["canaries", "refuse", "failed Node", "join"],
+    &["canaries", "two policies", "finds no VFs", "zone"],
+    &["require a reboot", "cordon", "DRA"],
 ];
 const MACHINE_POOL_SUBJECT: &[&str] = &["MachineConfigPool", "budget"];
 
@@ -68,7 +77,7 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
         disturb(&world, &activity).await;
         world.operator.cancel_faults();
         let is_done = check_settled(&world, &activity).await;
-        if repair(&world) || !is_done {
+        if repair::begin(&world) || !is_done {
             check_settled(&world, &activity).await;
         }
         world.journal.take()
@@ -86,7 +95,8 @@ fn describe_cluster(world: &World) {
             format_args!("has the NICs {vendors:?} and {pace:.0?}"),
         );
         let traits = [
-            (world.platform.has_old_daemons, "an old config daemon"),
+            (world.platform.has_old_daemons(), "an old config daemon"),
+            (pace.has_slow_pods, "slow pods"),
             (pace.boot > Duration::from_secs(600), "a slow boot"),
             (!pace.driver_start.is_zero(), "a driver container"),
             (vendors.len() == 8, "8 NICs"),
@@ -102,20 +112,42 @@ fn describe_cluster(world: &World) {
     );
 }
 
+/// Returns the kinds of disturbances with their names and their usual weights.
+fn disturbances(has_accidents: bool) -> Vec<(&'static str, u64, Disturbance)> {
+    let action = |(name, weight, action)| (name, weight, Disturbance::Action(action));
+    let fault = |(name, weight, fault)| (name, weight, Disturbance::Fault(fault));
+    let mut all = Vec::from(ACTIONS.map(action));
+    all.extend(FAULTS.map(fault));
+    if has_accidents {
+        all.extend(RISKY_ACTIONS.map(action));
+        all.extend(FLEET_EVENTS.map(fault));
+        all.extend(ACCIDENTS.map(fault));
+    }
+    all
+}
+
+/// Returns the names under which the journal counts the disturbances.
+pub(super) fn disturbance_names() -> impl Iterator<Item = String> {
+    disturbances(true)
+        .into_iter()
+        .map(|(name, _, disturbance)| match disturbance {
+            Disturbance::Action(_) => format!("action: {name}"),
+            Disturbance::Fault(_) => format!("fault: {name}"),
+        })
+}
+
 /// Returns the disturbances of this seed with their weights. Each seed leaves out many kinds and prefers those of one subject, so
 /// that rare combinations occur.
 fn choose_weights(world: &World) -> Vec<(u64, (&'static str, Disturbance))> {
     let subject = if world.platform.is_openshift && world.random.percent(60) {
         MACHINE_POOL_SUBJECT
+    } else if world.platform.has_accidents && world.random.percent(80) {
+        world.random.pick(&ACCIDENT_SUBJECTS)
     } else {
         world.random.pick(&SUBJECTS)
     };
-    let actions = ACTIONS.map(|(name, weight, action)| (name, weight, Disturbance::Action(action)));
-    let faults = FAULTS.map(|(name, weight, fault)| (name, weight, Disturbance::Fault(fault)));
-    let weights = actions
-        .into_iter()
-        .chain(faults)
-        .map(|(name, weight, disturbance)| {
+    let weights = disturbances(world.platform.has_accidents).into_iter().map(
+        |(name, weight, disturbance)| {
             let weight = if subject.iter().any(|word| name.contains(word)) {
                 20
             } else if name == "change a policy" {
@@ -125,7 +157,8 @@ fn choose_weights(world: &World) -> Vec<(u64, (&'static str, Disturbance))> {
                 weight * world.random.weighted(&[(5, 0), (4, 1), (1, 4)])
             };
             (weight, (name, disturbance))
-        });
+        },
+    );
     weights.collect()
 }
 
@@ -154,6 +187,7 @@ async fn disturb(world: &Rc<World>, activity: &RefCell<Activity>) {
             }
         }
         left -= 1;
+        world.wait_for_objects().await;
         world.stay_active_for(Duration::ZERO);
         pause(world).await;
         if random.percent(35) {
@@ -183,10 +217,10 @@ async fn pause(world: &World) {
 async fn check_while_calm(world: Rc<World>, activity: Rc<RefCell<Activity>>) {
     let mut was_calm = false;
     loop {
-        sleep(GRACE / 2).await;
+        sleep(readiness::REACTION).await;
+        readiness::check(&world, &activity.borrow());
         let is_calm = activity.borrow().is_calm(&world, GRACE);
         if is_calm && !was_calm {
-            readiness::check(&world, &activity.borrow());
             settled::check_blocked_drains(&world);
         }
         was_calm = is_calm;
@@ -200,18 +234,19 @@ async fn check_settled(world: &World, activity: &RefCell<Activity>) -> bool {
         sleep_until(limit.min(world.active_until() + settled::QUIET)).await;
     }
     let has_settled = Instant::now() < limit;
-    world.journal.step(
-        "cluster",
-        if has_settled {
-            "has settled"
-        } else {
-            "does not settle"
-        },
-    );
+    if has_settled {
+        world.journal.step("cluster", "has settled");
+    } else {
+        world.journal.fail(
+            6,
+            "the cluster does not settle",
+            format_args!("within {SETTLE_LIMIT:?}"),
+        );
+    }
     settled::check_outcome(world, &activity.borrow());
     // The API server keeps an Event for an hour, and a settled cluster stays as it is for longer.
     faults::delete_events(world);
-    let servers: Vec<&Server> = world.servers.iter().map(AsRef::as_ref).collect();
+    let servers: Vec<&Server> = world.members().map(AsRef::as_ref).collect();
     commands::check(world, activity, &servers).await;
     if has_settled {
         settled::check_new_leader(world, activity).await;
@@ -219,49 +254,4 @@ async fn check_settled(world: &World, activity: &RefCell<Activity>) -> bool {
     servers
         .iter()
         .all(|it| world.state(it).is("Ready") && it.truth().disturbances == 0)
-}
-
-/// Does everything that a person can be asked to do. Returns true if an object has changed.
-fn repair(world: &Rc<World>) -> bool {
-    world.journal.step("administrator", "repairs all servers");
-    world.repair.cancel();
-    world.stay_active_for(Duration::ZERO);
-    for server in &world.servers {
-        server.change(|truth| truth.work.setbacks = 0);
-        spawn_local(give_up_canary(Rc::clone(world), Rc::clone(server)));
-        // The operator restarts only a config daemon that keeps a drain open.
-        let state = world.state(server);
-        let keeps_drain = state.is_in_drain() && state.annotation(DESIRED_STATE) != IDLE;
-        if server.truth().is_failing && !keeps_drain {
-            for pod in world
-                .pods_on(&server.name)
-                .iter()
-                .filter(|pod| pod.label("app") == CONFIG_DAEMON)
-            {
-                world.api.writer("kubectl").delete(
-                    PODS,
-                    &format!("{NAMESPACE}/{}", pod.name()),
-                    None,
-                );
-            }
-        }
-    }
-    administrator::act(
-        world,
-        "remove all obstacles",
-        administrator::remove_obstacles,
-    )
-}
-
-/// Removes the mark of a canary whose hardware has changed, as soon as its condition asks for that.
-async fn give_up_canary(world: Rc<World>, server: Rc<Server>) {
-    let is_asked = || {
-        let state = world.state(&server);
-        let message = state.condition("Degraded")["message"].text();
-        server.truth().rebuilt_at.is_some() && message.contains(CANARY_SINCE)
-    };
-    server.wait_until(is_asked).await;
-    let patch = annotation_patch(CANARY_SINCE, Value::Null);
-    let kubectl = world.api.writer("kubectl");
-    kubectl.merge(STATES, &server.name, &patch);
 }

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use serde_json::Value;
 use tokio::{
     sync::{Notify, futures::Notified},
     time::Instant,
@@ -41,6 +42,8 @@ pub(super) struct ServerPace {
     /// The config daemon notices a change of its node state after this time.
     pub(super) reaction: Duration,
     pub(super) per_nic: Duration,
+    /// The pods of users need minutes to stop.
+    pub(super) has_slow_pods: bool,
 }
 
 impl ServerPace {
@@ -51,6 +54,7 @@ impl ServerPace {
         driver_start: Duration::ZERO,
         reaction: Duration::from_secs(2),
         per_nic: Duration::from_secs(15),
+        has_slow_pods: false,
     };
 }
 
@@ -67,6 +71,18 @@ pub(super) enum ServerFault {
     LosesSetting,
     /// The device plugin offers one VF less of each resource.
     OffersTooFew,
+    /// A device plugin or a DRA driver that starts offers no VF.
+    OffersNothing,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Membership {
+    #[default]
+    Member,
+    /// The server can join the cluster later.
+    Spare,
+    /// The Node is deleted, and the server does not return.
+    Removed,
 }
 
 #[derive(Default)]
@@ -79,6 +95,25 @@ pub(super) struct ServerTruth {
     pub(super) is_unplugged: bool,
     /// An administrator has taken away the label of the config daemon.
     pub(super) is_excluded: bool,
+    pub(super) membership: Membership,
+    /// The keys of the labels that the Node lacks by accident.
+    pub(super) lost_labels: &'static [&'static str],
+    /// The zone whose label an administrator has removed, while the operator may wait for its return.
+    pub(super) former_zone: Option<&'static str>,
+    /// The server was at rest when an accident began, and has had no reason to change since.
+    pub(super) has_only_accident: bool,
+    /// The cluster had no other Node when the last drain of this one was complete.
+    pub(super) was_drained_alone: bool,
+    /// Somebody else has uncordoned the Node after the evictions of its current drain.
+    pub(super) is_uncordoned_early: bool,
+    /// A reboot has removed VFs, and the config daemon has not succeeded since.
+    pub(super) has_lost_vfs: bool,
+    /// The last spec with which the config daemon has succeeded, or null.
+    pub(super) applied_spec: Value,
+    /// The last program that has started to offer the VFs is the DRA driver.
+    pub(super) runs_dra: bool,
+    /// The running device plugin or DRA driver offers none of the VFs.
+    pub(super) is_plugin_blind: bool,
     pub(super) has_iommu: bool,
     pub(super) boots_with_iommu: bool,
     /// The number of devices that the node offers of each resource.
@@ -108,7 +143,10 @@ pub(super) struct SpecWork {
     /// The config daemon may change firmware.
     pub(super) has_firmware_plugin: bool,
     pub(super) is_open: bool,
-    pub(super) has_succeeded: bool,
+    /// The config daemon works without a drain, because drains are turned off.
+    pub(super) skips_drain: bool,
+    /// The number of reboots that have interrupted the work.
+    pub(super) boots: u32,
     pub(super) attempts: u32,
     pub(super) requests: u32,
     /// The number of attempts that a fault has defeated.
@@ -172,7 +210,13 @@ impl Server {
     pub(super) fn reboot(&self) {
         self.change(|truth| {
             truth.boots_at = Some(Instant::now() + self.pace.boot);
+            if truth.work.is_open {
+                truth.work.boots += 1;
+                // The operator cannot tell a second reboot for one spec from a loop.
+                truth.is_failing |= truth.work.boots > 1;
+            }
             for nic in &mut truth.nics {
+                truth.has_lost_vfs |= nic.num_vfs() > 0;
                 nic.reset();
                 nic.is_up = false;
             }
@@ -182,11 +226,16 @@ impl Server {
     /// Reboots the server without a request of its config daemon.
     pub(super) fn cut_power(&self) {
         self.change(|truth| {
-            truth.is_recovering = true;
-            // The operator cannot tell this reboot from one of a loop.
-            truth.is_failing |= truth.work.is_open || truth.is_down();
+            truth.record_trouble();
+            truth.is_failing |= truth.is_down();
         });
         self.reboot();
+    }
+
+    /// Switches the server off, and takes it out of the cluster.
+    pub(super) fn leave(&self, membership: Membership) {
+        self.cut_power();
+        self.change(|truth| truth.membership = membership);
     }
 }
 
@@ -205,6 +254,18 @@ impl ServerTruth {
         self.nics
             .iter()
             .filter(|nic| nic.glitch != Some(NicGlitch::Missing))
+    }
+
+    /// Records that a fault gives the server a reason to change.
+    pub(super) fn record_trouble(&mut self) {
+        self.is_recovering = true;
+        self.has_only_accident = false;
+    }
+
+    pub(super) fn set_plugin_blind(&mut self, is_blind: bool) {
+        if std::mem::replace(&mut self.is_plugin_blind, is_blind) {
+            self.failed_at = Some(Instant::now());
+        }
     }
 
     pub(super) fn record_setback(&mut self) {
@@ -231,7 +292,10 @@ impl ServerTruth {
     /// Returns true if the operator has no reason to call the server `Degraded`.
     pub(super) fn is_healthy(&self) -> bool {
         let is_calm = |at: Instant| at.elapsed() >= LOOP_AFTERMATH;
-        !self.is_failing && is_over(self.failed_at) && self.work.looped_at.is_none_or(is_calm)
+        !self.is_failing
+            && !self.is_plugin_blind
+            && is_over(self.failed_at)
+            && self.work.looped_at.is_none_or(is_calm)
     }
 
     /// Returns true if the server does only what its spec demands.

@@ -6,19 +6,18 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::{
-    administrator::ACTIONS,
-    faults::FAULTS,
     journal::{Detail, SeedResult},
     seed,
 };
 
 /// The number of seeds in which each action, fault and phase must occur.
 const ENOUGH_SEEDS: u64 = 200;
-/// The number of seeds that the report names for each rule.
-const NAMED_SEEDS: usize = 20;
+/// The number of seeds whose facts the report shows for each rule.
+const DESCRIBED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
-const PHASES: [&str; 22] = [
+const PHASES: [&str; 23] = [
+    "an accident meets a server at rest",
     "nodestates request Drain_Required",
     "nodestates request Reboot_Required",
     "nodestates drain Draining",
@@ -99,18 +98,16 @@ impl Summary {
             self.first_failure = Some((seed, result.lines));
         }
         for (rule, facts) in result.failures {
+            // A long run shows its failures at once.
+            println!("seed {seed} fails check {}: {}", rule.0, rule.1);
             self.failures.entry(rule).or_default().insert(seed, facts);
         }
     }
 
     /// Returns the counts, with a zero for everything that must occur but has not.
     fn all_counts(&self) -> BTreeMap<String, u64> {
-        let actions = ACTIONS.map(|(name, ..)| format!("action: {name}"));
-        let faults = FAULTS.map(|(name, ..)| format!("fault: {name}"));
         let phases = PHASES.map(|name| format!("phase: {name}"));
-        let zeros = actions
-            .into_iter()
-            .chain(faults)
+        let zeros = seed::disturbance_names()
             .chain(phases)
             .map(|what| (what, 0));
         zeros.chain(self.counts.clone()).collect()
@@ -138,8 +135,12 @@ impl Summary {
         };
         println!("\nthe steps of seed {seed}:\n{}", steps.join("\n"));
         for ((check, rule), seeds) in &self.failures {
-            println!("\ncheck {check}: {rule}: {} seeds", seeds.len());
-            for (seed, facts) in seeds.iter().take(NAMED_SEEDS) {
+            println!(
+                "\ncheck {check}: {rule}: {} seeds: {:?}",
+                seeds.len(),
+                seeds.keys()
+            );
+            for (seed, facts) in seeds.iter().take(DESCRIBED_SEEDS) {
                 println!("  seed {seed}: {facts:.300}");
             }
         }

@@ -8,16 +8,17 @@ use std::{
 };
 
 use serde_json::Value;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    intent::Intent,
+    checks::GRACE,
+    intent::{Intent, NodeGroup},
     journal::{Detail, Journal},
     objects::{NODES, ObjectFields, PODS, STATES},
     operator::{Operator, Platform},
     random::Random,
-    server::Server,
+    server::{Membership, Server},
 };
 use crate::k8s::fake_api::FakeApi;
 
@@ -31,6 +32,10 @@ pub(super) struct World {
     pub(super) random: Random,
     /// Ends all disturbances that last until a person acts.
     pub(super) repair: CancellationToken,
+    /// An accident has deleted an object, which has not returned yet.
+    pub(super) lacks_object: Cell<bool>,
+    /// The end of the last accident.
+    accident_ends_at: Cell<Option<Instant>>,
     /// Each intent, with the time at which it began.
     intents: RefCell<Vec<(Instant, Rc<Intent>)>>,
     /// The last progress of a node, or the end of the last planned disturbance.
@@ -58,6 +63,8 @@ impl World {
             intents: RefCell::new(vec![(Instant::now(), Rc::new(intent))]),
             active_until: Cell::new(Instant::now()),
             names: Cell::new(0),
+            lacks_object: Cell::new(false),
+            accident_ends_at: Cell::new(None),
         }
     }
 
@@ -80,6 +87,72 @@ impl World {
             .take_while(|(since, _)| since.elapsed() < period);
         let all = intents.iter().rev().take(recent.count() + 1);
         all.map(|(_, intent)| Rc::clone(intent)).collect()
+    }
+
+    /// Returns each intent that the operator may follow now. Each cache has its own delay, so the
+    /// operator can combine old labels, pools and annotations with new policies.
+    pub(super) fn possible_intents(&self) -> Vec<Intent> {
+        let mut intents = vec![Intent::clone(&self.intent())];
+        for old in &self.intents_within(GRACE)[1..] {
+            add_variants(&mut intents, |it| it.policies.clone_from(&old.policies));
+            add_variants(&mut intents, |it| it.pools.clone_from(&old.pools));
+            add_variants(&mut intents, |it| it.zones.clone_from(&old.zones));
+            add_variants(&mut intents, |it| {
+                it.holds.clone_from(&old.holds);
+                it.disables_drain = old.disables_drain;
+                it.disables_firmware_plugin = old.disables_firmware_plugin;
+            });
+        }
+        for server in &self.servers {
+            if let Some(zone) = server.truth().former_zone {
+                add_variants(&mut intents, |it| {
+                    it.zones.insert(server.name.clone(), zone);
+                });
+            }
+        }
+        intents
+    }
+
+    /// Returns each group in which the operator may see a node now.
+    pub(super) fn possible_groups(&self, node: &str) -> Vec<NodeGroup> {
+        let mut groups = Vec::new();
+        for intent in self.possible_intents() {
+            let group = intent.group_of(node);
+            if !groups.contains(&group) {
+                groups.push(group);
+            }
+        }
+        groups
+    }
+
+    /// Records that an accident lasts at least for this time.
+    pub(super) fn record_accident_for(&self, time: Duration) {
+        let end = Some(Instant::now() + time);
+        self.accident_ends_at
+            .set(self.accident_ends_at.get().max(end));
+        self.stay_active_for(time);
+    }
+
+    pub(super) fn has_accident_within(&self, period: Duration) -> bool {
+        self.lacks_object.get()
+            || self
+                .accident_ends_at
+                .get()
+                .is_some_and(|end| Instant::now() < end + period)
+    }
+
+    /// Waits until the objects that an accident has deleted are back.
+    pub(super) async fn wait_for_objects(&self) {
+        while self.lacks_object.get() {
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    /// Returns the servers that belong to the cluster now.
+    pub(super) fn members(&self) -> impl Iterator<Item = &Rc<Server>> + Clone {
+        self.servers
+            .iter()
+            .filter(|it| it.truth().membership == Membership::Member)
     }
 
     pub(super) fn active_until(&self) -> Instant {
@@ -114,8 +187,7 @@ impl World {
             }
         };
         let servers: Vec<_> = self
-            .servers
-            .iter()
+            .members()
             .map(|it| (weight(it), Rc::clone(it)))
             .collect();
         self.random.weighted(&servers)
@@ -135,5 +207,15 @@ impl World {
         let mut pods = self.api.list(PODS);
         pods.retain(|pod| pod["spec"]["nodeName"].text() == node);
         pods
+    }
+}
+
+/// Adds a changed copy of each intent, unless the list has it already.
+fn add_variants(intents: &mut Vec<Intent>, change: impl Fn(&mut Intent)) {
+    for mut variant in intents.clone() {
+        change(&mut variant);
+        if !intents.contains(&variant) {
+            intents.push(variant);
+        }
     }
 }

@@ -5,20 +5,32 @@ use std::{cell::RefCell, time::Duration};
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::{GRACE, HOLD_REASONS, readiness::unmet_policies, writes::has_outdated_spec};
+use super::{
+    GRACE, HOLD_REASONS, readiness::unmet_policies, specs::reported_nics, writes::is_healthy,
+};
 use crate::{
     cli::testing::Commands,
     simulation::{
         activity::Activity,
         installation, machine_pool,
         objects::{
-            ALLOCATION_PROBLEM, DAEMON_LABEL, NAMESPACE, ObjectFields, POLICIES, POOLS, STATES,
-            interface,
+            ALLOCATION_PROBLEM, CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields,
+            POLICIES, POOLS, STATES,
         },
         server::Server,
         world::World,
     },
 };
+
+/// The phases with which `status` shows a failure of a node.
+const FAILED_PHASES: [&str; 6] = [
+    "VfsLost",
+    "Stalled",
+    "Failing",
+    "RebootLoop",
+    "DrainLoop",
+    "NotOffered",
+];
 
 /// The check, the rule and the facts of a violation.
 type Violation = (u8, &'static str, String);
@@ -74,19 +86,14 @@ async fn read_status(world: &World) -> Value {
 fn is_all_well(world: &World) -> bool {
     let is_sound = world.intents_within(GRACE * 3).iter().all(|intent| {
         let mut effective = Vec::new();
-        for server in &world.servers {
+        for server in world.members() {
             let nics = &server.truth().nics;
             effective.extend(
                 nics.iter()
                     .filter_map(|nic| Some(intent.wanted(&server.name, nic)?.0)),
             );
             // The operator learns of new firmware only from the next report.
-            let mut reported = nics.clone();
-            for nic in &mut reported {
-                let state = world.state(server);
-                let total = interface(&state["status"], &nic.address())["totalvfs"].as_u64();
-                nic.total_vfs = total.unwrap_or(nic.total_vfs);
-            }
+            let reported = reported_nics(world, server);
             if !intent.is_feasible(&server.name, nics) || intent.exceeds(&server.name, &reported) {
                 return false;
             }
@@ -97,12 +104,17 @@ fn is_all_well(world: &World) -> bool {
             .all(|number| effective.contains(number))
     });
     let is_well = |server: &Server| {
+        // The operator reports an evicted pod that needs more than 90 seconds to stop.
+        let waits_for_slow_pod =
+            server.pace.has_slow_pods && world.state(server).annotation(CURRENT_STATE) == DRAINING;
         server.truth().is_undisturbed()
+            && !waits_for_slow_pod
             && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
-            && !has_outdated_spec(server, &world.state(server))
+            && is_healthy(world, server)
     };
     is_sound
-        && world.servers.iter().all(|server| is_well(server))
+        && !world.has_accident_within(GRACE * 3)
+        && world.members().all(|server| is_well(server))
         && world.operator.is_current_for(GRACE)
         && !machine_pool::has_pending_update(world)
 }
@@ -120,10 +132,18 @@ async fn compare(
     ));
     world.journal.detail("rollout status", &rollout);
     let mut found = compare_rollout(world, &status, &rollout);
-    for server in world.servers.iter().filter(|it| takes_part(world, it)) {
+    for server in world.members().filter(|it| takes_part(world, it)) {
         found.extend(compare_node(&world.state(server), &status, &rollout));
+        let phase = shown_phase(&status, server);
+        if FAILED_PHASES.contains(&phase) && is_healthy(world, server) {
+            found.push((
+                5,
+                "status shows a failure of a healthy server",
+                format!("{}: {phase}", server.name),
+            ));
+        }
     }
-    for server in &world.servers {
+    for server in world.members() {
         if rollout["state"] == "Complete"
             && !unmet_policies(world, &activity.borrow(), server).is_empty()
         {
@@ -254,6 +274,14 @@ fn compare_explanation(world: &World, server: &Server, report: &Value) -> Vec<Vi
         .filter(|rule| rule.0)
         .map(|(_, rule)| (8, rule, facts()))
         .collect()
+}
+
+fn shown_phase<'a>(status: &'a Value, server: &Server) -> &'a str {
+    let states = status["nodes"]["states"].as_array().unwrap();
+    states
+        .iter()
+        .find(|it| it["name"] == server.name)
+        .map_or("", |it| it["phase"]["name"].text())
 }
 
 fn takes_part(world: &World, server: &Server) -> bool {

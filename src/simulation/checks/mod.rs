@@ -2,18 +2,29 @@
 //!
 //! | check | rule | file |
 //! | --- | --- | --- |
-//! | 1 | No pool has more nodes in a drain than it allows. | `writes` |
-//! | 2 | A held node gets no new spec, and a failed canary releases nobody. | `writes` |
-//! | 3 | A spec changes only because the objects of the user or the hardware have changed. | `writes` |
-//! | 4 | Once the operator has seen the reports, `Ready` is True only if the VFs exist. | `readiness` |
+//! | 1 | No pool has more nodes in a drain than it allows. | `drains` |
+//! | 2 | A hold keeps its promises, and only the canaries get an unproven change. | `holds`, `drains`, `trials` |
+//! | 3 | A spec changes only because the objects of the user or the hardware have changed, and stayed changed. | `specs` |
+//! | 4 | Once the operator has seen the reports, `Ready` is True only if the VFs exist with their settings. | `readiness` |
 //! | 5 | A healthy server is never `Degraded`, and `status` never calls it unhealthy. | `writes`, `commands` |
-//! | 6 | In the end, each node has its settings without our cordon, or a condition names what a person must do. | `settled` |
+//! | 6 | The cluster settles. Each node has its settings without our cordon, or a condition names the true obstacle. A held node keeps its offers, or is `Degraded`. | `settled`, `holds` |
 //! | 7 | In a settled cluster, a new leader changes nothing. | `settled` |
-//! | 8 | The conditions, `status`, `explain node` and `rollout status` give the same reason. | `commands` |
+//! | 8 | The conditions, `status`, `explain node` and `rollout status` give the same reason. | `commands`, `holds` |
+//! | 9 | An accident that ends within its wait evicts no pod, removes no VF and reboots no node. | `harm` |
+//! | 10 | With drains, no pod has a VF when its NIC changes, or runs at a reboot. The device plugin and the DRA driver never run together. | `harm` |
+//! | 11 | A cordon that somebody else set before ours stays. | `harm` |
+//!
+//! A check takes its facts from the servers, the pods and the intent, and not from marks of the
+//! operator. An excuse is for one node, one cause and a limited time.
 
 pub(super) mod commands;
+mod drains;
+pub(super) mod harm;
+mod holds;
 pub(super) mod readiness;
 pub(super) mod settled;
+mod specs;
+mod trials;
 pub(super) mod writes;
 
 use std::time::Duration;
@@ -23,8 +34,11 @@ use super::faults::MAX_WATCH_DELAY;
 /// The time within which the operator must react to a change. It covers a delayed watch and a retry.
 pub(super) const GRACE: Duration = Duration::from_secs(MAX_WATCH_DELAY + 15);
 
-/// The reasons of `Progressing` for a node that a hold keeps waiting.
-const HOLD_REASONS: [&str; 4] = [
+/// The reasons of `Progressing` for a node that a hold or an absence keeps waiting.
+const HOLD_REASONS: [&str; 7] = [
+    "LabelMissing",
+    "ObjectMissing",
+    "NoPolicy",
     "Paused",
     "WaitingForCanary",
     "CanaryFailed",

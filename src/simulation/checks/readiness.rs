@@ -1,10 +1,14 @@
-//! Checks in a calm cluster that nothing is `Ready` without its VFs.
+//! Checks that nothing is `Ready` without its VFs and their settings.
 
 use std::time::Duration;
 
+use serde_json::Value;
+
+use super::{GRACE, specs::entry_settings};
 use crate::simulation::{
     activity::{Activity, is_within},
-    intent::policy_name,
+    intent::{NicSettings, policy_name},
+    nic::Nic,
     objects::{DAEMON_LABEL, ObjectFields, POLICIES, interface},
     server::Server,
     world::World,
@@ -13,15 +17,31 @@ use crate::simulation::{
 /// The operator waits 30 minutes for a config daemon that has lost its label.
 const AWAITED: Duration = Duration::from_secs(25 * 60);
 
+/// The time within which a leader with current caches updates the conditions.
+pub(in crate::simulation) const REACTION: Duration = Duration::from_secs(10);
+
+/// Checks each node whose objects have just come to rest, even while other nodes change.
 pub(in crate::simulation) fn check(world: &World, activity: &Activity) {
-    for server in &world.servers {
-        let (name, state) = (&server.name, world.state(server));
+    if !world.operator.is_current_for(REACTION)
+        || world.intents_within(REACTION).len() > 1
+        || world.has_accident_within(REACTION)
+        || activity.is_calm(world, GRACE)
+    {
+        return;
+    }
+    for server in world.members() {
+        let name = &server.name;
+        if activity
+            .nodes
+            .get(name)
+            .is_none_or(|it| is_within(it.last_write, REACTION))
+        {
+            continue;
+        }
+        let state = world.state(server);
         let lacks_vfs = server.truth().nics.iter().any(|nic| {
-            let wanted = interface(&state["spec"], &nic.address())["numVfs"].as_u64();
-            let reported = interface(&state["status"], &nic.address());
-            wanted.is_some_and(|it| {
-                it != nic.num_vfs() && !reported.is_null() && it != reported["numVfs"].number()
-            })
+            entry_settings(interface(&state["spec"], &nic.address()))
+                .is_some_and(|(_, wanted)| lacks_visibly(nic, &wanted, &state))
         });
         if lacks_vfs && state.is("Ready") && world.node(server).label(DAEMON_LABEL) == "true" {
             world
@@ -56,9 +76,19 @@ pub(super) fn unmet_policies(world: &World, activity: &Activity, server: &Server
     let unmet = truth.nics.iter().filter_map(|nic| {
         let (number, wanted) = intent.wanted(&server.name, nic)?;
         let reported = interface(&state["status"], &nic.address());
-        let is_shown =
-            reported["name"] == *nic.name && reported["numVfs"].number() != wanted.num_vfs;
-        (is_shown && nic.num_vfs() != wanted.num_vfs).then(|| policy_name(number))
+        let is_unmet = reported["name"] == *nic.name && lacks_visibly(nic, wanted, &state);
+        is_unmet.then(|| policy_name(number))
     });
     unmet.collect()
+}
+
+/// Returns true if a NIC lacks its settings, and the report in the node state shows this.
+fn lacks_visibly(nic: &Nic, wanted: &NicSettings, state: &Value) -> bool {
+    let reported = interface(&state["status"], &nic.address());
+    let has_other_driver =
+        |vf: &Value| vf["driver"].is_string() && (vf["driver"] == "vfio-pci") != wanted.is_vfio;
+    let differs = reported["numVfs"].number() != wanted.num_vfs
+        || reported["mtu"].number() < wanted.mtu.unwrap_or(0)
+        || reported["Vfs"].items().iter().any(has_other_driver);
+    !reported.is_null() && differs && !wanted.are_on(nic)
 }

@@ -1,19 +1,20 @@
 //! The checks of a cluster in which no node makes progress any more.
 
-use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+use std::{cell::RefCell, time::Duration};
 
 use futures::{FutureExt as _, StreamExt as _};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use super::{holds, writes::is_healthy};
 use crate::simulation::{
-    activity::{Activity, calls_for_help, is_part_of_rollout, is_within, node_of},
-    intent::policy_name,
+    activity::{Activity, is_by_operator, is_part_of_rollout, is_within, node_of},
+    intent::{NodeGroup, policy_name},
     journal::describe,
     machine_pool,
     objects::{
-        ALLOCATION, ALLOCATION_MOVE, ALLOCATION_PROBLEM, CORDONED_BY, KEEP_UNTIL, ObjectFields,
-        POLICIES, RESOURCE_PREFIX, STATES,
+        ALLOCATION, ALLOCATION_MOVE, ALLOCATION_PROBLEM, CORDONED_BY, DAEMON_LABEL, DESIRED_STATE,
+        ObjectFields, POLICIES, REBOOT_REQUIRED, STATES,
     },
     server::{Server, ServerFault},
     world::World,
@@ -27,11 +28,7 @@ const MANY: usize = 5;
 /// Checks that each node has its settings, or that the conditions say what a person must do. After the repair, only the first counts.
 pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
     let is_repaired = world.repair.is_cancelled();
-    let has_obstacle = world
-        .servers
-        .iter()
-        .any(|it| needs_person(world, activity, it));
-    for server in &world.servers {
+    for server in world.members() {
         let (name, state, seen) = (
             &server.name,
             world.state(server),
@@ -47,6 +44,7 @@ pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
                 name,
             );
         }
+        holds::check_settled(world, server);
         let Some(gap) = find_gap(world, server) else {
             continue;
         };
@@ -59,8 +57,7 @@ pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
                 .journal
                 .fail(6, "a node does not reach its state after the repair", facts);
         } else if !(needs_person(world, activity, server)
-            || server.truth().is_repeating()
-            || waits_for_others && has_obstacle)
+            || waits_for_others && has_obstacle(world, activity, server))
         {
             world.journal.fail(
                 6,
@@ -79,16 +76,22 @@ pub(in crate::simulation) fn check_blocked_drains(world: &World) {
         nics.map(|nic| nic["vfGroups"][0]["policyName"].clone())
             .collect()
     };
-    let (intent, states) = (world.intent(), world.api.list(STATES));
+    let intents = world.possible_intents();
+    let states = world.api.list(STATES);
     for state in states
         .iter()
         .filter(|it| it.is("DrainDegraded") && !it.is_in_drain())
     {
         let own = policies(state);
         let mut failed = states.iter().filter(|other| other.is("Degraded"));
-        let has_cause = intent.max_unavailable(state.name()) == 0
+        let has_cause = intents
+            .iter()
+            .any(|it| it.max_unavailable(state.name()) == 0)
             || machine_pool::has_pending_update(world)
-            || state.has_annotation(KEEP_UNTIL)
+            || world
+                .node(world.server(state.name()).unwrap())
+                .label(DAEMON_LABEL)
+                != "true"
             || failed.any(|other| policies(other).iter().any(|policy| own.contains(policy)));
         if !has_cause {
             let facts = format_args!(
@@ -108,8 +111,7 @@ fn check_policies(world: &World) {
     let intent = world.intent();
     for (number, policy) in &intent.policies {
         let mut selected = world
-            .servers
-            .iter()
+            .members()
             .filter(|it| intent.selects(policy, &it.name));
         let is_done = |server: &Server| {
             let (truth, state) = (server.truth(), world.state(server));
@@ -142,6 +144,74 @@ fn check_policies(world: &World) {
     }
 }
 
+/// Returns true if a node that shares its drains or its canaries with this one waits for a person.
+fn has_obstacle(world: &World, activity: &Activity, server: &Server) -> bool {
+    let intent = world.intent();
+    let group = intent.group_of(&server.name);
+    world.members().any(|other| {
+        let other_group = intent.group_of(&other.name);
+        let seen = &activity.nodes[&other.name];
+        let is_related = other_group == group
+            || [group, other_group].contains(&NodeGroup::SeveralPools)
+            || seen.is_unavailable() && has_been_in(world, other, group)
+            || machine_pool::has_pending_update(world);
+        is_related && needs_person(world, activity, other)
+    })
+}
+
+fn has_been_in(world: &World, server: &Server, group: NodeGroup) -> bool {
+    let intents = world.intents_within(Duration::MAX);
+    intents
+        .iter()
+        .any(|it| [group, NodeGroup::SeveralPools].contains(&it.group_of(&server.name)))
+}
+
+/// Returns true if a condition of a node state names an obstacle that really exists.
+fn names_true_obstacle(world: &World, server: &Server) -> bool {
+    let name = &server.name;
+    let intent = world.intent();
+    let state = world.state(server);
+    let is_held = match state.reason("Progressing") {
+        "Paused" => intent.is_paused(name) || intent.exceeds(name, &server.truth().nics),
+        "OutsideMaintenanceWindow" => holds::is_held(world, name, true),
+        "CanaryFailed" => can_have_failed_canary(world, server),
+        _ => false,
+    };
+    let can_be_blocked = intent.protected.contains(name)
+        || intent.max_unavailable(name) == 0
+        || machine_pool::has_pending_update(world)
+        || state.annotation(DESIRED_STATE) == REBOOT_REQUIRED
+            && world.members().any(|it| it.truth().work.boots > 1);
+    is_held
+        || state.is("Degraded") && !is_healthy(world, server)
+        || state.is("DrainDegraded") && can_be_blocked
+}
+
+/// Returns true if the group of a node has canaries, and one of its servers has failed or left.
+fn can_have_failed_canary(world: &World, server: &Server) -> bool {
+    let intent = world.intent();
+    let group = intent.group_of(&server.name);
+    if group == NodeGroup::SeveralPools {
+        return intent.pools.values().any(|it| it.holds.canaries.is_some());
+    }
+    let intents = world.intents_within(Duration::MAX);
+    let has_failed_or_left = |other: &Server| {
+        let name = &other.name;
+        !is_healthy(world, other)
+            || other.truth().is_away()
+            || other.truth().rebuilt_at.is_some()
+            || intent.group_of(name) != group
+            || intents
+                .iter()
+                .any(|it| it.zones[name] != intent.zones[name])
+    };
+    intent.canaries(group).is_some()
+        && world
+            .servers
+            .iter()
+            .any(|it| has_been_in(world, it, group) && has_failed_or_left(it))
+}
+
 /// Returns true if a node waits for a person, and the objects show it.
 fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
     let (intent, truth, node) = (world.intent(), server.truth(), world.node(server));
@@ -152,8 +222,8 @@ fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
         machine_pool::has_pending_update(world) && intent.cordoned.contains(&server.name);
     // The conditions of a node that repeats its steps come and go.
     let has_called =
-        truth.is_repeating() && is_within(activity.nodes[&server.name].last_call_for_help, QUIET);
-    calls_for_help(&world.state(server))
+        truth.is_repeating() && is_within(activity.nodes[&server.name].last_degraded, QUIET);
+    names_true_obstacle(world, server)
         || has_called
         || is_refused
         || stops_machine_pool
@@ -164,31 +234,27 @@ fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
 const MODE_GAP: &str = "the node lacks the device allocation of its pool";
 
 /// Returns the first difference between a server and what the administrator wants.
-fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
+pub(super) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
     let (intent, truth, node) = (world.intent(), server.truth(), world.node(server));
-    let mut resources: BTreeMap<String, u64> = BTreeMap::new();
+
     for nic in &truth.nics {
         let Some((_, wanted)) = intent.wanted(&server.name, nic) else {
-            if nic.num_vfs() > 0 {
+            if nic.num_vfs() > 0 && !nic.has_forgotten_vfs {
                 return Some("a NIC has VFs without a policy");
             }
             continue;
         };
-        let has_driver = nic.vfs.iter().all(|vf| vf.is_vfio == wanted.is_vfio);
-        if nic.num_vfs() != wanted.num_vfs || nic.mtu < wanted.mtu.unwrap_or(0) || !has_driver {
+        if !wanted.are_on(nic) {
             return Some("a NIC lacks its settings");
         }
-        let missing = u64::from(truth.fault == Some(ServerFault::OffersTooFew));
-        let count = resources.entry(format!("{RESOURCE_PREFIX}/{}", wanted.resource));
-        count
-            .and_modify(|count| *count += wanted.num_vfs)
-            .or_insert(wanted.num_vfs - missing);
+    }
+    let mut resources = intent.resources(&server.name, &truth.nics);
+    for count in resources.values_mut() {
+        *count -= u64::from(truth.fault == Some(ServerFault::OffersTooFew));
     }
     let is_cordoned_by_others =
         intent.cordoned.contains(&server.name) || machine_pool::is_updating(&node);
-    let uses_dra = intent
-        .pool_of(&server.name)
-        .is_some_and(|pool| pool.uses_dra);
+    let uses_dra = intent.uses_dra(&server.name);
     let has_mode = (node.annotation(ALLOCATION) == "dra") == uses_dra
         || node.has_annotation(ALLOCATION_PROBLEM);
     let gaps = [
@@ -220,19 +286,17 @@ pub(in crate::simulation) async fn check_new_leader(world: &World, activity: &Re
         !is_repeating && !is_within(activity.borrow().nodes[name].last_write, QUIET / 2)
     };
     let resting: Vec<&str> = world
-        .servers
-        .iter()
+        .members()
         .map(|it| &*it.name)
         .filter(|name| is_resting(name))
         .collect();
     let mut changes = world.api.observe();
     world.operator.stop();
     sleep(Duration::from_secs(150)).await;
-    let mut is_all_resting = resting.len() == world.servers.len();
+    let mut is_all_resting = resting.len() == world.members().count();
     while let Some(Some(change)) = changes.next().now_or_never() {
         let is_at_rest = node_of(&change).map_or(is_all_resting, |name| resting.contains(&name));
-        if is_at_rest && is_part_of_rollout(&change) && change.manager.starts_with("sriov-operator")
-        {
+        if is_at_rest && is_part_of_rollout(&change) && is_by_operator(&change) {
             let rule = if change.before["status"] == change.after["status"] {
                 "a new leader acts in a settled cluster"
             } else {

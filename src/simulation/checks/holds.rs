@@ -1,0 +1,187 @@
+//! The promises of a pause and of a maintenance window: a hold protects what works.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::{GRACE, HOLD_REASONS, specs};
+use crate::{
+    base::time,
+    k8s::fake_api::ObjectChange,
+    simulation::{
+        activity::{Activity, is_within},
+        intent::Intent,
+        journal::describe,
+        kubelet::requested_resource,
+        nic::Nic,
+        objects::{
+            CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_REQUIRED, ObjectFields,
+            REBOOT_REQUIRED, interface,
+        },
+        server::{Server, ServerFault},
+        world::World,
+    },
+};
+
+/// Returns true if the operator must know that a hold forbids a new spec, or with `is_drain` a drain.
+pub(super) fn is_held(world: &World, node: &str, is_drain: bool) -> bool {
+    let moments = [time::now(), time::before(time::now(), GRACE)];
+    world
+        .possible_intents()
+        .iter()
+        .all(|it| moments.iter().all(|at| it.is_held(node, is_drain, *at)))
+}
+
+/// Returns true if the operator must know that a node is paused.
+pub(super) fn is_paused(world: &World, node: &str) -> bool {
+    world.possible_intents().iter().all(|it| it.is_paused(node))
+}
+
+/// Returns true if a server lacks VFs, and its drain would evict no pod and reboot nothing.
+pub(super) fn is_drain_harmless(world: &World, server: &Server) -> bool {
+    let pods = world.pods_on(&server.name);
+    world.state(server).annotation(DESIRED_STATE) == DRAIN_REQUIRED
+        && server.truth().nics.iter().any(|nic| nic.num_vfs() == 0)
+        && pods.iter().all(|pod| requested_resource(pod).is_none())
+}
+
+/// Returns true if a server has lost VFs or their offer, and a hold or an absence delays its drain.
+pub(super) fn is_held_in_outage(world: &World, server: &Server) -> bool {
+    let truth = server.truth();
+    let hides_vfs = truth.offered.is_empty() && truth.nics.iter().any(|nic| nic.num_vfs() > 0);
+    let moments = [time::now(), time::before(time::now(), GRACE)];
+    let holds = |intent: &Intent| {
+        moments
+            .iter()
+            .any(|at| intent.is_held(&server.name, true, *at))
+    };
+    truth.work.is_open
+        && (truth.has_lost_vfs || hides_vfs)
+        && (world.possible_intents().iter().any(holds)
+            || specs::may_refuse(world, server)
+            || world.has_accident_within(GRACE)
+            || truth.former_zone.is_some())
+}
+
+/// Returns true if the wanted settings may reboot a node whose drain has left the pods without VFs.
+/// The operator cannot see the kernel arguments, so each first use of VFIO counts.
+fn may_add_reboot(world: &World, server: &Server) -> bool {
+    let intent = world.intent();
+    let state = world.state(server);
+    let has_vfio = specs::settings(&state["spec"])
+        .iter()
+        .any(|(_, it)| it.is_vfio);
+    let may_reboot = |nic: &Nic| match intent.wanted(&server.name, nic) {
+        Some((_, it)) => {
+            it.is_vfio && !has_vfio || nic.is_mellanox() && it.num_vfs != nic.total_vfs
+        }
+        None => false,
+    };
+    state.annotation(DESIRED_STATE) != REBOOT_REQUIRED && server.truth().nics.iter().any(may_reboot)
+}
+
+/// Returns true if an accident can hide the pool of a node. A node without settings does not wait
+/// for the return of a label or a pool.
+pub(super) fn can_miss_pool(world: &World, state: &Value) -> bool {
+    specs::settings(&state["spec"]).is_empty() && world.has_accident_within(GRACE)
+}
+
+pub(super) fn check_new_spec(
+    world: &World,
+    activity: &Activity,
+    server: &Server,
+    change: &ObjectChange,
+) {
+    let is_in_drain =
+        change.before.is_in_drain() || is_within(activity.nodes[&server.name].last_in_drain, GRACE);
+    let is_restoration = specs::is_restoration(server, &change.after["spec"]);
+    if is_held(world, &server.name, false)
+        && !is_in_drain
+        && !is_restoration
+        && !can_miss_pool(world, &change.before)
+    {
+        world
+            .journal
+            .fail(2, "a held node gets a new spec", describe(change));
+    }
+}
+
+/// Checks a server of a settled cluster.
+pub(super) fn check_settled(world: &World, server: &Server) {
+    let name = &server.name;
+    let intent = world.intent();
+    let state = world.state(server);
+    let truth = server.truth();
+    let is_held = is_held(world, name, true) || HOLD_REASONS.contains(&state.reason("Progressing"));
+    if !is_held || truth.is_away() {
+        return;
+    }
+    let fail = |check, rule| world.journal.fail(check, rule, name);
+    if !state.is("Degraded") && !truth.is_repeating() && offers_less(world, server) {
+        fail(
+            6,
+            "a held node offers less than before, and is not Degraded",
+        );
+    }
+    if intent.exceeds(name, &truth.nics) || specs::is_for_other_hardware(server, &state["spec"]) {
+        return;
+    }
+    let is_paused = intent.is_paused(name);
+    let is_drained =
+        state.annotation(CURRENT_STATE) == DRAIN_COMPLETE && !may_add_reboot(world, server);
+    if specs::is_wanted(world, server, &state["spec"]) {
+        let has_lost_vfs = truth.nics.iter().all(|nic| nic.num_vfs() == 0)
+            && !resources(&truth.applied_spec).is_empty();
+        let waits = state.reason("Progressing") == "OutsideMaintenanceWindow";
+        let draining = world.members().filter(|it| world.state(it).is_in_drain());
+        let has_place = draining.count() < intent.max_unavailable(name);
+        if waits && has_place && has_lost_vfs && is_drain_harmless(world, server) {
+            fail(2, "a window holds the harmless drain of a node without VFs");
+        }
+        return;
+    }
+    let has_applied_settings = truth.nics.iter().all(|nic| {
+        let entry = interface(&truth.applied_spec, &nic.address());
+        if entry.is_null() {
+            nic.num_vfs() == 0
+        } else {
+            !nic.differs(entry)
+        }
+    });
+    let is_revert =
+        !truth.applied_spec.is_null() && specs::is_wanted(world, server, &truth.applied_spec);
+    if is_drained && !is_paused {
+        fail(
+            2,
+            "a drained node does not get its new spec, although it is not paused",
+        );
+    } else if is_revert && (is_drained || has_applied_settings) {
+        fail(2, "a hold keeps a node from the spec that it last applied");
+    } else if is_paused && state.reason("Progressing") != "Paused" {
+        fail(8, "the conditions of a node do not name its pause");
+    }
+}
+
+/// Returns true if a server lacks devices that it has offered, and that the policies still have.
+fn offers_less(world: &World, server: &Server) -> bool {
+    let truth = server.truth();
+    let before = resources(&truth.applied_spec);
+    let stored = resources(&world.state(server)["spec"]);
+    let wanted = world.intent().resources(&server.name, &truth.nics);
+    let defective = u64::from(truth.fault == Some(ServerFault::OffersTooFew));
+    before.iter().any(|(resource, count)| {
+        let wanted = wanted.get(resource).unwrap_or(&0);
+        // A spec that the node got before the hold can have fewer VFs.
+        let stored = stored.get(resource).unwrap_or(&0);
+        truth.offered.get(resource).unwrap_or(&0) + defective < *count.min(wanted).min(stored)
+    })
+}
+
+/// Returns the number of VFs of each resource of a spec.
+fn resources(spec: &Value) -> BTreeMap<String, u64> {
+    let mut counts = BTreeMap::new();
+    for (_, settings) in specs::settings(spec) {
+        *counts.entry(settings.full_resource()).or_default() += settings.num_vfs;
+    }
+    counts
+}
