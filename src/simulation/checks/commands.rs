@@ -23,7 +23,8 @@ use crate::{
 };
 
 /// The phases with which `status` shows a failure of a node.
-const FAILED_PHASES: [&str; 6] = [
+const FAILED_PHASES: [&str; 7] = [
+    "OfferLost",
     "VfsLost",
     "Stalled",
     "Failing",
