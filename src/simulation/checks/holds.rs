@@ -51,9 +51,12 @@ pub(super) fn is_held_in_outage(world: &World, server: &Server) -> bool {
     let hides_vfs = truth.offered.is_empty() && truth.nics.iter().any(|nic| nic.num_vfs() > 0);
     let moments = [time::now(), time::before(time::now(), GRACE)];
     let holds = |intent: &Intent| {
-        moments
-            .iter()
-            .any(|at| intent.is_held(&server.name, true, *at))
+        let can_wait_for_canary = intent.canaries(intent.group_of(&server.name)).is_some()
+            && !specs::is_wanted(world, server, &world.state(server)["spec"]);
+        can_wait_for_canary
+            || moments
+                .iter()
+                .any(|at| intent.is_held(&server.name, true, *at))
     };
     truth.work.is_open
         && (truth.has_lost_vfs || hides_vfs)
