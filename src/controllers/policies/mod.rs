@@ -19,6 +19,7 @@
 //! A leader that has not seen the deletion does not know the NICs, and treats the node as a new one.
 
 mod changes;
+mod crds;
 mod deleted_states;
 mod key;
 mod mode;
@@ -26,6 +27,7 @@ mod node;
 mod node_writes;
 mod plugin_config;
 mod reboot_guard;
+mod reconcile;
 mod reports;
 mod rollout;
 mod snapshot;
@@ -48,12 +50,12 @@ use tracing::warn;
 pub use self::key::PolicyKey;
 use self::{
     changes::{on_config, on_daemon_set, on_node, on_policy, on_pool, on_state, on_verdict},
+    crds::WatchedCrds,
     deleted_states::DeletedStates,
-    key::{BATCH_DELAY, PolicyQueue},
+    key::PolicyQueue,
     plugin_config::{PluginConfig, plugin_map_of},
-    snapshot::{NoSnapshot, NodeTarget},
     trial_store::TrialStore,
-    waits::{WaitTimes, WatchedCrds},
+    waits::WaitTimes,
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
@@ -346,74 +348,5 @@ impl PolicyController {
         };
         self.events
             .publish_current(&about, Reason::InvalidPolicy, &errors);
-    }
-
-    async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, NodeWriteError> {
-        let state = self.states.get(&self.namespace, name);
-        let known = state.clone().or_else(|| {
-            // A subscriber records the deleted state. Without it, the node would get an empty spec.
-            self.states.wait_for_subscribers();
-            self.deleted_states.get(name)
-        });
-        let state = state.as_deref();
-        let known = known.as_deref();
-        let mut snapshot = match self.snapshot(name, known.map(|state| &state.body)) {
-            Ok(snapshot) => snapshot,
-            Err(reason) => return self.reconcile_unselected(name, state, reason).await,
-        };
-        let absences = std::mem::take(&mut snapshot.absences);
-        let absence = self.waits.record_absences(name, absences);
-        // From here on, the waits know each edit that the snapshot contains.
-        self.policies.wait_for_subscribers();
-        self.pools.wait_for_subscribers();
-        if let Some(left) = self.waits.edits_end_in(name) {
-            return Ok(self.queue.postpone(name, left));
-        }
-        let running = match absence {
-            Some((wait, end)) => {
-                self.continue_wait(name, &snapshot.node.labels, wait, end)
-                    .await?
-            }
-            None => None,
-        };
-        let doubt = state.and_then(|state| self.doubt(name, state));
-        if let Some(doubt) = &doubt {
-            snapshot.selected.set_nics(&doubt.nics);
-        }
-        let target = NodeTarget {
-            name,
-            state,
-            known,
-            snapshot: &snapshot,
-        };
-        let wait = running.as_ref().map(|running| &running.wait);
-        let outcome = self.configure(target, wait, doubt.is_some()).await?;
-        Ok(outcome
-            .requeue_within(doubt.map(|doubt| doubt.left))
-            .requeue_within(running.and_then(|running| running.check_after)))
-    }
-
-    async fn reconcile_unselected(
-        &self,
-        name: &str,
-        state: Option<&Cached<NodeStateSummary>>,
-        reason: NoSnapshot,
-    ) -> Result<ReconcileOutcome, NodeWriteError> {
-        if !matches!(reason, NoSnapshot::Changed) {
-            self.queue.record(RolloutEvent::Unselected(name));
-            self.reports.lock().remove(name);
-            self.waits.forget(name);
-        }
-        match reason {
-            NoSnapshot::Changed => Ok(self.queue.postpone(name, BATCH_DELAY)),
-            NoSnapshot::InvalidSelector => Ok(ReconcileOutcome::Done),
-            // The labels can be those of another installation. The finalizer of the config removes ours.
-            NoSnapshot::NoConfig => {
-                self.drift.forget(&name.into());
-                self.deleted_states.forget(name);
-                Ok(ReconcileOutcome::Done)
-            }
-            NoSnapshot::Unselected { has_label } => self.clean_up(name, has_label, state).await,
-        }
     }
 }

@@ -62,5 +62,3 @@ pub fn rollout_settings(config: Option<&SriovOperatorConfig>) -> RolloutSettings
 
 #[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod trial_tests;

@@ -1,3 +1,5 @@
+mod trials;
+
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;

@@ -1,0 +1,63 @@
+//! Notices that the CRD of policies or pools is deleted, or is created again.
+
+use jiff::Timestamp;
+use serde::Deserialize;
+
+use super::key::{PolicyKey, PolicyQueue};
+use crate::{
+    api::{SriovNetworkNodePolicy, SriovNetworkPoolConfig},
+    base::fingerprint::stable_hash,
+    caches::{Cache, Caches},
+    controllers::ControllerInputs,
+    k8s::collection::Collection,
+};
+
+#[derive(Deserialize)]
+struct CrdSummary {
+    metadata: CrdMetadata,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "camelCase")]
+struct CrdMetadata {
+    uid: Box<str>,
+    deletion_timestamp: Option<Timestamp>,
+}
+
+/// The CRDs of policies and pools. The deletion of a CRD deletes all of its objects.
+pub(super) struct WatchedCrds([Cache<CrdSummary>; 2]);
+
+impl WatchedCrds {
+    pub(super) fn new(
+        caches: &Caches,
+        inputs: &mut ControllerInputs<PolicyKey>,
+        queue: &PolicyQueue,
+    ) -> Self {
+        let kinds = [
+            Collection::of::<SriovNetworkNodePolicy>(None),
+            Collection::of::<SriovNetworkPoolConfig>(None),
+        ];
+        Self(kinds.map(|kind| {
+            let cache = caches.get::<CrdSummary>(kind.crd().required());
+            queue.watch(inputs, cache, |change, queue| {
+                if change.has_changed(|crd| &crd.metadata) {
+                    queue.add(PolicyKey::All);
+                }
+            })
+        }))
+    }
+
+    /// Returns a value that changes with each new config or CRD. Returns `None` while a CRD is
+    /// missing or being deleted.
+    pub(super) fn installation(&self, config_uid: &str) -> Option<u32> {
+        let mut uids = config_uid.to_owned();
+        for cache in &self.0 {
+            let crd = cache.list().pop()?;
+            if crd.metadata.deletion_timestamp.is_some() {
+                return None;
+            }
+            uids.push_str(&crd.metadata.uid);
+        }
+        Some(stable_hash(&uids))
+    }
+}

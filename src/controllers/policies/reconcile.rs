@@ -1,0 +1,153 @@
+//! The steps of the reconcile of one node: read it, apply the waits, and then configure it.
+
+use std::time::{Duration, Instant};
+
+use super::{
+    PolicyController, ReconcileOutcome,
+    key::BATCH_DELAY,
+    snapshot::{NoSnapshot, NodeTarget},
+    writer::NodeWriteError,
+};
+use crate::{
+    caches::Cached,
+    controllers::Error,
+    k8s::collection::Collection,
+    rules::{
+        model::{LabelList, NodeSummary},
+        rollout::{
+            hold::{NodeWait, WaitReason},
+            stored::NodeStateSummary,
+            tracker::RolloutEvent,
+        },
+    },
+};
+
+/// The pause before the next look at a Node that its watch shows late.
+const STALE_NODE_PAUSE: Duration = Duration::from_secs(2);
+
+/// A wait that has not ended.
+struct RunningWait {
+    wait: NodeWait,
+    check_after: Option<Duration>,
+}
+
+impl PolicyController {
+    pub(super) async fn reconcile_node(
+        &self,
+        name: &str,
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
+        let state = self.states.get(&self.namespace, name);
+        let known = state.clone().or_else(|| {
+            // A subscriber records the deleted state. Without it, the node would get an empty spec.
+            self.states.wait_for_subscribers();
+            self.deleted_states.get(name)
+        });
+        let state = state.as_deref();
+        let known = known.as_deref();
+        let mut snapshot = match self.snapshot(name, known.map(|state| &state.body)) {
+            Ok(snapshot) => snapshot,
+            Err(reason) => return self.reconcile_unselected(name, state, reason).await,
+        };
+        let absences = std::mem::take(&mut snapshot.absences);
+        let absence = self.waits.record_absences(name, absences);
+        // From here on, the waits know each edit that the snapshot contains.
+        self.policies.wait_for_subscribers();
+        self.pools.wait_for_subscribers();
+        if let Some(left) = self.waits.edits_end_in(name) {
+            return Ok(self.queue.postpone(name, left));
+        }
+        let running = match absence {
+            Some((wait, end)) => {
+                self.continue_wait(name, &snapshot.node.labels, wait, end)
+                    .await?
+            }
+            None => None,
+        };
+        let doubt = state.and_then(|state| self.doubt(name, state));
+        if let Some(doubt) = &doubt {
+            snapshot.selected.set_nics(&doubt.nics);
+        }
+        let target = NodeTarget {
+            name,
+            state,
+            known,
+            snapshot: &snapshot,
+        };
+        let wait = running.as_ref().map(|running| &running.wait);
+        let outcome = self.configure(target, wait, doubt.is_some()).await?;
+        Ok(outcome
+            .requeue_within(doubt.map(|doubt| doubt.left))
+            .requeue_within(running.and_then(|running| running.check_after)))
+    }
+
+    async fn reconcile_unselected(
+        &self,
+        name: &str,
+        state: Option<&Cached<NodeStateSummary>>,
+        reason: NoSnapshot,
+    ) -> Result<ReconcileOutcome, NodeWriteError> {
+        if !matches!(reason, NoSnapshot::Changed) {
+            self.queue.record(RolloutEvent::Unselected(name));
+            self.reports.lock().remove(name);
+            self.waits.forget(name);
+        }
+        match reason {
+            NoSnapshot::Changed => Ok(self.queue.postpone(name, BATCH_DELAY)),
+            NoSnapshot::InvalidSelector => Ok(ReconcileOutcome::Done),
+            // The labels can be those of another installation. The finalizer of the config removes ours.
+            NoSnapshot::NoConfig => {
+                self.drift.forget(&name.into());
+                self.deleted_states.forget(name);
+                Ok(ReconcileOutcome::Done)
+            }
+            NoSnapshot::Unselected { has_label } => self.clean_up(name, has_label, state).await,
+        }
+    }
+
+    /// Returns the wait of a node, unless it has ended. At its end, only the API server can confirm
+    /// the absence, because a watch that hangs can hide the return.
+    async fn continue_wait(
+        &self,
+        name: &str,
+        labels: &LabelList,
+        wait: NodeWait,
+        end: Option<Instant>,
+    ) -> Result<Option<RunningWait>, Error> {
+        let now = tokio::time::Instant::now().into_std();
+        let check_after = match end {
+            None => None,
+            Some(end) if now < end => Some(end - now),
+            Some(_) if wait.reason == WaitReason::LabelMissing => {
+                if self.read_labels(name).await?.as_ref() == Some(labels) {
+                    return Ok(None);
+                }
+                Some(STALE_NODE_PAUSE)
+            }
+            Some(end) => {
+                if self.waits.is_listed_since(end) {
+                    return Ok(None);
+                }
+                self.policies.health().refresh().await?;
+                self.pools.health().refresh().await?;
+                self.waits.record_lists(now);
+                Some(Duration::ZERO)
+            }
+        };
+        Ok(Some(RunningWait { wait, check_after }))
+    }
+
+    async fn read_labels(&self, name: &str) -> Result<Option<LabelList>, Error> {
+        let mut labels = None;
+        Collection::new("/api/v1/nodes")
+            .named(name)
+            .metadata_only()
+            .list(&self.client, |page| {
+                for node in page {
+                    let node = serde_json::from_str::<NodeSummary>(&node.text);
+                    labels = node.ok().map(|node| node.labels);
+                }
+            })
+            .await?;
+        Ok(labels)
+    }
+}
