@@ -210,7 +210,7 @@ pub(crate) async fn toggle_and_repair(transcript: &Transcript, stage: &mut Stage
         .await
 }
 
-/// Deletes the `SriovOperatorConfig`, and checks that nothing stays.
+/// Deletes the `SriovOperatorConfig`, and checks that only the stored trials stay.
 pub(crate) async fn ending(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
     transcript
         .step(
@@ -225,6 +225,7 @@ pub(crate) async fn ending(transcript: &Transcript, stage: &mut Stage) -> Result
                     let managed: Vec<&String> = left
                         .keys()
                         .filter(|name| !stage.found.contains_key(*name))
+                        .filter(|name| *name != "ConfigMap sriov-operator-trials")
                         .collect();
                     ensure!(managed.is_empty(), "these objects still exist: {managed:?}");
                     Ok(left)
