@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{GRACE, HOLD_REASONS, specs};
 use crate::{
@@ -168,7 +168,13 @@ pub(super) fn check_settled(world: &World, server: &Server) {
 /// Returns true if a server lacks devices that it has offered, and that the policies still have.
 fn offers_less(world: &World, server: &Server) -> bool {
     let truth = server.truth();
-    let before = resources(&truth.applied_spec);
+    // A config daemon also succeeds with the spec of earlier hardware, which creates no VF.
+    let applied: Vec<&Value> = truth
+        .nics
+        .iter()
+        .map(|nic| interface(&truth.applied_spec, &nic.address()))
+        .collect();
+    let before = resources(&json!({ "interfaces": applied }));
     let stored = resources(&world.state(server)["spec"]);
     let wanted = world.intent().resources(&server.name, &truth.nics);
     let defective = u64::from(truth.fault == Some(ServerFault::OffersTooFew));
