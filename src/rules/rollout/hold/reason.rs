@@ -73,6 +73,12 @@ impl WaitReason {
             .find(|known| known.as_str() == reason)
     }
 
+    /// Returns true if this wait makes a node without its VFs `Degraded`. A deleted object does
+    /// not, because each intended deletion has this wait of a few seconds.
+    pub(crate) fn is_hold(self) -> bool {
+        self != Self::ObjectMissing
+    }
+
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Held(reason) => reason.as_str(),

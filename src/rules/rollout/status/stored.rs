@@ -59,7 +59,7 @@ impl StoredVerdict {
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
-            reason => self.is_held |= WaitReason::parse(reason).is_some(),
+            reason => self.is_held |= WaitReason::parse(reason).is_some_and(WaitReason::is_hold),
         }
     }
 }
@@ -254,6 +254,21 @@ mod tests {
             assert_eq!(changed[0].last_transition_time, time.to_string());
             assert_eq!(changed[1].last_transition_time, at(10).to_string());
             assert_eq!(changed[0].observed_generation, Some(generation));
+        }
+    }
+
+    #[test]
+    fn the_wait_for_a_deleted_object_is_no_hold() {
+        for (reason, is_held) in [
+            ("Paused", true),
+            ("LabelMissing", true),
+            ("NoPolicy", true),
+            ("ObjectMissing", false),
+        ] {
+            let wanted = WantedCondition::new(ConditionKind::Progressing, false, reason, "");
+            let conditions = StoredConditions::default().next(&[wanted], None, at(1));
+            let stored = StoredConditions::new(&conditions, []);
+            assert_eq!(stored.verdict.is_held, is_held, "{reason}");
         }
     }
 
