@@ -98,8 +98,8 @@ site: tools ## build the documentation site in target/site
 images: ## set the images of the chart to the newest releases of their projects
 	@deploy/update-images.sh
 
-image: ## build the container image for this machine, with docker, podman or buildah, or with what CONTAINER_ENGINE names; FIPS=1 for the FIPS mode
-	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
+image: ## build the container image for this machine or for IMAGE_PLATFORM=linux/arm64, with docker, podman or buildah, or with what CONTAINER_ENGINE names; FIPS=1 for the FIPS mode
+	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) $(if $(IMAGE_PLATFORM),--platform $(IMAGE_PLATFORM)) --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
 
 bundle: tools ## make the bundle for the Operator Lifecycle Manager in target/olm-bundle, and validate it
 	@deploy/olm/bundle.sh target/olm-bundle

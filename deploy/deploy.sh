@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the commands of docs/install on the cluster of the current context of kubectl.
 #
-#   deploy.sh install     `make deploy`: installs or upgrades the operator. If IMAGE has no tag, builds and pushes the image first.
+#   deploy.sh install     `make deploy`: installs or upgrades the operator. If IMAGE has no tag, builds and pushes the image first,
+#                         for the architecture of the nodes or for IMAGE_PLATFORM.
 #   deploy.sh uninstall   `make undeploy`: uninstalls the operator. The CRDs, your resources and the namespace stay.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -56,16 +57,34 @@ check_image() {
   has_tag "$1" || [[ $1 == */* ]] || fail "IMAGE is \"$1\", but must have a registry or a tag, $example" 2
 }
 
+# Sets `platform` to IMAGE_PLATFORM, or to the platform of the Linux nodes.
+choose_platform() {
+  local found advice="Set IMAGE_PLATFORM to linux/amd64 or linux/arm64"
+  platform=${IMAGE_PLATFORM:-}
+  if [[ -z $platform ]]; then
+    found=$(kubectl get nodes --selector 'kubernetes.io/os!=windows' \
+      --output 'jsonpath={range .items[*]}{.status.nodeInfo.architecture}{"\n"}{end}' | sed '/^$/d' | sort -u) ||
+      fail "failed to list the nodes. $advice"
+    [[ -n $found ]] || fail "no node reports its architecture. $advice"
+    [[ $found != *$'\n'* ]] ||
+      fail "the nodes have several architectures: ${found//$'\n'/, }. Follow docs/install/helm.md#nodes-with-several-architectures"
+    platform=linux/$found
+  fi
+  [[ $platform == linux/amd64 || $platform == linux/arm64 ]] ||
+    fail "failed to build for $platform: the platform of the nodes, or IMAGE_PLATFORM, must be linux/amd64 or linux/arm64" 2
+}
+
 # Pushes the image with a new tag, and adds the tag to `image`. With a tag that it has already, the Deployment would replace no pod.
 build_and_push() {
-  local version engine
+  local version engine platform
   version=$(awk -F '"' '/^version = / { print $2; exit }' Cargo.toml)
   read -ra engine <<<"${CONTAINER_ENGINE:-docker}"
   type -P "${engine[0]}" >/dev/null ||
     fail "failed to find ${engine[0]}: install docker, podman or buildah, set CONTAINER_ENGINE, or add the tag of a pushed image to IMAGE" 2
+  choose_platform
   image=$image:$version-$(date -u +%Y%m%d-%H%M%S)
-  say "building and pushing $image"
-  make --no-print-directory image
+  say "building and pushing $image for $platform"
+  make --no-print-directory image IMAGE_PLATFORM="$platform"
   "${engine[@]}" tag "sriov-operator:$version" "$image"
   "${engine[@]}" push "$image" || fail "failed to push $image. Log in to the registry, and run make deploy again"
 }

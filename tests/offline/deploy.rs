@@ -9,13 +9,15 @@ const TAGGED: &str = "registry.example.com:5000/sriov-operator:7";
 const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
-/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA` and `FAILS` describe.
+/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
+/// `NODES` and `FAILS` describe.
 fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
     let kubectl = r#"case $* in
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
+        *"get nodes"*) printf '%s\n' ${NODES-amd64} ;;
         *api-versions) echo "v1 $API" ;;
         *"daemonset sriov-dra-driver"*) echo "$DRA" ;;
         *.message*) echo "2 pods fail" ;;
@@ -79,6 +81,51 @@ fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Resu
         .succeeded()?;
     let calls = tools.take_calls()?;
     ensure!(!call(&calls, "docker push")?.1.ends_with(image), "{calls}");
+    Ok(())
+}
+
+#[test]
+fn the_image_is_built_for_the_nodes() -> Result<()> {
+    let tools = tools()?;
+    for (nodes, chosen, expected) in [
+        ("amd64 amd64", "", "linux/amd64"),
+        ("arm64", "", "linux/arm64"),
+        ("amd64 arm64", "linux/arm64", "linux/arm64"),
+    ] {
+        let line = format!("make deploy IMAGE={REPOSITORY} IMAGE_PLATFORM={chosen}");
+        tools.run(&line, &[("NODES", nodes)])?.succeeded()?;
+        let calls = tools.take_calls()?;
+        let (_, build) = call(&calls, "docker build")?;
+        ensure!(
+            build.contains(&format!(" --platform {expected} ")),
+            "{build}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn nothing_is_built_without_one_supported_architecture() -> Result<()> {
+    let tools = tools()?;
+    for (variable, said) in [
+        (
+            ("NODES", "arm64 amd64 arm64"),
+            "architectures: amd64, arm64.",
+        ),
+        (("NODES", "s390x"), "failed to build for linux/s390x"),
+        (("NODES", ""), "no node reports"),
+        (("FAILS", "nodes"), "failed to list the nodes"),
+        (("IMAGE_PLATFORM", "x86_64"), "IMAGE_PLATFORM, must be"),
+    ] {
+        let variables = [("IMAGE", REPOSITORY), variable];
+        let error = tools.run("make deploy", &variables)?.failed()?;
+        ensure!(error.contains(said), "{variable:?}: {error}");
+        let calls = tools.take_calls()?;
+        ensure!(
+            changes_nothing(&calls) && !calls.contains("docker"),
+            "{calls}"
+        );
+    }
     Ok(())
 }
 
