@@ -9,3 +9,7 @@ operator:
   admissionControllers:
     # The injector adds the requests for virtual functions to pods, and the operator webhook denies invalid policies.
     enabled: true
+
+# Eight more NIC models, such as the Intel 82599 and X520. In an existing installation, preview this
+# change first, because a policy that selects only a vendor also configures a newly listed NIC.
+supportedOpenShiftNICs: true

@@ -189,6 +189,10 @@ sriovOperatorConfig:
 # -- More NICs that policies can select, each `Name: "vendor device vf-device"` with the PCI ids.
 supportedExtraNICs: []
 
+# -- Also list the eight NIC models that only the operator of OpenShift lists, such as the Intel 82599.
+# A policy that selects only a vendor then also configures these NICs.
+supportedOpenShiftNICs: false
+
 # -- Tolerations, priority classes and resources of the DaemonSets that the operator deploys, see "DaemonSets".
 daemonSets: {}
 

@@ -15,8 +15,7 @@ trap 'rm -rf "$scratch"' EXIT
 {
   echo "objects:"
   "$helm" template sriov-network-operator "$here/../chart" --namespace openshift-sriov-network-operator \
-    --include-crds --no-hooks --set operator.clusterType=openshift \
-    --set operator.cniBinPath=/var/lib/cni/bin --set namespace.create=true |
+    --include-crds --no-hooks --values "$here/chart-values.yaml" |
     awk '/^---/ { print "  -"; next } { print "    " $0 }'
 } >"$scratch/objects.yaml"
 

@@ -20,3 +20,4 @@ spec:
   #   env:
   #     - { name: CLUSTER_TYPE, value: kubernetes }
   #     - { name: SRIOV_CNI_BIN_PATH, value: /opt/cni/bin }
+  #     - { name: METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED, value: "false" }

@@ -82,6 +82,7 @@ own:
   - networkPolicy
   - restrictExternalIPs
   - flowControl
+  - supportedOpenShiftNICs
   - daemonSets
   - imagePullPolicy
   - dra

@@ -57,6 +57,16 @@ data:
   Marvell_octep_b900: "177d b900 b903"
   Marvell_octep_ba00: "177d ba00 ba03"
   Amazon_ena_ec20: "1d0f ec20 ec20"
+  {{- if .Values.supportedOpenShiftNICs }}
+  OpenShift_ixgbe_10fb: "8086 10fb 10ed"
+  OpenShift_ixgbe_154d: "8086 154d 10ed"
+  OpenShift_ixgbe_1528: "8086 1528 1515"
+  OpenShift_mlx4_1007: "15b3 1007 1004"
+  OpenShift_bnxt_1751: "14e4 1751 1806"
+  OpenShift_qede_8070: "1077 8070 8090"
+  OpenShift_qede_1656: "1077 1656 1664"
+  OpenShift_ionic_1002: "1dd8 1002 1003"
+  {{- end }}
   {{- range $line := .Values.supportedExtraNICs }}
   {{- range $name, $ids := regexReplaceAll "(?m)^ +" $line "" | fromYaml }}
   {{- if not (regexMatch "^[0-9a-fA-F]{4} [0-9a-fA-F]{4} [0-9a-fA-F]{4}$" (toString $ids)) }}

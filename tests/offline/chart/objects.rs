@@ -267,6 +267,35 @@ fn ports(list: &Value, key: &str) -> Vec<u64> {
 }
 
 #[test]
+fn only_the_recommended_values_list_the_nics_of_openshift() -> Result<()> {
+    let list = |values: &Value| -> Result<String> {
+        let objects = render(values)?;
+        Ok(objects.get("ConfigMap", "supported-nic-ids")?["data"].to_string())
+    };
+    let mut values = read_yaml(&root().join("deploy/chart/values-recommended.yaml"))?.remove(0);
+    // Helm replaces whole lists, so the NICs of the user must not share a list with these NICs.
+    values["supportedExtraNICs"] = json!(["Acme: 1234 5678 9abc"]);
+    let recommended = list(&values)?;
+    let defaults = list(&json!({}))?;
+    for ids in [
+        "8086 10fb 10ed",
+        "8086 154d 10ed",
+        "8086 1528 1515",
+        "14e4 1751 1806",
+        "15b3 1007 1004",
+        "1077 8070 8090",
+        "1077 1656 1664",
+        "1dd8 1002 1003",
+    ] {
+        ensure!(
+            recommended.contains(ids) && !defaults.contains(ids),
+            "{ids}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
 fn supported_nics_have_three_ids_and_users_can_add_nics() -> Result<()> {
     let objects = render(
         &json!({ "supportedExtraNICs": ["Acme_nic: \"1234 5678 9abc\"", "Bare: dead beef 0001"] }),

@@ -20,7 +20,7 @@ use crate::support::manifests::root;
 use crate::support::operator::binary;
 
 /// The NICs of each driver, as users know them.
-const NICS: [(&str, &str); 10] = [
+const NICS: [(&str, &str); 15] = [
     ("Intel_igb", "Intel 82576"),
     ("Intel_ixgbe", "Intel X550"),
     ("Intel_i40e", "Intel 700 series: X710, XL710, XXV710"),
@@ -37,6 +37,11 @@ const NICS: [(&str, &str); 10] = [
     ("Marvell_octep", "Marvell OCTEON"),
     ("Amazon_ena", "Amazon Elastic Network Adapter"),
     ("Virtio_net", "virtio, in virtual machines"),
+    ("OpenShift_ixgbe", "Intel 82599, X520, X540 †"),
+    ("OpenShift_mlx4", "NVIDIA ConnectX-3 Pro †"),
+    ("OpenShift_bnxt", "Broadcom BCM57504 †"),
+    ("OpenShift_qede", "QLogic QL41000, QL45000 25G †"),
+    ("OpenShift_ionic", "Pensando DSC †"),
 ];
 
 /// A flag that so many commands have with the same description is described only once.
