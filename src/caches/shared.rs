@@ -8,8 +8,8 @@ use serde::de::DeserializeOwned;
 use super::{nad_collection::nad_collection, shared_parts::SharedParts};
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
-        SriovOperatorConfig,
+        API_VERSION, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     k8s::{
         apply::{Kind, LiveObject},
@@ -24,7 +24,7 @@ use crate::{
             platform::{ApiServerConfig, Infrastructure},
             supported_nics::{self, SupportedNics},
         },
-        network::{RESOURCE_ANNOTATION, StoredNad},
+        network::{NetworkKind, RESOURCE_ANNOTATION, StoredNad, stored_network::StoredNetwork},
         render::{CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
         rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
     },
@@ -124,6 +124,12 @@ impl Caches {
     pub fn supported_nics(&self) -> Cache<SupportedNics> {
         let config_maps = Collection::of::<ConfigMap>(Some(&self.namespace)).required();
         self.get(config_maps.named(supported_nics::CONFIG_MAP))
+    }
+
+    /// The networks of one kind in all namespaces.
+    pub(crate) fn networks(&self, kind: NetworkKind) -> Cache<StoredNetwork> {
+        let networks = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
+        self.get_with(networks.in_small_pages(), StoredNetwork::decode)
     }
 
     /// The `NetworkAttachmentDefinition`s of all namespaces.

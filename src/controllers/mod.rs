@@ -18,6 +18,7 @@
 //! To add a controller: add a folder here, implement [`Controller`], and add it to `tasks_with_period`.
 
 mod calls;
+mod condition_metrics;
 pub mod config;
 mod controller;
 mod dra;
@@ -44,6 +45,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::leader::PERIOD;
 use self::{
+    condition_metrics::ConditionMetrics,
     config::ConfigController,
     leader::{run_started_by, run_with_period},
 };
@@ -65,6 +67,15 @@ pub fn tasks(
 ) -> Vec<(&'static str, BoxFuture<'static, ()>)> {
     let (others, guarded) = watch::channel(Leadership::Following);
     let mut tasks = tasks_with_period(context, &guarded, shutdown, Some(PERIOD));
+    let conditions = ConditionMetrics {
+        caches: context.caches.clone(),
+        delays: context.delays.clone(),
+        leadership: leadership.clone(),
+        guarded,
+    };
+    context
+        .metrics
+        .before_scrape(move |metrics| conditions.export(metrics));
     let metrics = Arc::clone(&context.metrics);
     let context = context.clone();
     let config = run_started_by::<ConfigController>(

@@ -7,20 +7,13 @@ use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
 use super::node_table::SharedNodeTable;
-use crate::{
-    observe::metrics::Metrics,
-    rules::rollout::{
-        hold::HoldReason,
-        tracker::{Requeues, RolloutEvent, RolloutTracker, TrackedNode},
-    },
-};
+use crate::rules::rollout::tracker::{Requeues, RolloutEvent, RolloutTracker, TrackedNode};
 
 /// The reasons why the changes of nodes are delayed. Clones share them.
 #[derive(Clone, Default)]
 pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     changed: Arc<Notify>,
-    metrics: Option<Arc<Metrics>>,
     /// The released `ControllerContext` cannot get a field for this.
     pub(super) table: SharedNodeTable,
 }
@@ -33,14 +26,6 @@ struct SharedTracker {
 }
 
 impl NodeDelays {
-    /// Returns the same delays with a handle that counts the held nodes in these metrics.
-    pub(super) fn with_metrics(&self, metrics: &Arc<Metrics>) -> Self {
-        Self {
-            metrics: Some(Arc::clone(metrics)),
-            ..self.clone()
-        }
-    }
-
     /// Records an event, and returns what the controllers have to do because of it.
     pub(super) fn record(&self, event: RolloutEvent<'_>) -> Requeues {
         let mut shared = self.shared.lock();
@@ -48,17 +33,6 @@ impl NodeDelays {
         if !next.outdated_status.is_empty() {
             shared.changed.extend(next.outdated_status.iter().cloned());
             self.changed.notify_one();
-        }
-        match (event, &self.metrics) {
-            (RolloutEvent::Decided(_), Some(metrics)) => {
-                for reason in HoldReason::ALL {
-                    let count = i64::try_from(shared.tracker.count_held(reason));
-                    let metric = metrics.held_nodes.with([reason.as_str()]);
-                    metric.set(count.unwrap_or(i64::MAX));
-                }
-            }
-            (RolloutEvent::LeadershipLost, Some(metrics)) => metrics.held_nodes.clear(),
-            _ => {}
         }
         next
     }
@@ -101,12 +75,12 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::rules::rollout::hold::{Hold, HoldDecision};
+    use crate::rules::rollout::hold::{Hold, HoldDecision, HoldReason, WaitReason};
 
     #[test]
     fn a_new_hold_is_reported_once_and_counted() {
-        let metrics = Arc::new(Metrics::new());
-        let delays = NodeDelays::default().with_metrics(&metrics);
+        let delays = NodeDelays::default();
+        let paused = WaitReason::Held(HoldReason::Paused);
         let hold = Hold {
             reason: HoldReason::Paused,
             text: "x".into(),
@@ -115,13 +89,13 @@ mod tests {
         for expected in [Some(["held".into()].into()), None] {
             delays.record(RolloutEvent::Decided(&decisions));
             assert_eq!(delays.changed().now_or_never(), expected);
-            assert_eq!(metrics.held_nodes.with(["Paused"]).get(), 1);
+            assert_eq!(delays.read(|tracker| tracker.count_held(paused)), 1);
         }
         delays.record(RolloutEvent::LeadershipLost);
         assert_eq!(
             delays.changed().now_or_never(),
             Some(["held".into()].into())
         );
-        assert_eq!(metrics.held_nodes.with(["Paused"]).get(), 0);
+        assert_eq!(delays.read(|tracker| tracker.count_held(paused)), 0);
     }
 }

@@ -1,7 +1,8 @@
 //! The metrics of the process, in one table, and the endpoint that serves them.
 //!
-//! Label values come from closed sets in the code, so the number of time series is limited. The exception is the name of a resource,
-//! which only an administrator can define.
+//! Label values come from closed sets in the code, so the number of time series is limited. The
+//! exceptions are the names of resources, which only an administrator can define, and the names of
+//! a limited number of objects with a problem.
 //! If controller-runtime has a metric for the same thing, the name is the same, so that existing dashboards work.
 
 use std::{
@@ -74,6 +75,7 @@ metrics! {
     pub certificate_expiry: Timestamp[certificate], "sriov_operator_certificate_expiry_timestamp_seconds", "End of validity of the certificates in use, in seconds since 1970";
     pub certificate_renewal: Timestamp[certificate], "sriov_operator_certificate_renewal_deadline_timestamp_seconds", "When the last sixth of the lifetime of the certificates in use begins, in seconds since 1970";
     pub certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads", "Serving certificates that a Secret contained, by result: used (succeeded) or ignored (failed)";
+    pub(crate) certificate_invalid: Gauge[certificate], "sriov_operator_certificate_invalid", "1 while the Secret of an enabled webhook has a certificate that the operator cannot use";
     pub rotation_phase: Gauge[phase], "sriov_operator_rotation_phase", "The current phase of the CA rotation has the value 1";
 
     pub leader: Gauge[name], "leader_election_master_status", "1 while this process holds the Lease, else 0";
@@ -89,9 +91,13 @@ metrics! {
     pub store_ignored: Counter[store], "sriov_operator_store_ignored", "Versions of objects that a store ignored, completely or in part, because they were malformed";
     pub former_store_ignored: Counter[store], "sriov_operator_store_set_aside", "Former name of `sriov_operator_store_ignored_total`";
 
+    pub(crate) objects: Gauge[kind, ready], "sriov_operator_objects", "Custom resources by the status of their condition `Ready`";
+    pub(crate) problems: Gauge[kind, problem], "sriov_operator_problems", "Custom resources whose conditions show a problem";
+    pub(crate) object_problem: Gauge[kind, name, problem], "sriov_operator_object_problem", "1 while the conditions of this object show a problem. A healthy object has no series";
+    pub(crate) nodes: Gauge[phase], "sriov_operator_nodes", "Node states by their condition `Phase`";
     pub stalled_nodes: Gauge[], "sriov_operator_stalled_nodes", "Nodes whose config daemon keeps failing or makes no progress";
     pub nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled", "Nodes that cannot drain because they wait for a stalled node";
-    pub held_nodes: Gauge[reason], "sriov_operator_held_nodes", "Nodes whose change or drain waits because of a pause, a canary, a maintenance window or an invalid object, by reason";
+    pub held_nodes: Gauge[reason], "sriov_operator_held_nodes", "Nodes whose change or drain waits because of a pause, a canary, a maintenance window, an invalid object, or a missing label or object, by reason";
 
     pub(crate) resource_capacity: Gauge[resource], "sriov_operator_resource_capacity_vfs", "VFs of a resource that all nodes offer to the scheduler";
     pub(crate) resource_use: Gauge[resource], "sriov_operator_resource_used_vfs", "VFs of a resource that pods hold. Needs the feature gate `resourceUseMetrics`";
@@ -259,7 +265,9 @@ impl Metrics {
 
     /// Returns all metrics in the text format of `OpenMetrics`.
     pub fn encode(&self) -> Result<String, std::fmt::Error> {
-        for refresh in self.refresh.lock().iter() {
+        // The lock lasts until the end, because the hooks of another scrape remove time series.
+        let hooks = self.refresh.lock();
+        for refresh in hooks.iter() {
             refresh(self);
         }
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {

@@ -2,6 +2,7 @@
 
 mod liveness;
 mod readiness;
+mod replica_metrics;
 pub(crate) mod serving;
 mod start;
 pub mod supervisor;

@@ -37,7 +37,7 @@ pub(crate) struct ServedWebhook {
 }
 
 impl ServedWebhook {
-    fn is_enabled(&self, config: &SriovOperatorConfigSpec) -> bool {
+    pub(super) fn is_enabled(&self, config: &SriovOperatorConfigSpec) -> bool {
         let mut configurations = self.configurations.iter();
         configurations.any(|configuration| configuration.component().is_enabled(config))
     }

@@ -1,15 +1,10 @@
 //! The admission part of a process: the webhook listener, the probes, the metrics, and the watches that they need.
 
-use std::{
-    net::SocketAddr,
-    sync::{Arc, atomic::Ordering},
-};
+use std::{net::SocketAddr, sync::Arc};
 
 use anyhow::{Context, Result};
 use arc_swap::ArcSwap;
 use axum::Router;
-use jiff::Timestamp;
-use prometheus_client::metrics::counter::Counter;
 use rustls::ServerConfig;
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::sync::CancellationToken;
@@ -18,6 +13,7 @@ use tracing::warn;
 use super::{
     liveness,
     readiness::{Readiness, ServedWebhook},
+    replica_metrics,
     start::{AdmissionStores, Process},
 };
 use crate::{
@@ -35,7 +31,7 @@ use crate::{
         metrics::{self, Metrics},
     },
     process::supervisor::ShutdownStage,
-    rules::{render::OPERATOR_SERVICE, validate::ValidationSettings},
+    rules::validate::ValidationSettings,
     server::{
         self, ListenerMetrics, ServerOptions, ServerShutdown,
         tls::{self, SharedTlsConfig},
@@ -218,51 +214,12 @@ fn serve_probes(
         serve("health", address, "--health-probe-bind-address", router)?;
     }
     if let Some(address) = settings.metrics_bind_address {
-        observe(readiness, metrics);
+        let readiness = readiness.clone();
+        metrics.before_scrape(move |metrics| replica_metrics::export(&readiness, metrics));
         let router = metrics::router(Arc::clone(metrics));
         serve("metrics", address, "--metrics-bind-address", router)?;
     }
     Ok(())
-}
-
-/// Updates the metrics of the stores and certificates before each scrape.
-fn observe(readiness: &Readiness, metrics: &Metrics) {
-    let caches = readiness.stores.caches.clone();
-    let certificates = Arc::clone(&readiness.certificates);
-    metrics.before_scrape(move |metrics| {
-        let now = time::span(Timestamp::UNIX_EPOCH, time::now());
-        for cache in caches.status() {
-            let store = || [cache.name.clone()];
-            let objects = i64::try_from(cache.objects).unwrap_or(i64::MAX);
-            metrics.store_objects.with(store()).set(objects);
-            set(&metrics.store_ignored.with(store()), cache.ignored);
-            set(&metrics.former_store_ignored.with(store()), cache.ignored);
-            let is_unavailable = i64::from(cache.error.is_some());
-            metrics.store_unavailable.with(store()).set(is_unavailable);
-            if let Some(silence) = cache.silence {
-                let last = now.as_secs_f64() - silence.as_secs_f64();
-                metrics.store_freshness.with(store()).set(last);
-            }
-        }
-        for status in certificates.status() {
-            let name = if status.endpoint.service.name == OPERATOR_SERVICE {
-                "operator-webhook"
-            } else {
-                "injector"
-            };
-            let reloads = &metrics.certificate_reloads;
-            set(&reloads.with([name, "succeeded"]), status.reloads.taken);
-            set(&reloads.with([name, "failed"]), status.reloads.failed);
-            if let Some(validity) = status.validity {
-                metrics.set_validity(name, validity.not_after, validity.urgent_at());
-            }
-        }
-    });
-}
-
-/// Sets a counter to a total that another component counts.
-fn set(counter: &Counter, count: u64) {
-    counter.inner().store(count, Ordering::Relaxed);
 }
 
 /// Returns the TLS configuration of the webhook listener for these options.

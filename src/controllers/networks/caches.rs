@@ -9,12 +9,11 @@ use parking_lot::Mutex;
 
 use super::key::NetworkKey;
 use crate::{
-    api::{API_VERSION, SriovOperatorConfig},
+    api::SriovOperatorConfig,
     caches::Caches,
     controllers::ControllerInputs,
     k8s::{
         cache::{Cache, CacheChange, Cached},
-        collection::Collection,
         object::ObjectKey,
     },
     rules::{
@@ -39,15 +38,10 @@ impl NetworkCaches {
     /// Watches the objects, and adds the affected networks to the queue.
     pub(crate) fn new(caches: &Caches, inputs: &mut ControllerInputs<NetworkKey>) -> Self {
         let networks = NetworkKind::ALL.map(|kind| {
-            let all =
-                Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural())).in_small_pages();
-            inputs.watch(
-                caches.get_with(all, StoredNetwork::decode),
-                move |change, queue| {
-                    let network = network(kind, &change.key.namespace, &change.key.name);
-                    queue.add(NetworkKey::Network(network));
-                },
-            )
+            inputs.watch(caches.networks(kind), move |change, queue| {
+                let network = network(kind, &change.key.namespace, &change.key.name);
+                queue.add(NetworkKey::Network(network));
+            })
         });
         let marked = MarkedNamespaces::default();
         let nads = inputs.watch(caches.nads(), {

@@ -143,10 +143,7 @@ impl Controller for PolicyController {
         let (client, caches) = (&context.client, &context.caches);
         let namespace = caches.namespace();
         let has_dra_image = !context.settings.components.dra_driver_image.is_empty();
-        let queue = PolicyQueue::new(
-            inputs.queue(),
-            &context.delays.with_metrics(&context.metrics),
-        );
+        let queue = PolicyQueue::new(inputs.queue(), &context.delays);
         queue.record(RolloutEvent::LeadershipBegan);
         let table = context.node_table();
         let reader = table.subscribe({

@@ -64,13 +64,17 @@ pub(crate) enum WaitReason {
 }
 
 impl WaitReason {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        HoldReason::ALL.into_iter().map(Self::Held).chain([
+            Self::LabelMissing,
+            Self::ObjectMissing,
+            Self::NoPolicy,
+        ])
+    }
+
     /// Reads the reason of a condition.
     pub(crate) fn parse(reason: &str) -> Option<Self> {
-        HoldReason::ALL
-            .into_iter()
-            .map(Self::Held)
-            .chain([Self::LabelMissing, Self::ObjectMissing, Self::NoPolicy])
-            .find(|known| known.as_str() == reason)
+        Self::all().find(|known| known.as_str() == reason)
     }
 
     /// Returns true if this wait makes a node without its VFs `Degraded`. A deleted object does

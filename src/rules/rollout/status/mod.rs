@@ -17,6 +17,7 @@
 
 mod awaited_nodes;
 mod condition;
+mod health;
 mod node;
 mod phase;
 mod progress_timeout;
@@ -25,6 +26,7 @@ mod stored;
 
 pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
 pub use condition::{ConditionKind, WantedCondition};
+pub(crate) use health::{ObjectHealth, ObjectProblem};
 pub(crate) use node::NodeMotion;
 pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
 pub(crate) use phase::{NodePhase, PHASE};

@@ -10,7 +10,8 @@ use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
         condition_reason::{
-            CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, REBOOT_LOOP, SPEC_NOT_READ,
+            CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, NOT_PROGRESSING, REBOOT_LOOP,
+            SPEC_NOT_READ,
         },
     },
     base::fingerprint::fingerprint,
@@ -26,6 +27,8 @@ pub struct StoredConditions {
     transitions: Box<[(ConditionKind, bool, Timestamp)]>,
     /// The types that belong to other field managers.
     others: Box<[ConditionKind]>,
+    /// `Progressing` names neither a change nor a wait.
+    pub(super) is_resting: bool,
     pub(crate) verdict: StoredVerdict,
 }
 
@@ -149,6 +152,9 @@ impl StoredConditions {
             content: fingerprint((content, phase)),
             transitions: transitions.into(),
             others,
+            is_resting: conditions.iter().any(|it| {
+                it.type_ == ConditionKind::Progressing.name() && it.reason == NOT_PROGRESSING
+            }),
             verdict,
         }
     }
@@ -156,6 +162,14 @@ impl StoredConditions {
     /// Returns true if the object has no conditions of the operator.
     pub fn is_empty(&self) -> bool {
         self.transitions.is_empty()
+    }
+
+    /// Returns the status of a condition of the operator, if the object has that condition.
+    pub(super) fn status(&self, kind: ConditionKind) -> Option<bool> {
+        self.transitions
+            .iter()
+            .find(|(known, ..)| *known == kind)
+            .map(|(_, status, _)| *status)
     }
 
     /// Returns the time since which a condition of the operator has this status, or `None` if it has another one.

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, condition::MatchedNodesStatus},
-    rules::rollout::status::{OwnedFields, SelectedNodes, StoredConditions},
+    rules::rollout::status::{ObjectHealth, OwnedFields, SelectedNodes, StoredConditions},
 };
 
 /// The stored status of a policy or a pool.
@@ -36,6 +36,10 @@ impl StoredStatus {
             ready_nodes: status.and_then(|status| status.ready_node_count),
             conditions: StoredConditions::new(conditions, applied),
         }
+    }
+
+    pub(crate) fn health(&self) -> ObjectHealth {
+        ObjectHealth::with_rollout(&self.conditions, self.generation)
     }
 
     /// Returns the status with these counts and conditions.

@@ -36,7 +36,7 @@ pub(crate) use self::{
     event::{ReconcileStep, Requeues, RolloutEvent},
     node::{ChangeRelease, TrackedNode},
 };
-use super::hold::{HoldDecision, HoldReason};
+use super::hold::{HoldDecision, WaitReason};
 use crate::rules::node::config_daemon::READ_WITHIN;
 
 /// The state of the rollout of all nodes.
@@ -197,10 +197,13 @@ impl RolloutTracker {
         waiting.map(|(name, _)| name.clone()).collect()
     }
 
-    /// Returns the number of nodes that are held for this reason.
-    pub(crate) fn count_held(&self, reason: HoldReason) -> usize {
-        let holds = self.nodes.values().filter_map(|node| node.hold.as_ref());
-        holds.filter(|hold| hold.reason == reason).count()
+    /// Returns the number of nodes that keep their settings for this reason.
+    pub(crate) fn count_held(&self, reason: WaitReason) -> usize {
+        self.nodes
+            .values()
+            .filter_map(TrackedNode::shown_hold)
+            .filter(|hold| hold.reason == reason.as_str())
+            .count()
     }
 
     /// Returns why nodes cannot drain, by node.

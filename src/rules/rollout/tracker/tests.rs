@@ -1,5 +1,5 @@
 use super::{RolloutEvent::*, node::WITHDRAW_WITHIN, *};
-use crate::rules::rollout::hold::{Hold, PendingChange};
+use crate::rules::rollout::hold::{Hold, HoldReason, PendingChange};
 
 fn send(tracker: &mut RolloutTracker, event: RolloutEvent<'_>) -> Requeues {
     tracker.apply(event, tokio::time::Instant::now().into_std())
@@ -115,7 +115,7 @@ fn nodes_are_held_until_the_leadership_ends() {
         (tracker.node("a").hold, tracker.node("b").hold),
         (None, Some(paused()))
     );
-    assert_eq!(tracker.count_held(HoldReason::Paused), 1);
+    assert_eq!(tracker.count_held(WaitReason::Held(HoldReason::Paused)), 1);
     send(&mut tracker, LeadershipLost);
     assert_eq!(tracker.node("b").hold, None);
 }

@@ -1,0 +1,147 @@
+//! Counts the conditions of the cached objects before each scrape of the leader.
+//!
+//! This is no controller, so a change of an object costs nothing, and a cache that never fills does
+//! not hide the other kinds.
+
+mod kind_counts;
+#[cfg(test)]
+mod tests;
+
+use tokio::sync::watch;
+
+use self::kind_counts::KindCounts;
+use super::{
+    calls::{CONFIG, NODE_STATE, POLICY, POOL},
+    node_delays::NodeDelays,
+};
+use crate::{
+    api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
+    caches::Caches,
+    k8s::lease::Leadership,
+    observe::metrics::Metrics,
+    rules::{
+        network::NetworkKind,
+        rollout::{
+            hold::WaitReason,
+            status::{NodePhase, ObjectHealth},
+        },
+    },
+};
+
+/// The sources of the metrics about conditions.
+pub(super) struct ConditionMetrics {
+    pub(super) caches: Caches,
+    pub(super) delays: NodeDelays,
+    pub(super) leadership: watch::Receiver<Leadership>,
+    /// The leadership of the controllers that do not run beside another installation.
+    pub(super) guarded: watch::Receiver<Leadership>,
+}
+
+impl ConditionMetrics {
+    /// Replaces the time series. A follower has none.
+    pub(super) fn export(&self, metrics: &Metrics) {
+        metrics.objects.clear();
+        metrics.problems.clear();
+        metrics.object_problem.clear();
+        metrics.nodes.clear();
+        metrics.held_nodes.clear();
+        if *self.leadership.borrow() != Leadership::Leading {
+            return;
+        }
+        self.export_config(metrics);
+        if *self.guarded.borrow() != Leadership::Leading {
+            return;
+        }
+        self.export_policies(metrics);
+        self.export_pools(metrics);
+        self.export_nodes(metrics);
+        for kind in NetworkKind::ALL {
+            self.export_networks(kind, metrics);
+        }
+        for reason in WaitReason::all() {
+            let count = self.delays.read(|tracker| tracker.count_held(reason));
+            let count = i64::try_from(count).unwrap_or(i64::MAX);
+            metrics.held_nodes.with([reason.as_str()]).set(count);
+        }
+    }
+
+    /// Counts the config. A config that is missing or unreadable is not ready.
+    fn export_config(&self, metrics: &Metrics) {
+        let config = self.caches.config().installed();
+        let generation = config.as_ref().and_then(|it| it.metadata.generation);
+        let conditions = config
+            .as_ref()
+            .and_then(|config| config.status.as_ref())
+            .map_or([].as_slice(), |status| &status.conditions);
+        let health = ObjectHealth::without_rollout(conditions, generation);
+        KindCounts::new(metrics, CONFIG.kind).add(DEFAULT_CONFIG_NAME, &health);
+    }
+
+    fn export_policies(&self, metrics: &Metrics) {
+        KindCounts::of_cache(
+            metrics,
+            POLICY.kind,
+            &self.caches.policies(),
+            |counts, key, policy| {
+                if &*key.name != DEFAULT_POLICY_NAME {
+                    counts.add(&key.name, &policy.status.health());
+                }
+            },
+        );
+    }
+
+    fn export_pools(&self, metrics: &Metrics) {
+        KindCounts::of_cache(
+            metrics,
+            POOL.kind,
+            &self.caches.pools(),
+            |counts, key, pool| {
+                // A pool with hardware offload has no conditions.
+                let Some(nodes) = &pool.nodes else {
+                    return;
+                };
+                let mut health = pool.status.health();
+                // An empty pool is not ready, but no pod lacks a VF because of it.
+                if pool.status.matched_nodes == Some(0) && nodes.selector_problem().is_none() {
+                    health.problems.clear();
+                }
+                counts.add(&key.name, &health);
+            },
+        );
+    }
+
+    fn export_networks(&self, kind: NetworkKind, metrics: &Metrics) {
+        KindCounts::of_cache(
+            metrics,
+            kind.as_str(),
+            &self.caches.networks(kind),
+            |counts, key, network| {
+                let health =
+                    ObjectHealth::without_rollout(network.conditions(), network.generation);
+                counts.add(key, &health);
+            },
+        );
+    }
+
+    fn export_nodes(&self, metrics: &Metrics) {
+        let states = self.caches.node_states();
+        if !states.health().is_filled() {
+            return;
+        }
+        let without_phase = metrics.nodes.with(["Unknown"]);
+        let phases = NodePhase::ALL.map(|phase| (phase, metrics.nodes.with([phase.name()])));
+        KindCounts::of_cache(metrics, NODE_STATE.kind, &states, |counts, key, state| {
+            let phase = state.conditions.verdict.phase;
+            phases
+                .iter()
+                .find(|(known, _)| Some(*known) == phase)
+                .map_or(&without_phase, |(_, gauge)| gauge)
+                .inc();
+            // The state of a node without a config daemon only waits for its deletion.
+            if phase != Some(NodePhase::Unselected) {
+                let health = ObjectHealth::with_rollout(&state.conditions, state.generation);
+                counts.add(&key.name, &health);
+            }
+        });
+    }
+}

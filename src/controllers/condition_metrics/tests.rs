@@ -1,0 +1,166 @@
+use std::time::Duration;
+
+use http::StatusCode;
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::{kind_counts::MAX_NAMED_OBJECTS, *};
+use crate::{
+    api::{API_VERSION, Condition},
+    k8s::{fake_api::FakeApi, reflectors::Reflectors},
+    rules::rollout::{hold::NodeWait, tracker::RolloutEvent},
+};
+
+const READY: &[[&str; 3]] = &[
+    ["Ready", "True", "NodeConfigurationReady"],
+    ["Phase", "True", "Ready"],
+];
+const BLOCKED: &[[&str; 3]] = &[
+    ["Ready", "False", "NotReady"],
+    ["DrainDegraded", "True", "DrainFailed"],
+    ["Phase", "True", "Draining"],
+];
+
+/// Returns an object whose conditions have these types, statuses and reasons.
+fn object(name: &str, conditions: &[[&str; 3]]) -> Value {
+    let now = Timestamp::UNIX_EPOCH;
+    let conditions: Vec<Condition> = conditions
+        .iter()
+        .map(|[type_, status, reason]| Condition::new(&[], type_, status, reason, "", Some(1), now))
+        .collect();
+    json!({
+        "metadata": {"name": name, "namespace": "sriov", "generation": 1},
+        "spec": {},
+        "status": {"conditions": conditions, "matchedNodeCount": 0},
+    })
+}
+
+fn put(api: &FakeApi, plural: &str, object: Value) {
+    api.put(
+        &format!("/apis/{API_VERSION}/namespaces/sriov/{plural}"),
+        object,
+    );
+}
+
+/// A replica that leads.
+struct Replica {
+    source: ConditionMetrics,
+    metrics: Metrics,
+}
+
+impl Replica {
+    fn start(api: &FakeApi) -> Self {
+        let (reflectors, watches) = Reflectors::new(api.client());
+        tokio::spawn(watches);
+        let source = ConditionMetrics {
+            caches: Caches::new(reflectors, "sriov"),
+            delays: NodeDelays::default(),
+            leadership: watch::channel(Leadership::Leading).1,
+            guarded: watch::channel(Leadership::Leading).1,
+        };
+        let metrics = Metrics::new();
+        // The first use of a cache starts its watch.
+        source.export(&metrics);
+        Self { source, metrics }
+    }
+
+    /// Returns the sorted time series that contain a text, without the prefix of their names.
+    async fn scrape(&self, text: &str) -> Vec<String> {
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        self.source.export(&self.metrics);
+        let encoded = self.metrics.encode().unwrap();
+        let mut series: Vec<String> = encoded
+            .lines()
+            .filter_map(|line| line.strip_prefix("sriov_operator_"))
+            .filter(|line| line.contains(text))
+            .map(str::to_owned)
+            .collect();
+        series.sort();
+        series
+    }
+
+    async fn assert_has(&self, line: &str) {
+        let series = self.scrape("{").await;
+        assert!(
+            series.iter().any(|it| it == line),
+            "no {line} in {series:#?}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_broken_nodes_add_series_and_their_number_has_a_limit() {
+    let api = FakeApi::default();
+    let replica = Replica::start(&api);
+    let without_nodes = replica.scrape("{").await.len();
+    let limit = usize::try_from(MAX_NAMED_OBJECTS).unwrap();
+    for (conditions, phase, blocked, added) in
+        [(BLOCKED, "Draining", 80, limit), (READY, "Ready", 0, 0)]
+    {
+        for number in 0..80 {
+            let state = object(&format!("w-{number}"), conditions);
+            put(&api, "sriovnetworknodestates", state);
+        }
+        assert_eq!(replica.scrape("{").await.len(), without_nodes + added);
+        replica
+            .assert_has(&format!(r#"nodes{{phase="{phase}"}} 80"#))
+            .await;
+        let series = r#"problems{kind="SriovNetworkNodeState",problem="DrainBlocked"}"#;
+        replica.assert_has(&format!("{series} {blocked}")).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_missing_config_and_a_broken_network_are_named_but_no_empty_pool() {
+    let api = FakeApi::default();
+    let resting = &[
+        ["Ready", "False", "Any"],
+        ["Progressing", "False", "NotProgressing"],
+    ];
+    put(&api, "sriovnetworks", object("net", resting));
+    put(&api, "sriovnetworkpoolconfigs", object("empty", resting));
+    let replica = Replica::start(&api);
+    assert_eq!(
+        replica.scrape("object_problem").await,
+        [
+            r#"object_problem{kind="SriovNetwork",name="sriov/net",problem="NotReady"} 1"#,
+            r#"object_problem{kind="SriovOperatorConfig",name="default",problem="NotReady"} 1"#,
+        ]
+    );
+    replica
+        .assert_has(r#"objects{kind="SriovNetworkPoolConfig",ready="False"} 1"#)
+        .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unreadable_kind_has_no_series_and_hides_no_other_kind() {
+    let api = FakeApi::default();
+    api.fail("sriovnetworknodestates", Some(StatusCode::FORBIDDEN));
+    put(&api, "sriovoperatorconfigs", object("default", READY));
+    let replica = Replica::start(&api);
+    assert_eq!(replica.scrape("NodeState").await, [""; 0]);
+    assert_eq!(replica.scrape("phase").await, [""; 0]);
+    replica
+        .assert_has(r#"objects{kind="SriovOperatorConfig",ready="True"} 1"#)
+        .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiting_nodes_count_until_the_leadership_ends() {
+    let api = FakeApi::default();
+    let mut replica = Replica::start(&api);
+    let wait = NodeWait {
+        reason: WaitReason::NoPolicy,
+        text: "x".into(),
+    };
+    replica.source.delays.record(RolloutEvent::Waits {
+        node: "a",
+        wait: &wait,
+    });
+    replica
+        .assert_has(r#"held_nodes{reason="NoPolicy"} 1"#)
+        .await;
+    replica.assert_has(r#"held_nodes{reason="Paused"} 0"#).await;
+    replica.source.leadership = watch::channel(Leadership::Following).1;
+    assert_eq!(replica.scrape("{").await, [""; 0]);
+}

@@ -1,0 +1,151 @@
+//! Sums up the stored conditions of an object for the metrics.
+//!
+//! An object that is not `Ready` has no problem while a rollout runs or waits for an administrator.
+
+use super::{ConditionKind, StoredConditions};
+use crate::api::Condition;
+
+/// A state of an object that needs an administrator if it lasts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ObjectProblem {
+    NotReady,
+    Degraded,
+    DrainBlocked,
+}
+
+impl ObjectProblem {
+    pub(crate) const ALL: [Self; 3] = [Self::NotReady, Self::Degraded, Self::DrainBlocked];
+
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::NotReady => "NotReady",
+            Self::Degraded => "Degraded",
+            Self::DrainBlocked => "DrainBlocked",
+        }
+    }
+}
+
+/// The readiness and the problems of one object.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ObjectHealth {
+    /// The status of `Ready`, or `None` if the condition is missing or describes an earlier spec.
+    pub(crate) is_ready: Option<bool>,
+    /// A problem stays after an edit of the spec, until new conditions show the repair.
+    pub(crate) problems: Vec<ObjectProblem>,
+}
+
+impl ObjectHealth {
+    /// Sums up the config or a network. They have no rollout, so they should always be ready.
+    pub(crate) fn without_rollout(conditions: &[Condition], generation: Option<i64>) -> Self {
+        let find = |kind: ConditionKind| conditions.iter().find(|it| it.type_ == kind.name());
+        let is_ready = find(ConditionKind::Ready)
+            .filter(|ready| ready.observed_generation == generation)
+            .map(|ready| ready.status == "True");
+        let mut problems = Vec::new();
+        if is_ready != Some(true) {
+            problems.push(ObjectProblem::NotReady);
+        }
+        if find(ConditionKind::Degraded).is_some_and(|degraded| degraded.status == "True") {
+            problems.push(ObjectProblem::Degraded);
+        }
+        Self { is_ready, problems }
+    }
+
+    /// Sums up a policy, a pool or a node state.
+    pub(crate) fn with_rollout(conditions: &StoredConditions, generation: Option<i64>) -> Self {
+        let mut health = Self::default();
+        let is_ready = conditions.status(ConditionKind::Ready);
+        if conditions.verdict.generation == generation {
+            health.is_ready = is_ready;
+        }
+        if conditions.status(ConditionKind::Degraded) == Some(true) {
+            health.problems.push(ObjectProblem::Degraded);
+        } else if is_ready == Some(false) && conditions.is_resting {
+            health.problems.push(ObjectProblem::NotReady);
+        }
+        if conditions.status(ConditionKind::DrainDegraded) == Some(true) {
+            health.problems.push(ObjectProblem::DrainBlocked);
+        }
+        health
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use super::{
+        ObjectProblem::{Degraded, NotReady},
+        *,
+    };
+    use crate::rules::rollout::status::{
+        AwaitedNodes, NodeHold, NodeMotion, NodeReadiness, SelectedNodes, WantedCondition,
+    };
+
+    fn written(wanted: &[WantedCondition]) -> Vec<Condition> {
+        StoredConditions::default().next(wanted, Some(1), Timestamp::UNIX_EPOCH)
+    }
+
+    fn health(wanted: &[WantedCondition], generation: i64) -> ObjectHealth {
+        let stored = StoredConditions::new(&written(wanted), []);
+        ObjectHealth::with_rollout(&stored, Some(generation))
+    }
+
+    #[test]
+    fn a_rollout_and_a_hold_are_no_problems() {
+        let paused = Some(NodeHold {
+            reason: "Paused",
+            text: "",
+        });
+        let down = NodeReadiness {
+            motion: NodeMotion::Stopped,
+            ..NodeReadiness::READY
+        };
+        let failed = NodeReadiness {
+            is_degraded: true,
+            ..down
+        };
+        for (node, hold, is_ready, problems) in [
+            (NodeReadiness::READY, None, true, vec![]),
+            (NodeReadiness::UNCHECKED, None, false, vec![]),
+            (NodeReadiness::READY, paused, false, vec![]),
+            (down, None, false, vec![NotReady]),
+            (failed, None, false, vec![Degraded]),
+            (failed, paused, false, vec![Degraded]),
+        ] {
+            let mut nodes = SelectedNodes::default();
+            nodes.add("a", node, hold);
+            let current = health(&nodes.conditions(None), 1);
+            assert_eq!(current.is_ready, Some(is_ready), "{node:?} {hold:?}");
+            assert_eq!(current.problems, problems, "{node:?} {hold:?}");
+            let edited = health(&nodes.conditions(None), 2);
+            assert_eq!(edited.is_ready, None);
+            assert_eq!(edited.problems, problems);
+        }
+    }
+
+    #[test]
+    fn a_policy_without_nodes_is_a_problem_unless_it_waits_for_them() {
+        let mut wanted = SelectedNodes::default().conditions(None);
+        assert_eq!(health(&wanted, 1).problems, [NotReady]);
+        AwaitedNodes::Missing(String::new()).adjust(&mut wanted);
+        assert_eq!(health(&wanted, 1).problems, []);
+    }
+
+    #[test]
+    fn a_config_without_current_conditions_is_not_ready() {
+        let conditions = written(&[
+            WantedCondition::new(ConditionKind::Ready, true, "OperatorConfigReady", ""),
+            WantedCondition::new(ConditionKind::Degraded, true, "Warnings", ""),
+        ]);
+        for (count, generation, problems) in [
+            (0, 1, vec![NotReady]),
+            (1, 1, vec![]),
+            (1, 2, vec![NotReady]),
+            (2, 1, vec![Degraded]),
+        ] {
+            let health = ObjectHealth::without_rollout(&conditions[..count], Some(generation));
+            assert_eq!(health.problems, problems);
+        }
+    }
+}
