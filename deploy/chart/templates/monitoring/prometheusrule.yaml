@@ -1,7 +1,7 @@
 {{- include "sriov-operator.readValues" . -}}
 {{- if .Values.monitoring.prometheusRule.enabled }}
 {{- $here := printf "namespace=%q" .Release.Namespace }}
-{{- $webhooks := "name=~\"operator-webhook[.]sriovnetwork[.]openshift[.]io|network-resources-injector-config[.]k8s[.]io\"" }}
+{{- $webhooks := "name=~\".+[.]sriovnetwork[.]openshift[.]io|(.+[.])?network-resources-injector-config[.]k8s[.]io\"" }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -15,6 +15,8 @@ metadata:
 spec:
   groups:
     - name: sriov-operator
+      # The series of the leader are missing during a failover. The rules read their last 2 minutes,
+      # so that an alert does not end and begin again.
       rules:
         - alert: SriovOperatorNoLeader
           # Without a replica there is no series, which must alert too.
@@ -36,12 +38,13 @@ spec:
             summary: A replica of the SR-IOV operator is not ready.
             description: The path /readyz of the pod says which check fails. kubectl describe shows the Events of the pod.
         - alert: SriovOperatorWebhookUnreachable
-          # The API server counts the calls without an answer, for both failure policies.
+          # The API server counts the calls without an answer, for both failure policies. "for" is
+          # longer than the range, because some calls can fail while a replica is lost.
           expr: |-
             sum by (name) (rate(apiserver_admission_webhook_rejection_count{ {{- $webhooks }},error_type="calling_webhook_error"}[5m])) > 0
               or
             sum by (name) (rate(apiserver_admission_webhook_fail_open_count{ {{- $webhooks }}}[5m])) > 0
-          for: 2m
+          for: 7m
           labels:
             severity: critical
           annotations:
@@ -54,7 +57,7 @@ spec:
             sum by (webhook) (rate(controller_runtime_webhook_requests_total{code=~"5..|429",{{ $here }}}[5m])) > 0
               or
             sum by (webhook) (rate(sriov_operator_admission_errors_total{ {{- $here }}}[5m])) > 0
-          for: 5m
+          for: 7m
           labels:
             severity: warning
           annotations:
@@ -71,9 +74,9 @@ spec:
         - alert: SriovOperatorCertificateExpiring
           # A certificate can be valid for less than a week, so the last sixth of its lifetime must have begun, too.
           expr: |-
-            min by (certificate) (sriov_operator_certificate_expiry_timestamp_seconds{ {{- $here }}}) < time() + 7 * 86400
+            min by (certificate) (last_over_time(sriov_operator_certificate_expiry_timestamp_seconds{ {{- $here }}}[2m])) < time() + 7 * 86400
               and
-            min by (certificate) (sriov_operator_certificate_renewal_deadline_timestamp_seconds{ {{- $here }}}) < time()
+            min by (certificate) (last_over_time(sriov_operator_certificate_renewal_deadline_timestamp_seconds{ {{- $here }}}[2m])) < time()
           for: 15m
           labels:
             severity: critical
@@ -83,54 +86,125 @@ spec:
               After that, the API server cannot call the webhooks. The condition Ready of the SriovOperatorConfig named default says
               why nobody has renewed the certificate.
         - alert: SriovOperatorInvalidCertificate
-          expr: sum by (certificate) (increase(sriov_operator_certificate_reloads_total{result="failed",{{ $here }}}[15m])) > 0
+          expr: max by (certificate) (max_over_time(sriov_operator_certificate_invalid{ {{- $here }}}[2m])) > 0
+          for: 5m
           labels:
             severity: warning
           annotations:
-            summary: The new certificate {{ "{{ $labels.certificate }}" }} is invalid, so the webhook continues to use the old one.
+            summary: The certificate {{ "{{ $labels.certificate }}" }} in its Secret is invalid, so a new replica cannot serve the webhook.
             description: The condition Degraded of the SriovOperatorConfig named default says why it is invalid.
         - alert: SriovOperatorReconcileFailing
-          expr: sum by (controller) (increase(controller_runtime_reconcile_total{result="error",{{ $here }}}[15m])) > 3
+          # This rule needs no condition, so it also fires if the operator cannot write one. A reconcile
+          # that keeps failing runs at least every 30 seconds.
+          expr: sum by (controller) (increase(controller_runtime_reconcile_total{result="error",{{ $here }}}[5m])) > 3
           for: 15m
           labels:
             severity: warning
           annotations:
-            summary: A controller of the SR-IOV operator fails again and again.
-            description: The log of the leader contains the errors. The condition Ready of the SriovOperatorConfig names those of components.
+            summary: The controller {{ "{{ $labels.controller }}" }} of the SR-IOV operator fails again and again.
+            description: The conditions of the SriovOperatorConfig named default name the errors. If they do not, read the log of the leader.
         - alert: SriovOperatorFieldManagerConflict
-          expr: sum by (component) (increase(sriov_operator_drift_repairs_total{ {{- $here }}}[1h])) > 10
+          # During a conflict, the operator repairs an object at least every 5 minutes.
+          expr: |-
+            sum by (component) (increase(sriov_operator_drift_repairs_total{ {{- $here }}}[1h])) > 10
+              and
+            sum by (component) (increase(sriov_operator_drift_repairs_total{ {{- $here }}}[12m])) > 0
+          for: 15m
           labels:
             severity: warning
           annotations:
             summary: Another field manager keeps changing objects of {{ "{{ $labels.component }}" }}.
             description: The Events with the reason DriftRepaired name the objects.
         - alert: SriovOperatorNodeStalled
-          expr: max(sriov_operator_stalled_nodes{ {{- $here }}}) > 0
+          expr: max(max_over_time(sriov_operator_stalled_nodes{ {{- $here }}}[2m])) > 0
           labels:
             severity: warning
           annotations:
             summary: The config daemon makes no progress on {{ "{{ $value }}" }} nodes.
             description: >-
-              {{ printf "{{ with query %q }}{{ . | first | value }}{{ end }}" (printf "max(sriov_operator_nodes_behind_stalled{%s})" $here) }}
+              {{ printf "{{ with query %q }}{{ . | first | value }}{{ end }}" (printf "max(last_over_time(sriov_operator_nodes_behind_stalled{%s}[2m]))" $here) }}
               other nodes wait for them. The condition NodesStalled of the SriovOperatorConfig named default names the nodes and the reasons.
         - alert: SriovOperatorStoreStale
-          expr: time() - min by (store) (sriov_operator_store_fresh_timestamp_seconds{ {{- $here }}}) > 300
+          # A store that the API server has denied from the start has no time of a last contact.
+          expr: |-
+            time() - min by (store) (sriov_operator_store_fresh_timestamp_seconds{ {{- $here }}}) > 300
+              or
+            max by (store) (max_over_time(sriov_operator_store_unavailable{ {{- $here }}}[2m])) > 0
           for: 5m
           labels:
             severity: warning
           annotations:
-            summary: The SR-IOV operator has had no contact with the API server about {{ "{{ $labels.store }}" }} for five minutes.
-            description: The webhooks decide with old data. Check the log of the operator, and its rights.
+            summary: The SR-IOV operator cannot read {{ "{{ $labels.store }}" }} from the API server.
+            description: The webhooks and the conditions use old data. Check the log of the operator, and its permissions.
         - alert: SriovOperatorResourceAlmostUsedUp
           # Without the feature gate resourceUseMetrics, the use has no series, so the alert never fires. Neither does a resource without nodes.
           expr: |-
-            max by (resource) (sriov_operator_resource_used_vfs{ {{- $here }}})
+            max by (resource) (last_over_time(sriov_operator_resource_used_vfs{ {{- $here }}}[2m]))
               /
-            (max by (resource) (sriov_operator_resource_capacity_vfs{ {{- $here }}}) > 0) >= 0.9
+            (max by (resource) (last_over_time(sriov_operator_resource_capacity_vfs{ {{- $here }}}[2m])) > 0) >= 0.9
           for: 15m
           labels:
             severity: warning
           annotations:
             summary: Pods hold {{ "{{ $value | humanizePercentage }}" }} of the VFs of {{ "{{ $labels.resource }}" }}.
             description: New pods that need this resource can stay Pending. kubectl sriov vfs lists the free VFs and the pods of each node.
+        - alert: SriovOperatorConfigNotReady
+          expr: max(max_over_time(sriov_operator_object_problem{kind="SriovOperatorConfig",problem="NotReady",{{ $here }}}[2m])) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: The SriovOperatorConfig named default is not ready, or is missing.
+            description: A component such as the device plugin does not run. kubectl sriov status names the cause.
+        - alert: SriovOperatorConfigDegraded
+          expr: max(max_over_time(sriov_operator_object_problem{kind="SriovOperatorConfig",problem="Degraded",{{ $here }}}[2m])) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: The SriovOperatorConfig named default is degraded.
+            description: A part of the operator does not work, or a setting has no effect. kubectl sriov status names the cause.
+        - alert: SriovOperatorObjectNotReady
+          # A node state needs no alert of its own, because its policies show its problem.
+          expr: max by (kind, name) (max_over_time(sriov_operator_object_problem{kind!~"SriovOperatorConfig|SriovNetworkNodeState",problem="NotReady",{{ $here }}}[2m])) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The {{ "{{ $labels.kind }}" }} {{ "{{ $labels.name }}" }} is not ready.
+            description: No rollout and no hold explains this. The condition Ready of the object names the cause.
+        - alert: SriovOperatorObjectDegraded
+          expr: max by (kind, name) (max_over_time(sriov_operator_object_problem{kind!~"SriovOperatorConfig|SriovNetworkNodeState",problem="Degraded",{{ $here }}}[2m])) > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The {{ "{{ $labels.kind }}" }} {{ "{{ $labels.name }}" }} is degraded.
+            description: A node has failed, or the policy does not fit a node. The condition Degraded of the object names the node.
+        - alert: SriovOperatorResourceNotOffered
+          expr: max by (phase) (max_over_time(sriov_operator_nodes{phase=~"NotOffered|VfsLost|OfferLost",{{ $here }}}[2m])) > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: The VFs of a resource are missing on {{ "{{ $value }}" }} nodes.
+            description: New pods that need these VFs cannot start there. kubectl sriov status names the nodes and the resources.
+        - alert: SriovOperatorDrainBlocked
+          # The time counts for each node, because a PodDisruptionBudget delays many healthy drains.
+          expr: max by (name) (max_over_time(sriov_operator_object_problem{problem="DrainBlocked",{{ $here }}}[2m])) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The node {{ "{{ $labels.name }}" }} cannot drain.
+            description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ "{{ $labels.name }}" }} names the cause.
+        - alert: SriovOperatorRolloutStopped
+          # The other reasons are the choice of an administrator, or have a time limit.
+          expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy",{{ $here }}}[2m])) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The changes of {{ "{{ $value }}" }} nodes wait with the reason {{ "{{ $labels.reason }}" }}.
+            description: The nodes keep their settings until you act. kubectl sriov status names the failed canary or the missing object.
 {{- end }}
