@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-all test-oldest e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -47,6 +47,9 @@ test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs
 	$(call set_up,$(all_programs),test --test suite --no-run); \
 	exec tests/on-loopback.sh $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
 
+test-alerts: ## test the alerts of the chart with promtool, which comes from PATH or from the packages of Debian or Ubuntu
+	@tests/prometheus/test-alerts.sh
+
 # Other programs set NODE in the environment, so there it does not select the test of a NIC.
 e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead
 ifneq ($(NIC)$(filter command,$(origin NODE) $(origin NIC)),)
@@ -71,9 +74,9 @@ soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60
 	@$(call set_up,etcd kube-apiserver,build --bin sriov-operator --example soak); \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example soak
 
-long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server
+long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server, 30 drains with a real Prometheus
 	@$(call set_up,$(all_programs),test --test suite --no-run); \
-	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away
+	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away rollout::monitoring
 
 lint: tools ## format and clippy, warnings denied
 	$(CARGO) fmt --check

@@ -28,6 +28,11 @@ impl Probe {
         }
     }
 
+    #[allow(dead_code, reason = "only the suite starts Prometheus")]
+    pub(crate) fn address(self) -> SocketAddrV4 {
+        self.address
+    }
+
     /// Succeeds if `/readyz` does. The error contains the response. A busy machine can delay a single answer.
     pub(crate) async fn ready(&self) -> Result<()> {
         let mut answer = timeout(PROBE_DEADLINE, self.get("/readyz")).await;

@@ -4,3 +4,4 @@ mod accidents;
 mod conditions;
 mod harness;
 mod hold;
+mod monitoring;

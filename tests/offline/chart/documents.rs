@@ -242,13 +242,14 @@ fn alerts_and_dashboard_use_existing_metrics() -> Result<()> {
 }
 
 #[test]
-fn every_alert_has_a_description() -> Result<()> {
+fn every_alert_has_a_description_and_a_test() -> Result<()> {
+    let tests = std::fs::read_to_string(root().join("tests/prometheus/alerts.yaml"))?;
     let objects = render(&everything())?;
     let rules = objects.get("PrometheusRule", "sriov-network-operator")?;
     let alerts = rules["spec"]["groups"][0]["rules"]
         .as_array()
         .context("the PrometheusRule has no rules")?;
-    ensure!(alerts.len() == 12, "found {} alerts", alerts.len());
+    ensure!(alerts.len() == 19, "found {} alerts", alerts.len());
     for alert in alerts {
         for field in [
             "/alert",
@@ -259,6 +260,11 @@ fn every_alert_has_a_description() -> Result<()> {
         ] {
             ensure!(!text(alert, field).is_empty(), "{field} of {alert}");
         }
+        let name = text(alert, "/alert");
+        ensure!(
+            tests.contains(&format!("alertname=\"{name}\"")),
+            "no test in tests/prometheus/alerts.yaml makes {name} fire"
+        );
     }
     Ok(())
 }
