@@ -1,4 +1,4 @@
-//! The default node selector of the config daemon.
+//! The node selector of the config daemon.
 
 use std::collections::BTreeMap;
 
@@ -37,6 +37,24 @@ pub fn default_daemon_nodes(
     } else {
         all
     }
+}
+
+/// Returns a warning if the cluster has nodes, and the selector of the config daemon selects none.
+pub(crate) fn describe_empty_selection(
+    nodes: &Nodes,
+    selector: &BTreeMap<String, String>,
+) -> Option<String> {
+    if nodes.is_empty() || nodes.iter().any(|node| node.has_labels(selector)) {
+        return None;
+    }
+    let labels: Vec<String> = selector
+        .iter()
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect();
+    Some(format!(
+        "spec.configDaemonNodeSelector: the config daemon runs on no node, because no node has the labels {}",
+        labels.join(",")
+    ))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 //! [`validate`] ignores objects that are being deleted. If the spec did not change, it checks only the annotations. A deletion gets
 //! only warnings.
 
+mod annotation_keys;
 mod decode;
 mod defaults;
 mod network;
@@ -20,7 +21,10 @@ mod size;
 mod subject;
 pub mod validation;
 
-pub(crate) use self::validation::WarningKind;
+pub(crate) use self::{
+    annotation_keys::ineffective_annotations, rollout_annotations::invalid_holds,
+    validation::WarningKind,
+};
 pub use self::{
     defaults::default_node_policy,
     node_policy::{NicClaim, claims},
@@ -51,6 +55,9 @@ pub fn validate(
         node_policy::validate_annotations(subject, &mut validation);
         pool_config::validate_annotations(subject, &mut validation);
         rollout_annotations::validate(subject, &mut validation);
+        for warning in ineffective_annotations(subject.kind, subject.annotations, subject.spec) {
+            validation.add_warning(warning);
+        }
     }
     if is_unchanged {
         return validation;

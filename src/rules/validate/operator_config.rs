@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{
     rollout::Rollout,
     subject::{ValidationSettings, ValidationSubject},
-    validation::Validation,
+    validation::{Validation, WarningKind},
 };
 use crate::{
     api::{
@@ -18,8 +18,10 @@ use crate::{
         text::{ShortList, quote},
     },
     rules::model::{
-        ClusterView, Node, Nodes, daemon_nodes::default_daemon_nodes,
-        daemon_settings::DaemonSettings, node_policy::has_bridge,
+        ClusterView, Node, Nodes,
+        daemon_nodes::{default_daemon_nodes, describe_empty_selection},
+        daemon_settings::DaemonSettings,
+        node_policy::has_bridge,
     },
 };
 
@@ -42,6 +44,12 @@ pub(crate) fn validate(
     warn_about_missing_units(&spec, view, validation);
     let node_selector = spec.config_daemon_node_selector.iter().flatten();
     validation.add_errors(label_errors("spec.configDaemonNodeSelector", node_selector));
+    if validation.is_allowed()
+        && let Some(selector) = &spec.config_daemon_node_selector
+        && let Some(warning) = describe_empty_selection(view.cluster.nodes(), selector)
+    {
+        validation.add_warning_of(WarningKind::Nodes, warning);
+    }
     for (name, _) in spec.config_daemon_env_vars.iter().flatten() {
         check_variable(name, validation);
     }

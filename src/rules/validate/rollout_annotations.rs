@@ -1,20 +1,38 @@
 //! Rules of the annotations that hold a rollout.
 
+use serde_json::Value;
+
 use super::{
     size,
     subject::{ResourceKind, ValidationSubject},
     validation::Validation,
 };
-use crate::rules::model::rollout_settings::{
-    CANARY_NODES, CANARY_READY_FOR, PAUSED, RolloutSettings, WINDOW, WINDOW_APPLIES_TO,
+use crate::{
+    base::field_error::FieldError,
+    rules::model::rollout_settings::{
+        CANARY_NODES, CANARY_READY_FOR, PAUSED, RolloutSettings, WINDOW, WINDOW_APPLIES_TO,
+    },
 };
 
 /// Validates the annotations of a pool or the config. The API server does not call the webhook if only annotations change, so the
 /// controllers also check them.
 pub(crate) fn validate(subject: &ValidationSubject<'_>, validation: &mut Validation) {
-    if let Some(settings) = settings_of(subject) {
-        validation.add_errors(settings.errors);
-    }
+    validation.add_errors(invalid_holds(
+        subject.kind,
+        subject.name,
+        subject.annotations,
+    ));
+}
+
+/// Returns the annotations of an object whose invalid values pause the rollout.
+pub(crate) fn invalid_holds(
+    kind: ResourceKind,
+    name: &str,
+    annotations: &Value,
+) -> Vec<FieldError> {
+    settings_of(kind, name, annotations)
+        .map(|settings| settings.errors)
+        .unwrap_or_default()
 }
 
 /// Warns that a hold ends with its object, because a replacement can lack the annotation.
@@ -22,7 +40,8 @@ pub(super) fn warn_about_deletion(subject: &ValidationSubject<'_>, validation: &
     if size::check_annotations(subject.annotations).is_err() {
         return;
     }
-    let Some(settings) = settings_of(subject).filter(RolloutSettings::can_hold) else {
+    let settings = settings_of(subject.kind, subject.name, subject.annotations);
+    let Some(settings) = settings.filter(RolloutSettings::can_hold) else {
         return;
     };
     let names: Vec<&str> = [
@@ -43,10 +62,10 @@ pub(super) fn warn_about_deletion(subject: &ValidationSubject<'_>, validation: &
     ));
 }
 
-fn settings_of(subject: &ValidationSubject<'_>) -> Option<RolloutSettings> {
-    let annotation = |key: &str| subject.annotations[key].as_str();
-    match subject.kind {
-        ResourceKind::PoolConfig => Some(RolloutSettings::of_pool(subject.name, annotation)),
+fn settings_of(kind: ResourceKind, name: &str, annotations: &Value) -> Option<RolloutSettings> {
+    let annotation = |key: &str| annotations[key].as_str();
+    match kind {
+        ResourceKind::PoolConfig => Some(RolloutSettings::of_pool(name, annotation)),
         ResourceKind::OperatorConfig => Some(RolloutSettings::of_config(annotation)),
         _ => None,
     }
@@ -54,7 +73,7 @@ fn settings_of(subject: &ValidationSubject<'_>) -> Option<RolloutSettings> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::rules::{

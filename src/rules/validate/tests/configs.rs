@@ -161,6 +161,23 @@ fn the_node_selector_of_the_config_daemon_is_checked() {
 }
 
 #[test]
+fn a_node_selector_that_selects_no_node_causes_a_warning() {
+    let validate = |cluster: &Cluster, selector: Value| {
+        config(json!({"configDaemonNodeSelector": selector})).validation(cluster, &rules())
+    };
+    let mut cluster = Cluster::default();
+    assert_no_warnings(&validate(&cluster, json!({"rack": "a"})));
+    cluster.insert_node("a", [("rack", "a")], "");
+    cluster.insert_node("b", [("nic", "fast")], "");
+    assert_no_warnings(&validate(&cluster, json!({"rack": "a"})));
+    assert_no_warnings(&validate(&cluster, json!({})));
+    assert_allowed(
+        &validate(&cluster, json!({"nic": "fast", "rack": "a"})),
+        &["no node has the labels nic=fast,rack=a"],
+    );
+}
+
+#[test]
 fn unknown_feature_gates_cause_a_warning() {
     let with = |gates: Value| config(json!({"featureGates": gates})).validation(&world(), &rules());
     let known = with(json!({"parallelNicConfig": true, "metricsExporter": false}));
