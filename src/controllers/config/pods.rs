@@ -1,7 +1,7 @@
 //! Explains why pods of the components are not ready, for the condition `Ready`.
 //!
 //! A cache shows the pods of the components. If a pod does not say why it does not start, for example because a Secret is missing,
-//! the operator reads the Events of that pod. If a DaemonSet has no pod, for example because of Pod Security, the operator reads the Events
+//! the operator reads the Events of that pod. If a DaemonSet lacks pods, for example because of Pod Security, the operator reads the Events
 //! of the DaemonSet. For healthy pods, it sends no request.
 
 use std::{
@@ -46,20 +46,25 @@ use crate::{
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The pause before the operator reads the Events of a pod again, while the cause of its failure is unknown.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
+/// The time in which Kubernetes replaces a pod. Until then, a warning can be about an earlier pod.
+const CREATION_TIME: Duration = Duration::from_secs(5);
 /// The number of Events that are read about one object. A pod has few different warnings, but its node can create many.
 const MAX_EVENTS: usize = 20;
 /// The number of Events in memory at the same time. The text of one Event can have 8 MB.
 const EVENTS_PER_PAGE: u32 = 2;
 
-/// Returns whether a DaemonSet of the operator has nodes, but no pod.
-fn has_no_pods(live: &LiveObject) -> bool {
-    let status = live.as_daemon_set().and_then(|live| live.status.as_ref());
-    live.is_managed
-        && status.is_some_and(|status| {
-            status.desired_number_scheduled > 0
-                && status.current_number_scheduled == 0
-                && status.number_ready == 0
-        })
+/// Describes the pods that Kubernetes has not created for a DaemonSet of the operator.
+fn describe_missing_pods(live: &LiveObject) -> Option<String> {
+    let status = live.as_daemon_set()?.status.as_ref()?;
+    let desired = status.desired_number_scheduled;
+    let created = status.current_number_scheduled.max(status.number_ready);
+    if !live.is_managed || created >= desired {
+        return None;
+    }
+    Some(match created {
+        0 => "has no pods".to_owned(),
+        _ => format!("has no pods on {} of {desired} nodes", desired - created),
+    })
 }
 
 /// The problems of the components' pods.
@@ -81,6 +86,8 @@ pub(crate) struct ComponentPods {
     client: Client,
     /// The causes that the condition shows.
     causes: Mutex<BTreeMap<Component, PodCause>>,
+    /// The version of each DaemonSet that lacks pods, and the time when it was first seen.
+    lacking: Mutex<BTreeMap<Component, (u64, Timestamp)>>,
     _subscriptions: [Subscription; 2],
 }
 
@@ -94,7 +101,7 @@ impl ComponentPods {
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();
             move |change| {
-                if change.has_changed(has_no_pods) {
+                if change.has_changed(describe_missing_pods) {
                     queue.add_after(ConfigKey::Status, BATCH_DELAY);
                 }
             }
@@ -113,6 +120,7 @@ impl ComponentPods {
             namespace: namespace.to_owned(),
             client: client.clone(),
             causes: Mutex::default(),
+            lacking: Mutex::default(),
         }
     }
 
@@ -168,15 +176,9 @@ impl ComponentPods {
             causes.insert(pods.component, pods.cause);
         }
         *self.causes.lock() = causes;
-        for (component, name) in self.find_components_without_pods() {
-            // Without a warning, Kubernetes is about to create the pods.
-            if let Some(warning) = self.last_warning("DaemonSet", name).await {
-                let text = format!("DaemonSet {name} has no pods: {warning}");
-                findings.failing.push((component, text));
-            } else {
-                is_unexplained = true;
-            }
-        }
+        is_unexplained |= !self
+            .explain_missing_pods(was_ready, now, &mut findings)
+            .await;
         let again = is_unexplained.then(|| after(now, EXPLAIN_AGAIN));
         let changes_at = changes_at.into_iter().chain(again).min();
         findings.changes_in = changes_at.map(|at| at.duration_since(now).unsigned_abs());
@@ -188,14 +190,48 @@ impl ComponentPods {
         node.is_some_and(|node| node.verdict.phase.is_changing())
     }
 
-    /// Returns the components whose DaemonSet needs pods and has none, with the name of the DaemonSet.
-    fn find_components_without_pods(&self) -> Vec<(Component, &'static str)> {
-        let components = Component::ALL.into_iter().filter_map(|component| {
-            let name = component.daemon_set()?;
-            let live = self.daemon_sets.get(&self.namespace, name)?;
-            has_no_pods(&live).then_some((component, name))
-        });
-        components.collect()
+    /// Adds the components whose pods cannot be created. Returns false if a DaemonSet lacks pods
+    /// for a reason that is not known yet.
+    async fn explain_missing_pods(
+        &self,
+        was_ready: bool,
+        now: Timestamp,
+        findings: &mut PodFindings,
+    ) -> bool {
+        let mut is_explained = true;
+        for component in Component::ALL {
+            let Some(name) = component.daemon_set() else {
+                continue;
+            };
+            let Some(live) = self.daemon_sets.get(&self.namespace, name) else {
+                continue;
+            };
+            let Some(missing) = describe_missing_pods(&live) else {
+                continue;
+            };
+            let since = self.unchanged_since(component, live.version, now);
+            let is_overdue = !was_ready || now >= after(since, CREATION_TIME);
+            // Without a warning, Kubernetes is about to create the pods.
+            if is_overdue && let Some(warning) = self.last_warning("DaemonSet", name).await {
+                let text = format!("DaemonSet {name} {missing}: {warning}");
+                findings.failing.push((component, text));
+            } else {
+                is_explained = false;
+            }
+        }
+        is_explained
+    }
+
+    /// Returns the time since which the DaemonSet of a component has this version.
+    fn unchanged_since(&self, component: Component, version: u64, now: Timestamp) -> Timestamp {
+        let mut lacking = self.lacking.lock();
+        match lacking.get(&component) {
+            Some((known, since)) if *known == version => *since,
+            _ => {
+                lacking.insert(component, (version, now));
+                now
+            }
+        }
     }
 
     /// Returns the message of the last Event that warns about an object.
