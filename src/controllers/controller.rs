@@ -7,8 +7,8 @@ use kube::Client;
 use tokio::sync::watch;
 
 use super::{
-    inputs::ControllerInputs, node_delays::NodeDelays, node_table::NodeTable,
-    queue::ReconcileOutcome,
+    failures::ReconcileFailures, inputs::ControllerInputs, node_delays::NodeDelays,
+    node_table::NodeTable, queue::ReconcileOutcome,
 };
 pub use crate::k8s::call::CallError as Error;
 use crate::{
@@ -51,6 +51,11 @@ pub struct ControllerContext {
 }
 
 impl ControllerContext {
+    /// Returns the reconciles of all controllers that keep failing.
+    pub(super) fn failures(&self) -> &ReconcileFailures {
+        &self.delays.failures
+    }
+
     /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until the leadership ends.
     pub(super) fn node_table(&self) -> Arc<NodeTable> {
         self.delays
@@ -70,7 +75,8 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The name in logs and in the label `controller` of metrics.
     const NAME: &'static str;
 
-    /// The task of the controller, such as "drain nodes". The condition `Degraded` names this if the operator lacks a right.
+    /// The task of the controller, such as "drain nodes". The condition `Degraded` names it with
+    /// each lasting error.
     const DUTY: &'static str;
 
     /// The number of keys that are reconciled side by side.
@@ -97,6 +103,9 @@ pub trait Controller: Sized + Send + Sync + 'static {
     }
 
     /// Brings the objects of `key` to the desired state. Two reconciles of one key never run at the same time.
+    ///
+    /// An error that lasts reaches the condition `Degraded` of the config. Return
+    /// [`ReconcileOutcome::Retry`] instead only if another condition shows the error.
     fn reconcile(
         &self,
         key: &Self::Key,

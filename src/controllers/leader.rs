@@ -16,6 +16,7 @@ use tracing::{Instrument, debug, info, info_span, warn};
 
 use super::{
     controller::{Controller, ControllerContext, Error},
+    failures::ReconcileFailures,
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
@@ -99,7 +100,16 @@ pub async fn run<C: Controller>(
     metrics: Arc<Metrics>,
     shutdown: CancellationToken,
 ) {
-    run_with_period::<C>(context, leadership, metrics, shutdown, Some(PERIOD)).await;
+    let failures = ReconcileFailures::default();
+    run_with_period::<C>(
+        context,
+        leadership,
+        metrics,
+        failures,
+        shutdown,
+        Some(PERIOD),
+    )
+    .await;
 }
 
 /// Like [`run`]. Without a period, only changes trigger reconciles.
@@ -107,11 +117,12 @@ pub(super) async fn run_with_period<C: Controller>(
     context: C::Context,
     leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
+    failures: ReconcileFailures,
     shutdown: CancellationToken,
     period: Option<Duration>,
 ) {
     let start = |inputs: &mut _| C::start(&context, inputs);
-    run_started_by::<C>(start, leadership, metrics, shutdown, period).await;
+    run_started_by::<C>(start, leadership, metrics, failures, shutdown, period).await;
 }
 
 /// Like [`run_with_period`]. `start` creates the controller for each leadership.
@@ -119,6 +130,7 @@ pub(super) async fn run_started_by<C: Controller>(
     start: impl Fn(&mut ControllerInputs<C::Key>) -> C,
     mut leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
+    failures: ReconcileFailures,
     shutdown: CancellationToken,
     period: Option<Duration>,
 ) {
@@ -136,8 +148,9 @@ pub(super) async fn run_started_by<C: Controller>(
             biased;
             () = shutdown.cancelled() => return,
             _ = lost => info!(controller = C::NAME, "this replica is no longer the leader"),
-            () = lead(&controller, inputs, &metrics, period) => return,
+            () = lead(&controller, inputs, &metrics, &failures, period) => return,
         }
+        failures.forget_duty(C::DUTY);
     }
 }
 
@@ -146,6 +159,7 @@ async fn lead<C: Controller>(
     controller: &C,
     inputs: ControllerInputs<C::Key>,
     metrics: &Metrics,
+    failures: &ReconcileFailures,
     period: Option<Duration>,
 ) {
     let ControllerInputs {
@@ -169,7 +183,8 @@ async fn lead<C: Controller>(
                 Some(()) = running.next() => {}
                 key = queue.next(), if running.len() < C::WORKERS => {
                     let span = info_span!("reconcile", controller = C::NAME, ?key);
-                    running.push(reconcile(controller, key, &queue, metrics).instrument(span));
+                    let reconciled = reconcile(controller, key, &queue, metrics, failures);
+                    running.push(reconciled.instrument(span));
                 }
             }
         }
@@ -203,23 +218,29 @@ async fn reconcile<C: Controller>(
     key: C::Key,
     queue: &Queue<C::Key>,
     metrics: &Metrics,
+    failures: &ReconcileFailures,
 ) {
     let started = Instant::now();
-    let outcome = match controller.reconcile(&key).await {
-        Ok(outcome) => outcome,
-        Err(error) if error.is_outdated() => {
-            debug!(controller = C::NAME, ?key, %error, "an object changed during the reconcile, retrying");
-            ReconcileOutcome::Retry
+    let (outcome, result) = match controller.reconcile(&key).await {
+        Ok(outcome) => {
+            failures.forget_key(C::DUTY, &key);
+            let result = match outcome {
+                ReconcileOutcome::Done => "success",
+                ReconcileOutcome::RequeueAfter(_) => "requeue_after",
+                ReconcileOutcome::Retry => "error",
+            };
+            (outcome, result)
         }
         Err(error) => {
-            warn!(controller = C::NAME, ?key, %error, "failed to reconcile");
-            ReconcileOutcome::Retry
+            let is_lasting = failures.record(C::DUTY, &key, &error);
+            if error.is_outdated() && !is_lasting {
+                debug!(controller = C::NAME, ?key, %error, "an object changed during the reconcile, retrying");
+                (ReconcileOutcome::Retry, "requeue_after")
+            } else {
+                warn!(controller = C::NAME, ?key, %error, "failed to reconcile");
+                (ReconcileOutcome::Retry, "error")
+            }
         }
-    };
-    let result = match outcome {
-        ReconcileOutcome::Done => "success",
-        ReconcileOutcome::RequeueAfter(_) => "requeue_after",
-        ReconcileOutcome::Retry => "error",
     };
     let took = started.elapsed();
     metrics.record_reconcile(C::NAME, result, took);
@@ -316,6 +337,54 @@ mod tests {
         shutdown.cancel();
         controller.await.unwrap();
         watches.abort();
+    }
+
+    /// A controller whose writes have conflicts until this time.
+    struct Contested(Instant);
+
+    impl Controller for Contested {
+        type Key = ();
+        type Context = Instant;
+        const NAME: &'static str = "contested";
+        const DUTY: &'static str = "drain nodes";
+        const WORKERS: usize = 1;
+
+        fn start(until: &Instant, inputs: &mut ControllerInputs<()>) -> Self {
+            inputs.queue().add(());
+            Self(*until)
+        }
+
+        async fn reconcile(&self, (): &()) -> Result<ReconcileOutcome, Error> {
+            if Instant::now() < self.0 {
+                return Err(Error::conflict("patch", "Node a"));
+            }
+            Ok(ReconcileOutcome::Done)
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_conflict_is_an_error_only_while_no_retry_solves_it() {
+        for (seconds, is_error) in [(5, false), (200, true)] {
+            let metrics = Arc::new(Metrics::new());
+            let failures = ReconcileFailures::default();
+            let (_leads, leadership) = watch::channel(Leadership::Leading);
+            let controller = tokio::spawn(run_with_period::<Contested>(
+                Instant::now() + Duration::from_secs(seconds),
+                leadership,
+                Arc::clone(&metrics),
+                failures.clone(),
+                CancellationToken::new(),
+                None,
+            ));
+            let count = |result: &'static str| metrics.reconciles.with(["contested", result]).get();
+            sleep(Duration::from_secs(150)).await;
+            assert_eq!(count("error") > 0, is_error);
+            assert_eq!(failures.warnings().len(), usize::from(is_error));
+            sleep(Duration::from_secs(150)).await;
+            assert_eq!(count("success"), 1);
+            assert_eq!(failures.warnings(), [""; 0]);
+            controller.abort();
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -9,6 +9,7 @@
 //!
 //! - It runs the controller while this replica is the leader, after the caches are filled.
 //! - It reconciles different keys side by side, but never one key twice at a time. After a failure, it backs off.
+//! - If a key keeps failing, the condition `Degraded` of the config shows the error.
 //! - All reconciles of a controller run in one task, so they interleave only at `.await`. Subscribers of caches run in other tasks.
 //! - It reconciles each of [`Controller::keys`] every five minutes, which limits the damage of a change that woke nobody.
 //!
@@ -24,6 +25,7 @@ mod controller;
 mod dra;
 pub mod drain;
 mod drift;
+mod failures;
 mod inputs;
 mod leader;
 pub mod networks;
@@ -77,11 +79,13 @@ pub fn tasks(
         .metrics
         .before_scrape(move |metrics| conditions.export(metrics));
     let metrics = Arc::clone(&context.metrics);
+    let failures = context.failures().clone();
     let context = context.clone();
     let config = run_started_by::<ConfigController>(
         move |inputs| ConfigController::start(&context, inputs).guarding(others.clone()),
         leadership.clone(),
         metrics,
+        failures,
         shutdown.clone(),
         Some(PERIOD),
     );
@@ -100,9 +104,10 @@ pub(crate) fn tasks_with_period(
         (context, leadership, shutdown, period): TaskArguments<'_>,
     ) -> NamedTask {
         let metrics = Arc::clone(&context.metrics);
+        let failures = context.failures().clone();
         let (context, leadership, shutdown) =
             (context.clone(), leadership.clone(), shutdown.clone());
-        let run = run_with_period::<C>(context, leadership, metrics, shutdown, period);
+        let run = run_with_period::<C>(context, leadership, metrics, failures, shutdown, period);
         (C::NAME, run.boxed())
     }
     let arguments = (context, leadership, shutdown, period);

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
-use super::node_table::SharedNodeTable;
+use super::{failures::ReconcileFailures, node_table::SharedNodeTable};
 use crate::rules::rollout::tracker::{Requeues, RolloutEvent, RolloutTracker, TrackedNode};
 
 /// The reasons why the changes of nodes are delayed. Clones share them.
@@ -14,8 +14,9 @@ use crate::rules::rollout::tracker::{Requeues, RolloutEvent, RolloutTracker, Tra
 pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     changed: Arc<Notify>,
-    /// The released `ControllerContext` cannot get a field for this.
+    /// The released `ControllerContext` cannot get a field for this or for `failures`.
     pub(super) table: SharedNodeTable,
+    pub(super) failures: ReconcileFailures,
 }
 
 #[derive(Default)]

@@ -27,6 +27,7 @@ mod progress;
 mod remove;
 mod report;
 mod status;
+mod warnings;
 mod webhooks;
 
 use std::{sync::Arc, time::Duration};
@@ -34,7 +35,7 @@ use std::{sync::Arc, time::Duration};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::Resource;
 use parking_lot::Mutex;
-use tokio::{sync::watch, time::sleep};
+use tokio::sync::watch;
 
 pub use self::key::ConfigKey;
 use self::{
@@ -47,6 +48,7 @@ use self::{
     pods::ComponentPods,
     progress::ConfigProgress,
     status::ConfigStatusWriter,
+    warnings::ClusterWarnings,
     webhooks::WebhookPlanner,
 };
 use super::{
@@ -66,8 +68,6 @@ use crate::{
 
 /// The time for which the operator waits for the reports of all keys before the condition `Ready` names those that are missing.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The interval at which the operator checks if it can read all objects. This sends no request.
-const CACHE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The controller for one leadership.
 pub struct ConfigController {
@@ -96,7 +96,8 @@ impl ConfigController {
     async fn report(&self, config: &SriovOperatorConfig) -> Result<ReconcileOutcome, Error> {
         let (mut report, missing, since) = self.progress.lock().summarize(config);
         let rest = REPORT_TIMEOUT.saturating_sub(since);
-        let is_complete = missing.is_empty() && self.status.pods.is_listed();
+        let is_complete =
+            missing.is_empty() && self.status.pods.is_listed() && self.status.warnings.is_listed();
         if !(rest.is_zero() || is_complete) {
             return Ok(ReconcileOutcome::RequeueAfter(rest));
         }
@@ -116,16 +117,6 @@ impl ConfigController {
             self.status.write(config, &report).await?;
         }
         Ok(ReconcileOutcome::Done)
-    }
-
-    /// Triggers [`ConfigKey::Status`] if the warnings about unreadable objects have changed.
-    async fn follow_blocked_duties(&self) {
-        loop {
-            sleep(CACHE_CHECK_INTERVAL).await;
-            if self.context.caches.blocked_duties() != *self.status.blocked_duties.lock() {
-                self.queue.add(ConfigKey::Status);
-            }
-        }
     }
 }
 
@@ -175,7 +166,7 @@ impl Controller for ConfigController {
                 caches: Arc::clone(&config_caches),
                 events: Arc::clone(&events),
                 pods: ComponentPods::new(context, queue.clone()),
-                blocked_duties: Mutex::default(),
+                warnings: ClusterWarnings::new(context),
             },
             context: context.clone(),
             caches: config_caches,
@@ -191,8 +182,9 @@ impl Controller for ConfigController {
     async fn follow(&self) {
         let add_all = || add_all(&self.queue);
         add_all();
-        let pods = async {
+        let listed = async {
             self.status.pods.wait_listed().await;
+            self.status.warnings.wait_listed().await;
             self.queue.add(ConfigKey::Status);
         };
         tokio::join!(
@@ -203,8 +195,10 @@ impl Controller for ConfigController {
             self.lists.follow(add_all),
             follow(self.context.serving.changes(), add_all),
             follow(self.context.control_switches.clone(), add_all),
-            pods,
-            self.follow_blocked_duties()
+            listed,
+            self.status
+                .warnings
+                .follow(|| self.queue.add(ConfigKey::Status))
         );
     }
 

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use parking_lot::Mutex;
 use serde_json::json;
 use tracing::{info, warn};
 
@@ -14,6 +13,7 @@ use super::{
     events::ConfigEvents,
     pods::ComponentPods,
     report::{ConfigReadiness, KeyReport},
+    warnings::ClusterWarnings,
 };
 use crate::{
     api::{
@@ -33,8 +33,7 @@ pub(crate) struct ConfigStatusWriter {
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) events: Arc<ConfigEvents>,
     pub(crate) pods: ComponentPods,
-    /// The last result of `Caches::blocked_duties`. The condition `Degraded` contains these warnings.
-    pub(crate) blocked_duties: Mutex<Vec<String>>,
+    pub(crate) warnings: ClusterWarnings,
 }
 
 impl ConfigStatusWriter {
@@ -56,7 +55,7 @@ impl ConfigStatusWriter {
         Ok(ReconcileOutcome::Done.requeue_within(pods.changes_in))
     }
 
-    /// Adds the warnings about unreadable objects, the config, the injector and the TLS settings.
+    /// Adds the warnings about the cluster, the config, the injector and the TLS settings.
     fn add_warnings(&self, config: &SriovOperatorConfig, report: &mut KeyReport) {
         let ControllerContext {
             settings,
@@ -67,9 +66,10 @@ impl ConfigStatusWriter {
         let unknown_gates = config.spec.features().warnings();
         self.events
             .publish_current(config, Reason::UnknownFeatureGate, &unknown_gates);
-        let blocked_duties = caches.blocked_duties();
-        self.blocked_duties.lock().clone_from(&blocked_duties);
-        for warning in blocked_duties.into_iter().chain(unknown_gates) {
+        for warning in unknown_gates
+            .into_iter()
+            .chain(self.warnings.report(config))
+        {
             report.add_warning(warning);
         }
         let loaded = control_switches.borrow().clone();

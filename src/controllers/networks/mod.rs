@@ -13,7 +13,7 @@ mod key;
 mod turns;
 mod writer;
 
-use tracing::info;
+use tracing::{info, warn};
 
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
@@ -209,7 +209,9 @@ impl NetworkController {
                     self.drift.record_failure();
                     let ready = NetworkReady::invalid(error.to_string());
                     self.write_ready(network, object, &ready).await?;
-                    return Err(error);
+                    // The network shows the error, so a tenant's quota does not degrade the config.
+                    warn!(%network, %error, "failed to write the NetworkAttachmentDefinition");
+                    return Ok(ReconcileOutcome::Retry);
                 }
             }
         } else if let Some(wanted) = plan.wanted.filter(|_| ready.status) {

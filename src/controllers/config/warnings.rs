@@ -1,0 +1,220 @@
+//! Finds the problems outside of the components, for the condition `Degraded`: lasting errors of
+//! controllers and watches, and settings that have no effect. This sends no request.
+
+use std::time::Duration;
+
+use futures::future::select_all;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
+
+use crate::{
+    api::{
+        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkPoolConfig, SriovOperatorConfig,
+    },
+    base::text::ShortList,
+    caches::{Cache, node_selector},
+    controllers::ControllerContext,
+    k8s::collection::Collection,
+    rules::{
+        model::{
+            daemon_nodes::{default_daemon_nodes, describe_empty_selection},
+            supported_nics::CONFIG_MAP,
+        },
+        node_state::placement::daemon_selector,
+        render::CONFIG_DAEMON,
+        validate::{ResourceKind, ineffective_annotations, invalid_holds},
+    },
+};
+
+/// The interval of the check for lasting errors, which change no cache.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// The pause after a change, because many Nodes can change at the same time.
+const BATCH_DELAY: Duration = Duration::from_millis(250);
+
+/// The warnings about the annotations of a policy or a pool. They have their own caches, because
+/// the released `StoredPolicy` and `StoredPool` cannot get a field.
+struct AnnotationWarnings(Vec<String>);
+
+impl AnnotationWarnings {
+    fn decode(kind: ResourceKind, text: &str) -> Result<Self, serde_json::Error> {
+        let object: Value = serde_json::from_str(text)?;
+        let metadata = &object["metadata"];
+        let name = metadata["name"].as_str().unwrap_or_default();
+        Ok(Self::new(
+            kind,
+            name,
+            &metadata["annotations"],
+            &object["spec"],
+        ))
+    }
+
+    fn new(kind: ResourceKind, name: &str, annotations: &Value, spec: &Value) -> Self {
+        let invalid = invalid_holds(kind, name, annotations);
+        let warnings = invalid
+            .iter()
+            .map(ToString::to_string)
+            .chain(ineffective_annotations(kind, annotations, spec))
+            .map(|warning| format!("{} {name}: {warning}", kind.as_str()))
+            .collect();
+        Self(warnings)
+    }
+}
+
+/// Finds the warnings, and notices when they change.
+pub(crate) struct ClusterWarnings {
+    context: ControllerContext,
+    annotations: [Cache<AnnotationWarnings>; 2],
+    /// The last result of [`Self::report`], or `None` before the first one.
+    reported: Mutex<Option<Vec<String>>>,
+}
+
+impl ClusterWarnings {
+    pub(crate) fn new(context: &ControllerContext) -> Self {
+        let caches = &context.caches;
+        let namespace = Some(caches.namespace());
+        let policies = Collection::of::<SriovNetworkNodePolicy>(namespace);
+        let pools = Collection::of::<SriovNetworkPoolConfig>(namespace);
+        let annotations = [
+            caches.get_with(policies.required().for_part("annotations"), |text| {
+                AnnotationWarnings::decode(ResourceKind::NodePolicy, text)
+            }),
+            caches.get_with(pools.required().for_part("annotations"), |text| {
+                AnnotationWarnings::decode(ResourceKind::PoolConfig, text)
+            }),
+        ];
+        Self {
+            context: context.clone(),
+            annotations,
+            reported: Mutex::default(),
+        }
+    }
+
+    /// Returns whether the API server has shown the objects. Before that, a new leader would
+    /// remove warnings that still hold.
+    pub(crate) fn is_listed(&self) -> bool {
+        self.context.caches.supported_nics().health().is_filled()
+            && self
+                .annotations
+                .iter()
+                .all(|cache| cache.health().is_filled())
+    }
+
+    /// Waits until [`Self::is_listed`] is true.
+    pub(crate) async fn wait_listed(&self) {
+        self.context
+            .caches
+            .supported_nics()
+            .health()
+            .wait_filled()
+            .await;
+        for cache in &self.annotations {
+            cache.health().wait_filled().await;
+        }
+    }
+
+    /// Returns the warnings for the condition, and remembers them.
+    pub(crate) fn report(&self, config: &SriovOperatorConfig) -> Vec<String> {
+        let warnings = self.find(config);
+        *self.reported.lock() = Some(warnings.clone());
+        warnings
+    }
+
+    /// Calls `on_change` if the warnings differ from the reported ones, until dropped.
+    pub(crate) async fn follow(&self, on_change: impl Fn()) {
+        let caches = &self.context.caches;
+        let mut sources = vec![
+            caches.config().changes(),
+            caches.nodes().changes(),
+            caches.supported_nics().changes(),
+        ];
+        sources.extend(self.annotations.iter().map(Cache::changes));
+        loop {
+            let changed = select_all(sources.iter_mut().map(|source| Box::pin(source.changed())));
+            drop(timeout(CHECK_INTERVAL, changed).await);
+            sleep(BATCH_DELAY).await;
+            if self.has_changed() {
+                on_change();
+            }
+        }
+    }
+
+    fn has_changed(&self) -> bool {
+        let Some(config) = self.context.caches.config().installed() else {
+            return false;
+        };
+        let warnings = self.find(&config);
+        self.reported
+            .lock()
+            .as_ref()
+            .is_some_and(|reported| *reported != warnings)
+    }
+
+    /// Returns the warnings. Those about watches come last, because they can fill the message.
+    fn find(&self, config: &SriovOperatorConfig) -> Vec<String> {
+        let mut warnings = Vec::new();
+        warnings.extend(self.check_daemon_nodes(config));
+        warnings.extend(self.check_nic_ids());
+        warnings.extend(self.context.failures().warnings());
+        warnings.extend(self.check_annotations(config));
+        warnings.extend(self.context.caches.blocked_duties());
+        warnings
+    }
+
+    fn check_daemon_nodes(&self, config: &SriovOperatorConfig) -> Option<String> {
+        let caches = &self.context.caches;
+        if !caches.nodes().health().is_filled() {
+            return None;
+        }
+        // The condition `Ready` reports an invalid selector.
+        let selector = daemon_selector(config).ok()?;
+        let live = caches.daemon_sets().get(caches.namespace(), CONFIG_DAEMON);
+        let deployed = live
+            .as_ref()
+            .and_then(|live| node_selector(live.as_daemon_set()?));
+        self.context.cluster.read(|cluster| {
+            let nodes = cluster.nodes();
+            let selector = selector.unwrap_or_else(|| default_daemon_nodes(nodes, deployed));
+            describe_empty_selection(nodes, &selector)
+        })
+    }
+
+    fn check_nic_ids(&self) -> Option<String> {
+        let caches = &self.context.caches;
+        let cache = caches.supported_nics();
+        if !cache.health().is_filled() {
+            return None;
+        }
+        let problem = match cache.get(caches.namespace(), CONFIG_MAP) {
+            None => {
+                "is missing, so new config daemons cannot start; apply the chart again".to_owned()
+            }
+            Some(nics) if !nics.ignored.is_empty() => {
+                let lines: ShortList = nics.ignored.iter().collect();
+                format!("has invalid entries: {}", lines.join(", "))
+            }
+            Some(nics) if nics.ids.is_empty() => {
+                "is empty, so no NIC is supported; apply the chart again".to_owned()
+            }
+            Some(_) => return None,
+        };
+        Some(format!("the ConfigMap {CONFIG_MAP} {problem}"))
+    }
+
+    fn check_annotations(&self, config: &SriovOperatorConfig) -> Option<String> {
+        let of_config = AnnotationWarnings::new(
+            ResourceKind::OperatorConfig,
+            DEFAULT_CONFIG_NAME,
+            &json!(config.metadata.annotations),
+            &Value::Null,
+        );
+        let mut warnings: ShortList = of_config.0.iter().collect();
+        for object in self.annotations.iter().flat_map(Cache::list) {
+            warnings.extend(&object.body.0);
+        }
+        if warnings.is_empty() {
+            return None;
+        }
+        Some(warnings.with_noun("annotation").join("; "))
+    }
+}
