@@ -36,7 +36,10 @@ impl From<DynamicObject> for ListedNetwork {
             |value: &Value| shorten(value.as_str().unwrap_or_default(), MAX_TEXT).into_owned();
         let (spec, conditions) = (&object.data["spec"], &object.data["status"]["conditions"]);
         let mut conditions = conditions.as_array().into_iter().flatten();
-        let ready = conditions.find(|condition| condition["type"] == "Ready");
+        let ready = conditions.find(|condition| {
+            condition["type"] == "Ready"
+                && condition["observedGeneration"].as_i64() >= object.metadata.generation
+        });
         let ready = ready.unwrap_or(&Value::Null);
         Self {
             namespace: object.namespace().unwrap_or_default(),
@@ -82,7 +85,8 @@ pub(crate) struct NetworkStatus {
     /// Its `NetworkAttachmentDefinition`s, as `namespace/name`.
     #[serde(rename = "definitions")]
     pub nads: Readable<Vec<String>>,
-    /// The status of the condition `Ready`. Empty if the operator has not reconciled the network.
+    /// The status of the condition `Ready`. Empty if the operator has not reconciled this
+    /// version of the network.
     pub ready: String,
     /// The message of the condition `Ready`.
     pub message: String,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    base::text::{ShortList, one_line},
+    base::text::{ShortList, node_count, one_line},
     cli::snapshot::{daemon_log::DaemonLog, judged_node::ReadNode, readable::Readable},
     rules::{
         model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
@@ -70,7 +70,10 @@ impl NodeFindings {
                     (NodeProblem::NotMoved, format!(" ({})", one_line(cause)))
                 }
                 // A device plugin that has just started is still searching for the VFs.
-                NodeFinding::ShortResource(_) if has_new_plugin => continue,
+                // The failure of a node already says why it offers too few.
+                NodeFinding::ShortResource(_) if has_new_plugin || verdict.phase.is_failure() => {
+                    continue;
+                }
                 NodeFinding::ShortResource(it) => (
                     NodeProblem::ShortResource,
                     format!(
@@ -92,25 +95,63 @@ impl NodeFindings {
         nodes.push((name.to_owned(), String::new()));
     }
 
+    /// Returns true if one of the problems says that a node does not provide its VFs.
+    pub(super) fn is_unusable(&self, node: &str) -> bool {
+        self.failures.contains_key(node)
+            || [NodeProblem::Down, NodeProblem::ShortResource]
+                .iter()
+                .filter_map(|problem| self.groups.get(problem))
+                .flatten()
+                .any(|(name, _)| name == node)
+    }
+
     /// Returns each problem with its remedy. `errors` has the errors that the config daemons report.
+    /// A node that the message `quoted` describes is left out, unless its errors are known.
     pub(super) fn problems(
         &self,
         errors: &BTreeMap<String, String>,
         logs: &BTreeMap<String, DaemonLog>,
+        quoted: &str,
     ) -> Vec<(String, String)> {
         let failed: BTreeSet<&String> = errors
             .keys()
             .chain(logs.keys())
             .chain(self.failures.keys())
             .collect();
-        let failed = failed.into_iter().filter_map(|node| {
-            describe_failure(
-                node,
-                errors.get(node),
-                self.failures.get(node),
-                logs.get(node),
-            )
-        });
+        let mut problems = Vec::new();
+        let mut by_failure: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
+        for node in failed {
+            let failure = self.failures.get(node);
+            if has_daemon_errors(node, errors, logs) || failure.is_none() {
+                problems.extend(describe_failure(
+                    node,
+                    errors.get(node),
+                    failure,
+                    logs.get(node),
+                ));
+            } else if let Some(failure) = failure
+                && !describes_node(quoted, node)
+            {
+                by_failure.entry(failure).or_default().push(node);
+            }
+        }
+        for (failure, nodes) in by_failure {
+            match nodes[..] {
+                [] => {}
+                [node] => {
+                    problems.extend(describe_failure(node, None, Some(failure), logs.get(node)));
+                }
+                [first, ..] => {
+                    let names: ShortList = nodes.iter().collect();
+                    let what = format!(
+                        "{} are not configured ({}): {failure}",
+                        node_count(nodes.len()),
+                        names.join(", ")
+                    );
+                    problems.push((what, explain_command(first)));
+                }
+            }
+        }
         let groups = self.groups.iter().filter_map(|(problem, nodes)| {
             let names: ShortList = nodes
                 .iter()
@@ -125,8 +166,27 @@ impl NodeFindings {
             };
             Some((format!("{}: {}", problem.text(), names.join(", ")), remedy))
         });
-        failed.chain(groups).collect()
+        problems.extend(groups);
+        problems
     }
+}
+
+/// Returns true if the message of a condition has an entry `NODE: cause` for this node.
+pub(super) fn describes_node(message: &str, node: &str) -> bool {
+    message
+        .split("; ")
+        .filter_map(|entry| entry.split_once(": "))
+        .any(|(name, _)| name == node)
+}
+
+/// Returns true if the config daemon of a node names an error, in its report or in its log.
+pub(super) fn has_daemon_errors(
+    node: &str,
+    errors: &BTreeMap<String, String>,
+    logs: &BTreeMap<String, DaemonLog>,
+) -> bool {
+    let logged = logs.get(node).and_then(|log| log.errors.read());
+    errors.contains_key(node) || logged.is_some_and(|errors| !errors.is_empty())
 }
 
 fn explain_command(node: &str) -> String {

@@ -18,7 +18,7 @@ use super::{
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
-    api::condition_reason::NOT_PROGRESSING,
+    api::condition_reason::{NOT_PROGRESSING, PARTIALLY_APPLIED, POLICY_NOT_READY},
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
@@ -291,6 +291,9 @@ pub(crate) struct PolicyStatus {
     /// The policy is not ready, and neither the rollout nor the end of a hold changes this.
     #[serde(skip)]
     pub(crate) needs_help: bool,
+    /// The policy fits its nodes, and is not ready because they are not.
+    #[serde(skip)]
+    pub(crate) depends_on_nodes: bool,
 }
 
 impl PolicyStatus {
@@ -341,6 +344,9 @@ impl PolicyStatus {
             message: ready.map(|ready| ready.message.clone()).unwrap_or_default(),
             needs_help: ready.is_some_and(|ready| ready.status == "False")
                 && (is_resting || is_degraded),
+            depends_on_nodes: ready.is_some_and(|ready| {
+                matches!(&*ready.reason, PARTIALLY_APPLIED | POLICY_NOT_READY)
+            }),
             name: policy.metadata.name.clone().unwrap_or_default(),
             priority: spec.priority.unwrap_or_default(),
             resource_name: spec.resource_name,

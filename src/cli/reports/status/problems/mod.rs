@@ -5,7 +5,8 @@ mod workloads;
 
 use super::{
     certificates::CertificateStatus,
-    report::{ConfigStatus, MirrorPod, StatusProblem, StatusReport},
+    node_findings::{describes_node, has_daemon_errors},
+    report::{ConfigStatus, MirrorPod, PolicyStatus, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
 use crate::{
@@ -17,12 +18,16 @@ use crate::{
     rules::model::node_policy::EFFECT_OF_INVALID,
 };
 
+/// The beginning of the remedy for a problem that only quotes a condition.
+const GENERAL_REMEDY: &str = "fix the problem in the message";
+
 /// Returns the problems that a report shows.
 pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
     let mut problems = Problems {
         report,
         kubectl: format!("kubectl -n {}", report.namespace),
         found: Vec::new(),
+        quoted_stalls: String::new(),
     };
     if !is_installed(report) {
         problems.add(
@@ -65,6 +70,8 @@ struct Problems<'a> {
     /// The beginning of a command in the namespace of the operator.
     kubectl: String,
     found: Vec<StatusProblem>,
+    /// The message of the condition `NodesStalled`, if a problem quotes it.
+    quoted_stalls: String,
 }
 
 impl Problems<'_> {
@@ -74,6 +81,56 @@ impl Problems<'_> {
         if !self.found.contains(&problem) {
             self.found.push(problem);
         }
+    }
+
+    /// Adds a problem that the operator reports too. If a quoted condition has one of the
+    /// `phrases`, that problem gets the remedy instead, so that the fault is shown once.
+    fn add_unless_quoted(
+        &mut self,
+        phrases: &[&str],
+        what: impl Into<String>,
+        remedy: impl Into<String>,
+    ) {
+        let quoted = self.found.iter_mut().find(|problem| {
+            problem.what.starts_with("the condition ")
+                && phrases.iter().any(|phrase| problem.what.contains(phrase))
+        });
+        let Some(quoted) = quoted else {
+            return self.add(what, remedy);
+        };
+        let remedy = remedy.into();
+        if quoted.remedy.starts_with(GENERAL_REMEDY) {
+            quoted.remedy = remedy;
+        } else if !quoted.remedy.contains(&remedy) {
+            quoted.remedy = format!("{}; {remedy}", quoted.remedy);
+        }
+    }
+
+    /// Returns true if the config daemon's own errors are known for each node in a message.
+    fn knows_errors_of_nodes(&self, message: &str) -> bool {
+        let Some(nodes) = self.report.nodes.read() else {
+            return false;
+        };
+        let mut described = nodes
+            .states
+            .iter()
+            .filter(|node| describes_node(message, &node.name))
+            .peekable();
+        described.peek().is_some()
+            && described
+                .all(|node| has_daemon_errors(&node.name, &nodes.errors, &self.report.daemon_logs))
+    }
+
+    /// Returns true if a policy is not ready because of a node that has its own problem.
+    fn repeats_node(&self, policy: &PolicyStatus) -> bool {
+        let Some(nodes) = self.report.nodes.read() else {
+            return false;
+        };
+        policy.depends_on_nodes
+            && nodes.states.iter().any(|node| {
+                nodes.findings.is_unusable(&node.name)
+                    && describes_node(&policy.message, &node.name)
+            })
     }
 
     fn check_mirror_pods(&mut self) {
@@ -165,7 +222,10 @@ impl Problems<'_> {
                 "fix the problem in the message. The operator tries again. For one node: sriov-operator explain node/NAME",
             );
         }
-        if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True") {
+        if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True")
+            && !self.knows_errors_of_nodes(&stalled.message)
+        {
+            self.quoted_stalls.clone_from(&stalled.message);
             self.add(
                 format!("nodes are not configured: {}", stalled.message),
                 "fix the problem in the message. For the errors of a config daemon: sriov-operator explain node/NAME",
@@ -280,7 +340,8 @@ impl Problems<'_> {
                 ),
                 _ => "check the issuer of the certificate".to_owned(),
             };
-            return self.add(format!("Secret {secret}: {error}"), remedy);
+            let subject = format!("Secret {secret}: ");
+            return self.add_unless_quoted(&[&subject], format!("{subject}{error}"), remedy);
         }
         let (Some(renewal), Some(expires)) = (details.renewal, details.expires) else {
             return;
@@ -312,7 +373,7 @@ impl Problems<'_> {
                     ),
                     format!("{kubectl} edit sriovnetworknodepolicy {name}"),
                 );
-            } else if policy.needs_help {
+            } else if policy.needs_help && !self.repeats_node(policy) {
                 self.add(
                     format!("SriovNetworkNodePolicy {} is not ready: {}", policy.name, policy.message),
                     "fix the problem in the message. For one node: sriov-operator explain node/NAME",
@@ -386,10 +447,12 @@ impl Problems<'_> {
             self.add(failure, "kubectl get nodes");
         }
         if let Some(nodes) = self.report.nodes.read() {
-            for (what, remedy) in nodes
-                .findings
-                .problems(&nodes.errors, &self.report.daemon_logs)
-            {
+            let problems = nodes.findings.problems(
+                &nodes.errors,
+                &self.report.daemon_logs,
+                &self.quoted_stalls,
+            );
+            for (what, remedy) in problems {
                 self.add(what, remedy);
             }
         }

@@ -22,7 +22,8 @@ impl Problems<'_> {
             if component.name == "config-daemon"
                 && let Some(labels) = &workload.selects_no_node
             {
-                self.add(
+                self.add_unless_quoted(
+                    &["the config daemon runs on no node"],
                     format!("{name} runs on no node, because no node has the labels {labels}"),
                     "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
                 );
@@ -55,7 +56,10 @@ impl Problems<'_> {
                         what = format!("{what}. One reports {reason}");
                     }
                 }
-                self.add(what, format!("{} describe {object}", self.kubectl));
+                let remedy = format!("{} describe {object}", self.kubectl);
+                let failing = format!("{}: {} of ", component.name, desired - ready);
+                let missing = format!("{name} has no pods");
+                self.add_unless_quoted(&[&failing, &missing], what, remedy);
             }
         }
     }

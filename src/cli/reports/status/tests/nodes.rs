@@ -114,6 +114,20 @@ fn networks_have_their_nads_and_problems() {
 }
 
 #[test]
+fn the_condition_of_an_earlier_version_of_a_network_is_no_problem() {
+    for (generation, expected) in [(3, 1), (4, 0)] {
+        let mut network: Value = network("net", "", &json!([condition("Ready", "False", "x")]));
+        network["metadata"]["generation"] = json!(generation);
+        let found = problems(|world| {
+            world.nodes = offering("fast");
+            let networks = Readable::Read(vec![object(network)]);
+            world.networks.insert(NetworkKind::Sriov, networks);
+        });
+        assert_eq!(found.len(), expected, "{found:?}");
+    }
+}
+
+#[test]
 fn a_network_needs_a_policy_or_another_device_plugin() {
     let add_network = |world: &mut StatusObjects| {
         let networks = Readable::Read(vec![network("net", "", &json!([]))]);

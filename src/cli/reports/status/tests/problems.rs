@@ -359,3 +359,36 @@ fn mirror_pods() {
             .all(|it| !it.contains("mirror"))
     );
 }
+
+#[test]
+fn pods_that_the_condition_reports_are_one_problem() {
+    let with_message = |world: &mut StatusObjects, message: &str| {
+        let ready = condition("Ready", "False", message);
+        world.config = Readable::Read(Some(object(config(&[ready]))));
+        let mut plugin: Value = daemon_set("sriov-device-plugin");
+        plugin["status"]["numberReady"] = 1.into();
+        world.daemon_sets = Readable::Read(vec![object(plugin)]);
+    };
+    for message in [
+        "device-plugin: 2 of 3 pods are not ready: CrashLoopBackOff",
+        "device-plugin: DaemonSet sriov-device-plugin has no pods on 2 of 3 nodes: denied",
+    ] {
+        one_problem(&[message, "describe daemonset"], |world| {
+            with_message(world, message);
+        });
+    }
+    let two_faults = problems(|world| with_message(world, "device-plugin: failed to apply"));
+    assert_eq!(two_faults.len(), 2, "{two_faults:?}");
+}
+
+#[test]
+fn a_stalled_node_with_a_known_error_is_one_problem() {
+    one_problem(&["node n", "no space left"], |world| {
+        let stalled = condition("NodesStalled", "True", "n: the config daemon fails");
+        let conditions = [condition("Ready", "True", ""), stalled];
+        world.config = Readable::Read(Some(object(config(&conditions))));
+        let state =
+            json!({"metadata": {"name": "n"}, "status": {"lastSyncError": "no space left"}});
+        world.node_states = Readable::Read(vec![object(state)]);
+    });
+}
