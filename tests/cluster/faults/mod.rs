@@ -3,3 +3,4 @@
 pub(crate) mod failures;
 pub(crate) mod outages;
 pub(crate) mod replicas;
+mod visible;
