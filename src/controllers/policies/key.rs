@@ -71,7 +71,11 @@ impl PolicyQueue {
 
     /// Lets the holds decide after [`BATCH_DELAY`].
     pub(super) fn decide_soon(&self) {
-        self.queue.add_after(PolicyKey::Rollout, BATCH_DELAY);
+        self.decide_after(BATCH_DELAY);
+    }
+
+    pub(super) fn decide_after(&self, pause: Duration) {
+        self.queue.add_after(PolicyKey::Rollout, pause);
     }
 
     /// Records a step of a reconcile that can change node states.

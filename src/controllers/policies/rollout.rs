@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jiff::{Timestamp, Unit};
 use kube::{Resource, ResourceExt};
-use tracing::warn;
 
 use super::{
     HoldSource, PolicyController, ReconcileOutcome, deleted_states::unknown_state,
@@ -141,23 +140,31 @@ impl PolicyController {
             };
         }
         self.apply(&decisions);
-        let are_marked = self.change_marks(&decisions, now).await?;
+        let denial = self.change_marks(&decisions, now).await?;
         let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
         // Some marks and proofs wait until all nodes are compared.
         let is_provisional = !is_complete || awaits_reconcile;
-        Ok(ReconcileOutcome::Done
+        let outcome = ReconcileOutcome::Done
             .requeue_within(next)
             .requeue_within(is_provisional.then_some(INCOMPLETE_CHECK))
-            .requeue_within((!are_marked).then_some(MARK_RETRY)))
+            .requeue_within(denial.is_some().then_some(MARK_RETRY));
+        match (denial, outcome) {
+            (Some(error), ReconcileOutcome::RequeueAfter(pause)) if !error.is_outdated() => {
+                // The backoff after the error must not delay the other pools.
+                self.queue.decide_after(pause);
+                Err(error.into())
+            }
+            _ => Ok(outcome),
+        }
     }
 
-    /// Writes the marks of the canaries. Returns false if the API server has denied one, which must not stop other pools.
+    /// Writes the marks of the canaries. Returns the first denial, which must not stop other pools.
     async fn change_marks(
         &self,
         decisions: &RolloutDecisions<'_>,
         now: Timestamp,
-    ) -> Result<bool, NodeWriteError> {
-        let mut are_marked = true;
+    ) -> Result<Option<Error>, NodeWriteError> {
+        let mut denial = None;
         for (node, change) in &decisions.marks {
             // The reconcile of a released node writes the node state at the same time, with a new mark.
             if let Some(HoldDecision::Release { .. }) = decisions.nodes.get(node) {
@@ -165,13 +172,12 @@ impl PolicyController {
             }
             match self.change_mark(node, *change, now).await {
                 Err(NodeWriteError::Call(error)) if !error.is_unanswered() => {
-                    warn!(node, %error, "failed to mark a canary");
-                    are_marked = false;
+                    denial = denial.or(Some(error));
                 }
                 other => other?,
             }
         }
-        Ok(are_marked)
+        Ok(denial)
     }
 
     /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can
