@@ -380,12 +380,18 @@ fn for_busy_machine(options: ServerOptions) -> ServerOptions {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
-    let (server, metrics) = start_without_tls(for_busy_machine(ServerOptions::for_probes()));
+    // No silent connection ends by itself, so a probe that waits for one fails on each machine.
+    let never = Duration::from_secs(3600);
+    let (server, metrics) = start_without_tls(ServerOptions {
+        header_timeout: never,
+        idle_timeout: never,
+        ..for_busy_machine(ServerOptions::for_probes())
+    });
     let mut flood = start_flood(server, 1000);
     has_ended(&metrics, "evicted", 1000).await;
     let mut failures = Vec::new();
     for _ in 0..100 {
-        match timeout(PROBE_TIMEOUT, post_at_once(server, "/echo", "x")).await {
+        match timeout(Duration::from_secs(60), post_at_once(server, "/echo", "x")).await {
             Ok(Ok(answer)) => assert_eq!(answer, ok_and_closes("x")),
             other => failures.push(other),
         }
