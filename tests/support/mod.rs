@@ -44,6 +44,7 @@ pub(crate) mod config_daemons;
 mod control_plane;
 pub(crate) mod dockerfile;
 mod etcd;
+mod final_state;
 pub(crate) mod gateway;
 pub(crate) mod generated;
 pub(crate) mod helm;

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::audit::Call;
 use super::cluster::Cluster;
+use super::final_state::check_final_phases;
 use super::kinds::{CONFIG, DAEMON_SET, Kind, MUTATING, NEW_EVENT, VALIDATING, text};
 use super::load::is_answered;
 use super::operator::Operator;
@@ -355,8 +356,14 @@ impl Scene {
         Ok(calls)
     }
 
+    async fn wait_for_final_phases(&self) -> Result<()> {
+        let check = async || check_final_phases(self.admin()).await;
+        eventually(PATIENCE, "the final phases", check).await
+    }
+
     /// Waits until the operator writes nothing for a while, not even Events. Returns the number of writes until then.
     pub(crate) async fn settled_writes(&self) -> Result<usize> {
+        self.wait_for_final_phases().await?;
         let mut before = self.writes()?.len();
         within(PATIENCE, "the end of the writes", async || {
             tokio::time::sleep(Duration::from_secs(2)).await;
@@ -402,6 +409,7 @@ impl Scene {
 
     /// Waits for writes that follow the condition, such as Events and Secrets.
     async fn wait_until_idle(&self, why: &str) -> Result<Mark> {
+        self.wait_for_final_phases().await?;
         let start = Instant::now();
         let mut before = self.mark()?;
         loop {
