@@ -39,6 +39,7 @@ pub(crate) const CONFIGURATION_FAILED: &str = "ConfigurationFailed";
 pub(crate) const REBOOT_LOOP: &str = "RebootLoop";
 pub(crate) const DRAIN_LOOP: &str = "DrainLoop";
 pub(crate) const RESOURCE_NOT_OFFERED: &str = "ResourceNotOffered";
+pub(crate) const PLUGIN_CONFIG_FULL: &str = "DevicePluginConfigFull";
 pub(crate) const DRAIN_NOT_NEEDED: &str = "DrainNotNeeded";
 pub(crate) const DRAIN_PENDING: &str = "DrainPending";
 pub(crate) const DRAIN_COMPLETED: &str = "DrainCompleted";

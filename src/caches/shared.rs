@@ -25,7 +25,9 @@ use crate::{
             supported_nics::{self, SupportedNics},
         },
         network::{NetworkKind, RESOURCE_ANNOTATION, StoredNad, stored_network::StoredNetwork},
-        render::{CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        render::{
+            CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, plugin_volume::PluginVolume,
+        },
         rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
     },
 };
@@ -149,7 +151,17 @@ impl Caches {
         self.deployed_config_map(DEVICE_PLUGIN_CONFIG.name)
     }
 
-    fn deployed_config_map(&self, name: &str) -> Cache<LiveObject> {
+    /// Returns true if the device plugins have to mount the further ConfigMaps.
+    pub(crate) fn needs_all_plugin_maps(&self) -> bool {
+        let plugin = self.daemon_sets().get(&self.namespace, DEVICE_PLUGIN);
+        let first = self
+            .plugin_config()
+            .get(&self.namespace, DEVICE_PLUGIN_CONFIG.name);
+        PluginVolume::of(plugin.as_ref().and_then(|it| it.as_daemon_set()))
+            .needs_all_maps(first.as_ref().and_then(|it| it.as_config_map()))
+    }
+
+    pub(crate) fn deployed_config_map(&self, name: &str) -> Cache<LiveObject> {
         LiveObject::watch_named(&self.reflectors, &Kind::CONFIG_MAP, &self.namespace, name)
     }
 

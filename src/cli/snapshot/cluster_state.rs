@@ -19,7 +19,10 @@ use crate::{
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
-        render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
+        render::{
+            CONFIG_DAEMON, CONTROL_SWITCHES,
+            plugin_volume::{PLUGIN_MAPS, PluginVolume},
+        },
         rollout::{
             hold::{TRIALS, Trials},
             stored::NodeStateSummary,
@@ -43,8 +46,9 @@ pub(crate) struct ClusterState {
     pub(crate) settings: Settings,
     /// The node selector of the deployed config daemon.
     pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
-    /// The ConfigMap of the device plugin.
-    pub(crate) plugins: Option<ConfigMap>,
+    /// The ConfigMaps of the device plugin.
+    pub(crate) plugins: Vec<ConfigMap>,
+    pub(crate) plugin_volume: PluginVolume,
     pub(crate) trials: Trials,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
@@ -87,7 +91,8 @@ impl ClusterState {
             is_complete: true,
             has_nodes: true,
             daemon_selector: None,
-            plugins: None,
+            plugins: Vec::new(),
+            plugin_volume: PluginVolume::default(),
             trials: Trials::default(),
             cluster,
             nads: Nads::default(),
@@ -176,8 +181,8 @@ impl ClusterState {
                 self.ignored
                     .extend(loaded.ignored.iter().map(ToString::to_string));
             }
-            "ConfigMap" if namespace == self.namespace && name == DEVICE_PLUGIN_CONFIG.name => {
-                self.plugins = ConfigMap::deserialize(object).ok();
+            "ConfigMap" if namespace == self.namespace && PLUGIN_MAPS.contains(&name) => {
+                self.plugins.extend(ConfigMap::deserialize(object).ok());
             }
             "ConfigMap" if namespace == self.namespace && name == TRIALS => {
                 self.trials = Trials::deserialize(object).unwrap_or_default();

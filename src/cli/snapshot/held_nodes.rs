@@ -33,7 +33,7 @@ use crate::{
                 HoldDecision, NodeWait, RolloutInput, RolloutMember, decide_rollout,
                 rollout_settings,
             },
-            plugin_map::{PluginEdit, PluginMap},
+            plugin_map::{PluginEdit, PluginMaps},
             stored::{NodeStateSummary, StoredPool},
         },
     },
@@ -178,10 +178,7 @@ fn member<'a>(
     };
     let stored_spec = state.node_state_spec(name);
     let plan = selected.plan(stored_spec);
-    let plugin_config = state
-        .plugins
-        .as_ref()
-        .and_then(|map| PluginMap(map).get(name));
+    let plugin_config = PluginMaps::new(&state.plugins).get(name);
     let plugin_edit = plan.resources.as_ref().and_then(|resources| {
         PluginEdit::of_resources(name, resources, Some(plugin_config?), false)
     });

@@ -165,7 +165,10 @@ impl ReadNode {
     pub(crate) fn has_daemon_work(&self) -> bool {
         match self.verdict.phase {
             NodePhase::Starting | NodePhase::Reading | NodePhase::Configuring => true,
-            NodePhase::NotOffered | NodePhase::VfsLost | NodePhase::OfferLost => false,
+            NodePhase::NotOffered
+            | NodePhase::VfsLost
+            | NodePhase::OfferLost
+            | NodePhase::NoRoom => false,
             phase => phase.is_failure(),
         }
     }

@@ -33,7 +33,7 @@ pub(crate) enum Part {
     Nodes,
     /// The custom resources of a kind.
     Own(ResourceKind),
-    /// The ConfigMap of the device plugin.
+    /// The ConfigMaps of the device plugin.
     PluginConfig,
     SupportedNics,
     /// The ConfigMap with the trials of the pools.

@@ -18,6 +18,7 @@ use crate::{
         collection::Collection,
         object::RawObject,
     },
+    rules::render::plugin_volume::{PLUGIN_MAPS, is_marked},
 };
 
 /// The time limit for a whole list of a report, because users can create any number of objects.
@@ -225,6 +226,19 @@ impl<'a> FactReader<'a> {
             let listed = self.pages(&all, Some(LIST_TIMEOUT), add).await;
             return listed.map(|()| objects);
         };
+        let first = self.fetch_named(&all, name).await;
+        if part != Part::PluginConfig || !first.read().is_some_and(|it| has_further_maps(it)) {
+            return first;
+        }
+        let mut maps = vec![first];
+        for name in &PLUGIN_MAPS[1..] {
+            maps.push(self.fetch_named(&all, name).await);
+        }
+        let maps: Readable<Vec<Vec<RawObject>>> = maps.into_iter().collect();
+        maps.map(|maps| maps.into_iter().flatten().collect())
+    }
+
+    async fn fetch_named(&self, all: &Collection, name: &str) -> Readable<Vec<RawObject>> {
         let object = all.get::<Value>(&self.cluster.client, name).await;
         let objects = object.and_then(|object| {
             let objects = object.iter().map(|it| RawObject::parse(&it.to_string()));
@@ -262,6 +276,13 @@ impl<'a> FactReader<'a> {
             Readable::Read,
         )
     }
+}
+
+/// Returns true if the first ConfigMap of the device plugin says that further ones can exist.
+fn has_further_maps(first: &[RawObject]) -> bool {
+    first
+        .iter()
+        .any(|object| serde_json::from_str(&object.text).is_ok_and(|map| is_marked(&map)))
 }
 
 /// Removes the largest fields of a Node, which no command uses.

@@ -12,7 +12,10 @@ use crate::{
     api::{Condition, SriovOperatorConfig},
     caches::{Cache, Cached},
     controllers::{ControllerContext, ControllerInputs},
-    rules::model::{NamespaceSummary, Nodes},
+    rules::{
+        model::{NamespaceSummary, Nodes},
+        render::plugin_volume::is_marked,
+    },
     settings::ClusterType,
 };
 
@@ -57,6 +60,15 @@ impl ConfigCaches {
         });
         // The default nodes of the config daemon depend on the nodes and on its DaemonSet.
         inputs.read(caches.daemon_sets());
+        inputs.watch(caches.plugin_config(), |change, queue| {
+            let [was_marked, has_mark] = [change.before, change.after].map(|map| {
+                map.and_then(|map| map.as_config_map())
+                    .is_some_and(is_marked)
+            });
+            if has_mark && !was_marked {
+                add_all(queue);
+            }
+        });
         for configuration in context.published.caches() {
             inputs.watch(configuration.clone(), |_, queue| add_all(queue));
         }

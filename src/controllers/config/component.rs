@@ -22,7 +22,7 @@ use crate::{
         model::daemon_nodes::default_daemon_nodes,
         render::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
-            RenderedComponent, inventory,
+            RenderedComponent, inventory, plugin_volume::extend_plugin_volume,
         },
     },
 };
@@ -130,6 +130,11 @@ impl ComponentDeployer {
             (&mut desired, self.caches.namespace())
         {
             rendered.use_reserved_cpus(&namespace);
+        }
+        if let DesiredComponent::On(rendered) = &mut desired
+            && caches.needs_all_plugin_maps()
+        {
+            extend_plugin_volume(&mut rendered.objects);
         }
         Ok(desired)
     }

@@ -104,7 +104,7 @@ impl StalledNodeFinder {
         stalled.retain(|(_, node)| {
             !matches!(
                 node.verdict.phase,
-                NodePhase::NotOffered | NodePhase::VfsLost
+                NodePhase::NotOffered | NodePhase::VfsLost | NodePhase::NoRoom
             )
         });
         // List draining and drained nodes first, because other nodes wait for them.

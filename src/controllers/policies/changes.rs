@@ -16,9 +16,13 @@ use crate::{
     rules::{
         model::NodeSummary,
         node::dra::DRIVER_DAEMON_SET,
-        render::CONFIG_DAEMON,
+        render::{
+            CONFIG_DAEMON, DEVICE_PLUGIN,
+            plugin_volume::{PluginVolume, is_marked},
+        },
         rollout::{
             hold::rollout_settings,
+            plugin_map::{PluginMap, changed_nodes},
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::RolloutEvent,
         },
@@ -129,10 +133,39 @@ pub(super) fn on_state(change: &CacheChange<'_, NodeStateSummary>, queue: &Polic
 }
 
 pub(super) fn on_daemon_set(change: &CacheChange<'_, LiveObject>, queue: &PolicyQueue) {
-    if *change.key.name == *DRIVER_DAEMON_SET && change.has_changed(|_| ())
-        || *change.key.name == *CONFIG_DAEMON
-            && change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?))
-    {
+    let concerns_nodes = match &*change.key.name {
+        DRIVER_DAEMON_SET => change.has_changed(|_| ()),
+        CONFIG_DAEMON => change.has_changed(|daemon| node_selector(daemon.as_daemon_set()?)),
+        DEVICE_PLUGIN => change.has_changed(|plugin| PluginVolume::of(plugin.as_daemon_set())),
+        _ => false,
+    };
+    if concerns_nodes {
+        queue.add(PolicyKey::All);
+    }
+}
+
+pub(super) fn on_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &PolicyQueue) {
+    let before = change
+        .before
+        .and_then(|it| it.as_config_map())
+        .map(PluginMap);
+    let after = change
+        .after
+        .and_then(|it| it.as_config_map())
+        .map(PluginMap);
+    for node in changed_nodes(before, after) {
+        queue.add(PolicyKey::Node(node));
+    }
+    // A node can wait for room.
+    if after.map(PluginMap::size) < before.map(PluginMap::size) {
+        queue.add_waiting();
+    }
+}
+
+pub(super) fn on_first_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &PolicyQueue) {
+    on_plugin_map(change, queue);
+    // This includes the creation, during which the config may have been deleted.
+    if change.has_changed(|map| map.as_config_map().map(is_marked)) {
         queue.add(PolicyKey::All);
     }
 }

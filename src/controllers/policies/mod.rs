@@ -25,6 +25,7 @@ mod key;
 mod mode;
 mod node;
 mod node_writes;
+mod plugin_caches;
 mod plugin_config;
 mod reboot_guard;
 mod reconcile;
@@ -45,15 +46,18 @@ use std::{
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{Client, Resource};
 use parking_lot::Mutex;
-use tracing::warn;
 
 pub use self::key::PolicyKey;
 use self::{
-    changes::{on_config, on_daemon_set, on_node, on_policy, on_pool, on_state, on_verdict},
+    changes::{
+        on_config, on_daemon_set, on_first_plugin_map, on_node, on_plugin_map, on_policy, on_pool,
+        on_state, on_verdict,
+    },
     crds::WatchedCrds,
     deleted_states::DeletedStates,
     key::PolicyQueue,
-    plugin_config::{PluginConfig, plugin_map_of},
+    plugin_caches::PluginCaches,
+    plugin_config::PluginConfig,
     trial_store::TrialStore,
     waits::WaitTimes,
     writer::{NodeWriteError, NodeWriter},
@@ -85,7 +89,6 @@ use crate::{
         },
         rollout::{
             hold::HoldReason,
-            plugin_map,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
         },
@@ -179,16 +182,10 @@ impl Controller for PolicyController {
                 }
             }
         });
-        let plugin_map = queue.watch(inputs, caches.plugin_config(), |change, queue| {
-            for node in
-                plugin_map::changed_nodes(plugin_map_of(change.before), plugin_map_of(change.after))
-            {
-                queue.add(PolicyKey::Node(node));
-            }
-            // The config may have been deleted while the operator created the ConfigMap.
-            if change.before.is_none() || change.after.is_none() {
-                queue.add(PolicyKey::All);
-            }
+        queue.watch(inputs, caches.plugin_config(), on_first_plugin_map);
+        let plugin_caches = PluginCaches::new(caches, {
+            let queue = queue.clone();
+            move |change| on_plugin_map(change, &queue)
         });
         let daemon_sets = queue.watch(inputs, caches.daemon_sets(), on_daemon_set);
         queue.add(PolicyKey::All);
@@ -207,7 +204,7 @@ impl Controller for PolicyController {
             policies,
             pools,
             daemon_sets,
-            plugin: PluginConfig::new(client, &slots, namespace, plugin_map),
+            plugin: PluginConfig::new(client, &slots, namespace, plugin_caches),
             writer: NodeWriter::new(context, &slots),
             delays: context.delays.clone(),
             holders: Mutex::default(),
@@ -251,14 +248,7 @@ impl Controller for PolicyController {
         match outcome {
             Ok(outcome) => Ok(outcome),
             Err(NodeWriteError::Call(error) | NodeWriteError::Trials(error)) => Err(error),
-            Err(error @ NodeWriteError::Full(_)) => {
-                warn!(?key, %error, "failed to configure the device plugin");
-                if let Some(config) = self.config() {
-                    let (about, reason) = (config.object_ref(&()), Reason::DevicePluginConfigFull);
-                    self.events.publish_once(&about, reason, &error.to_string());
-                }
-                Ok(ReconcileOutcome::Retry)
-            }
+            Err(NodeWriteError::NoRoom) => Ok(ReconcileOutcome::Retry),
         }
     }
 }
@@ -291,6 +281,7 @@ impl PolicyController {
 
     /// Adds a key for each node, node state and policy. Records errors in the node selectors of the config and the pools.
     async fn reconcile_all(&self) -> Result<ReconcileOutcome, NodeWriteError> {
+        self.plugin.caches.wait_until_complete().await?;
         let nodes = self.node_names();
         self.queue.record(RolloutEvent::NodesListed(&nodes));
         for node in nodes {

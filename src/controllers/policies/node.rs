@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use kube::Resource as _;
+
 use super::{
     PolicyController, ReconcileOutcome, node_writes::NodeWrites, snapshot::NodeTarget,
     writer::NodeWriteError,
@@ -16,7 +18,7 @@ use crate::{
         node_state::{NodePlan, hash_spec, placement::SelectedNode},
         rollout::{
             change::next::{ComparedNode, NextChange},
-            hold::NodeWait,
+            hold::{NodeWait, WaitReason},
             plugin_map::PluginEdit,
             stored::NodeStateSummary,
             tracker::{ChangeRelease, RolloutEvent},
@@ -91,11 +93,17 @@ impl PolicyController {
             mode: mode.as_ref().map(|choice| choice.mode),
             wait,
         };
-        let next = compared.next_change();
+        let refusal = match (&edit, wait) {
+            (Some(edit), None) => self.refuse_without_room(target, edit),
+            _ => None,
+        };
+        // A drain does not wait for a spec that the node cannot get.
+        let awaits_spec = compared.has_new_spec() && refusal.is_none();
+        let next = refusal.map_or_else(|| compared.next_change(), NextChange::Wait);
         if let (Some(mode), None) = (mode, wait) {
             self.follow_mode(target, mode).await?;
         }
-        self.record_spec(name, compared.has_new_spec());
+        self.record_spec(name, awaits_spec);
         let Some(release) = self.release(target, &compared, &next) else {
             let origin = compared.kept_origin(snapshot.installation, &snapshot.pools);
             return self.keep_settings(target, &origin).await;
@@ -111,6 +119,19 @@ impl PolicyController {
         };
         self.write_node(target, &writes, edit).await?;
         Ok(ReconcileOutcome::Done.requeue_within(cause.err()))
+    }
+
+    /// Returns the wait of a node for whose device plugin no ConfigMap has room.
+    fn refuse_without_room(&self, target: NodeTarget<'_>, edit: &PluginEdit) -> Option<NodeWait> {
+        let cause = self.plugin.find_lack_of_room(edit)?;
+        let about = target.snapshot.config.object_ref(&());
+        let note = format!("node {}: {cause}", target.name);
+        self.events
+            .publish_once(&about, Reason::DevicePluginConfigFull, &note);
+        Some(NodeWait {
+            reason: WaitReason::PluginConfigFull,
+            text: cause.into(),
+        })
     }
 
     /// Returns the permission for the next change, or `None` if the node keeps its settings.

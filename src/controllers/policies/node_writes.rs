@@ -179,6 +179,7 @@ impl PolicyController {
             && let Some(spec) = self.writer.read_spec(name).await?
             && let Some(edit) =
                 PluginEdit::of_resources(name, &selected.resources_of(&spec), None, false)
+            && self.plugin.find_lack_of_room(&edit).is_none()
         {
             self.plugin.edit(edit, &selected.owner).await?;
         }

@@ -1,233 +1,266 @@
-//! Reads and writes the `ConfigMap` `device-plugin-config`, which has one key per node.
+//! Reads and writes the ConfigMaps of the device plugin, which have one key per node.
 //!
-//! The object is large in a large cluster. So the operator writes it at most twice per second, and one merge patch contains the keys
-//! of all nodes that wait.
+//! The objects are large in a large cluster, and each kubelet receives each write. So the operator
+//! writes at most twice per second, and one merge patch contains the keys of all nodes that wait.
 //!
-//! If a device plugin has to restart for its new configuration, the same patch records this in an annotation. So another replica can
-//! restart the device plugin if this one ends.
+//! If a device plugin has to restart for its new configuration, the same patch records this in an
+//! annotation. So another replica can restart the device plugin if this one ends.
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::Range, time::Duration};
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client, ResourceExt, api::Patch};
 use parking_lot::Mutex;
 use tokio::{
     sync::oneshot,
-    time::{Instant, sleep_until},
+    time::{Instant, sleep, sleep_until},
 };
 use tracing::{debug, info};
 
-use super::writer::NodeWriteError;
+use super::{plugin_caches::PluginCaches, writer::NodeWriteError};
 use crate::{
-    caches::{Cache, Cached},
     controllers::{Error, calls::undecodable},
     k8s::{
-        apply::{LiveObject, is_controlled_by, patch_params, post_params},
+        apply::{is_controlled_by, patch_params, post_params},
         call::{CallSlots, patch_as_text, with_uid},
     },
     rules::{
-        render::DEVICE_PLUGIN_CONFIG,
-        rollout::plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
+        render::plugin_volume::{PLUGIN_MAPS, PluginVolume, is_marked},
+        rollout::plugin_map::{PluginEdit, PluginPatch, PluginWrites, find_lack_of_room},
     },
 };
 
-/// The name of the `ConfigMap`.
-const NAME: &str = DEVICE_PLUGIN_CONFIG.name;
 /// The number of nodes that a patch can contain. This limits the size of the annotation.
 const MAX_EDITS: usize = 500;
 /// The pause between two writes.
 const PAUSE: Duration = Duration::from_millis(500);
+/// The numbers of waiting edits with which a write waits for more. Fewer edits are no large
+/// rollout, and more of them would leave too few workers for the node states.
+const GROWING_BATCH: Range<usize> = 10..100;
+/// The number of pauses for which a batch can grow.
+const MAX_PAUSES: usize = 10;
 
 /// A change that waits for the next write, and the channel for its result.
 type WaitingEdit = (PluginEdit, oneshot::Sender<Result<(), NodeWriteError>>);
-/// The name of the object in messages.
-const OBJECT: &str = "ConfigMap device-plugin-config";
 
-/// Reads and writes the `ConfigMap`.
-pub(crate) struct PluginConfig {
+/// Reads and writes the ConfigMaps.
+pub(super) struct PluginConfig {
     api: Api<ConfigMap>,
     slots: CallSlots,
-    cache: Cache<LiveObject>,
-    namespace: String,
+    pub(super) caches: PluginCaches,
     waiting: Mutex<Vec<WaitingEdit>>,
     /// Locked during a write. Contains the time when the last write ended.
     turn: tokio::sync::Mutex<Option<Instant>>,
 }
 
 impl PluginConfig {
-    pub(crate) fn new(
+    pub(super) fn new(
         client: &Client,
         slots: &CallSlots,
         namespace: &str,
-        cache: Cache<LiveObject>,
+        caches: PluginCaches,
     ) -> Self {
         Self {
             api: Api::namespaced(client.clone(), namespace),
             slots: slots.clone(),
-            cache,
-            namespace: namespace.to_owned(),
+            caches,
             waiting: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
         }
     }
 
     /// Returns the configuration of a node.
-    pub(crate) fn get(&self, node: &str) -> Option<String> {
-        let live = self.current();
-        plugin_map_of(live.as_ref())?.get(node).map(str::to_owned)
+    pub(super) fn get(&self, node: &str) -> Option<String> {
+        self.caches.mounted().read().get(node).map(str::to_owned)
     }
 
     /// Returns the nodes that have a key, and those whose device plugin has to restart.
-    pub(crate) fn nodes(&self) -> Vec<Box<str>> {
-        let live = self.current();
-        changed_nodes(plugin_map_of(live.as_ref()), None)
+    pub(super) fn nodes(&self) -> Vec<Box<str>> {
+        let live = self.caches.mounted();
+        live.read().nodes().into_iter().map(Box::from).collect()
     }
 
-    /// Returns whether the device plugin of the node has to restart.
-    pub(crate) fn is_restart_due(&self, node: &str) -> bool {
-        let live = self.current();
-        let map = plugin_map_of(live.as_ref());
-        map.is_some_and(|map| map.restarts().contains(node))
+    pub(super) fn is_restart_due(&self, node: &str) -> bool {
+        self.caches.mounted().read().is_restart_due(node)
     }
 
-    /// Writes the change of a node, together with the changes of other nodes that wait. `owner` is the uid of the config.
-    pub(crate) async fn edit(&self, edit: PluginEdit, owner: &str) -> Result<(), NodeWriteError> {
-        let (sender, receiver) = oneshot::channel();
+    /// Returns the reason for users if no ConfigMap has room for an edit.
+    pub(super) fn find_lack_of_room(&self, edit: &PluginEdit) -> Option<&'static str> {
+        find_lack_of_room(&self.caches.mounted().read(), edit, self.caches.volume())
+    }
+
+    /// Writes the change of a node, together with the changes of other nodes that wait. `owner` is
+    /// the uid of the config.
+    pub(super) async fn edit(&self, edit: PluginEdit, owner: &str) -> Result<(), NodeWriteError> {
+        let (sender, mut receiver) = oneshot::channel();
         self.waiting.lock().push((edit, sender));
-        {
-            let mut last = self.turn.lock().await;
-            self.write(owner, &mut last).await;
+        loop {
+            tokio::select! {
+                biased;
+                result = &mut receiver => {
+                    let cancelled = |_| Error::conflict("write", describe(PLUGIN_MAPS[0]));
+                    return result.map_err(cancelled)?;
+                }
+                mut last_write = self.turn.lock() => {
+                    let batch = self.collect_batch(*last_write).await;
+                    self.write_batch(batch, owner).await;
+                    *last_write = Some(Instant::now());
+                }
+            }
         }
-        // This reconcile or an earlier one has written the change and sent the result.
-        receiver
-            .await
-            .unwrap_or_else(|_| Err(Error::conflict("write", OBJECT).into()))
     }
 
-    /// Makes the config with this uid the owner of the `ConfigMap`. After a restore, no key may ever change.
-    pub(crate) async fn adopt(&self, owner: &str) -> Result<(), Error> {
+    /// Restores the owner and the mark of the ConfigMaps, because no key may ever change after a
+    /// restore. `owner` is the uid of the config.
+    pub(super) async fn adopt(&self, owner: &str) -> Result<(), Error> {
         let _turn = self.turn.lock().await;
-        let live = self.current();
-        let current = plugin_map_of(live.as_ref());
-        if current.is_some_and(|map| !is_controlled_by(&map.0.metadata, owner)) {
-            self.send(current, &PluginPatch::new(current, &[]), owner)
-                .await?;
+        if self.caches.volume() == PluginVolume::Extended {
+            self.extend(owner).await?;
+        }
+        let live = self.caches.all();
+        let maps = live.read();
+        for index in 0..PLUGIN_MAPS.len() {
+            let map = maps.at(index);
+            if map.is_some_and(|map| !is_controlled_by(&map.0.metadata, owner)) {
+                self.send(&PluginPatch::empty(&maps, index), owner).await?;
+            }
         }
         Ok(())
     }
 
-    /// Deletes the `ConfigMap` if a config owned it.
-    pub(crate) async fn remove(&self) -> Result<(), NodeWriteError> {
-        let Some(live) = self.current() else {
-            return Ok(());
-        };
-        let map = live.as_config_map();
-        let mut owners = map.into_iter().flat_map(ResourceExt::owner_references);
-        if !owners.any(|owner| owner.kind == "SriovOperatorConfig") {
-            return Ok(());
+    /// Deletes the ConfigMaps that a config owned.
+    pub(super) async fn remove(&self) -> Result<(), Error> {
+        for live in self.caches.all().0.into_iter().rev() {
+            let Some(map) = live.as_config_map() else {
+                continue;
+            };
+            let owners = map.owner_references();
+            if owners.iter().all(|it| it.kind != "SriovOperatorConfig") {
+                continue;
+            }
+            let name = map.name_any();
+            info!(
+                name,
+                "deleting a ConfigMap, because there is no SriovOperatorConfig"
+            );
+            let params = with_uid(&live.uid);
+            let delete = self.api.delete(&name, &params);
+            match self.slots.call("delete", describe(&name), delete).await {
+                Err(error) if !error.is_outdated() => return Err(error),
+                _ => {}
+            }
         }
-        info!(
-            "deleting the ConfigMap device-plugin-config, because there is no SriovOperatorConfig"
-        );
-        let params = with_uid(&live.uid);
-        match self
-            .slots
-            .call("delete", OBJECT, self.api.delete(NAME, &params))
-            .await
-        {
-            Err(error) if error.is_outdated() => Ok(()),
-            other => Ok(other.map(drop)?),
-        }
+        Ok(())
     }
 
-    /// Writes all changes that wait.
-    async fn write(&self, owner: &str, last: &mut Option<Instant>) {
-        while !self.waiting.lock().is_empty() {
-            if let Some(last) = *last {
-                sleep_until(last + PAUSE).await;
-            }
-            let batch: Vec<WaitingEdit> = {
-                let mut waiting = self.waiting.lock();
-                let count = waiting.len().min(MAX_EDITS);
-                waiting.drain(..count).collect()
-            };
-            self.write_batch(batch, owner).await;
-            *last = Some(Instant::now());
+    /// Waits until the next write is due, and returns its edits.
+    async fn collect_batch(&self, last_write: Option<Instant>) -> Vec<WaitingEdit> {
+        if let Some(last_write) = last_write {
+            sleep_until(last_write + PAUSE).await;
         }
+        let mut earlier = 0;
+        for _ in 0..MAX_PAUSES {
+            let count = self.waiting.lock().len();
+            if count == earlier || !GROWING_BATCH.contains(&count) {
+                break;
+            }
+            earlier = count;
+            sleep(PAUSE).await;
+        }
+        let mut waiting = self.waiting.lock();
+        let count = waiting.len().min(MAX_EDITS);
+        waiting.drain(..count).collect()
     }
 
     async fn write_batch(&self, batch: Vec<WaitingEdit>, owner: &str) {
-        let live = self.current();
-        let current = plugin_map_of(live.as_ref());
         let (edits, answers): (Vec<PluginEdit>, Vec<_>) = batch.into_iter().unzip();
-        let patch = PluginPatch::new(current, &edits);
-        let outcome = if patch.is_empty() {
-            Ok(())
-        } else {
-            self.send(current, &patch, owner).await
-        };
-        let error = outcome.err();
-        for (edit, answer) in edits.into_iter().zip(answers) {
-            let result = match &error {
-                Some(error) => Err(error.clone().into()),
-                None if patch.left_out.contains(&edit.node) => Err(NodeWriteError::Full(edit.node)),
-                None => Ok(()),
+        let live = self.caches.mounted();
+        let maps = live.read();
+        let volume = self.caches.volume();
+        let mut writes = PluginWrites::new(&maps, &edits, volume);
+        let must_extend = volume == PluginVolume::Extensible && writes.needs_further_maps();
+        if must_extend {
+            // A device plugin that restarts now would not see a further ConfigMap.
+            writes = PluginWrites::new(&maps, &edits, PluginVolume::Fixed);
+        }
+        let written = self.send_all(&writes, owner).await;
+        let mut no_room = NodeWriteError::NoRoom;
+        if must_extend && let Err(error) = self.extend(owner).await {
+            no_room = error.into();
+        }
+        for (edit, answer) in edits.iter().zip(answers) {
+            let result = match &written {
+                Err(error) => Err(error.clone().into()),
+                Ok(()) if writes.left_out.contains(&*edit.node) => Err(no_room.clone()),
+                Ok(()) => Ok(()),
             };
             // Fails if the reconcile has ended meanwhile.
             let _ = answer.send(result);
         }
     }
 
-    async fn send(
-        &self,
-        current: Option<PluginMap<'_>>,
-        change: &PluginPatch,
-        owner: &str,
-    ) -> Result<(), Error> {
-        debug!(
-            nodes = change.data.len(),
-            "writing the configuration of device plugins"
-        );
-        if let Some(map) = current {
-            let patch = change.merge_patch(map, owner);
-            let (params, patch) = (patch_params(), Patch::Merge(&patch));
-            // The answer is large in a large cluster, so only the cache decodes it.
-            let written = patch_as_text(&self.api, NAME, &params, &patch);
-            self.cache
-                .record_written_text(&self.slots.call("write", OBJECT, written).await?);
-        } else {
-            let object: ConfigMap = serde_json::from_value(change.object(owner))
-                .map_err(|error| undecodable(OBJECT, error))?;
-            let params = post_params();
-            let created = self.api.create(&params, &object);
-            self.cache
-                .record_write(&self.slots.call("create", OBJECT, created).await?);
+    /// Marks the first ConfigMap, so that the controller of the config extends the volume.
+    async fn extend(&self, owner: &str) -> Result<(), Error> {
+        // Without the permissions, the mark would also stop the nodes of the first ConfigMap.
+        self.caches.watch_further().await?;
+        let live = self.caches.all();
+        let maps = live.read();
+        if !maps.at(0).is_some_and(|first| is_marked(first.0)) {
+            info!("the device plugins need more than one ConfigMap");
+            self.send(&PluginPatch::mark(&maps), owner).await?;
         }
         Ok(())
     }
 
-    fn current(&self) -> Option<Arc<Cached<LiveObject>>> {
-        self.cache.get(&self.namespace, NAME)
+    async fn send_all(&self, writes: &PluginWrites<'_>, owner: &str) -> Result<(), Error> {
+        for patch in &writes.patches {
+            self.send(patch, owner).await?;
+        }
+        Ok(())
+    }
+
+    async fn send(&self, change: &PluginPatch<'_>, owner: &str) -> Result<(), Error> {
+        let name = change.name();
+        let nodes = change.data.len();
+        debug!(name, nodes, "writing the configuration of device plugins");
+        let cache = self.caches.named(name);
+        let body = change.body(owner);
+        if change.current.is_some() {
+            let params = patch_params();
+            let patch = Patch::Merge(&body);
+            // The answer is large in a large cluster, so only the cache decodes it.
+            let written = patch_as_text(&self.api, name, &params, &patch);
+            cache.record_written_text(&self.slots.call("write", describe(name), written).await?);
+        } else {
+            let object: ConfigMap = serde_json::from_value(body)
+                .map_err(|error| undecodable(&describe(name), error))?;
+            let params = post_params();
+            let created = self.api.create(&params, &object);
+            cache.record_write(&self.slots.call("create", describe(name), created).await?);
+        }
+        Ok(())
     }
 }
 
-/// Returns the content of the cached `ConfigMap`.
-pub(super) fn plugin_map_of(live: Option<&Arc<Cached<LiveObject>>>) -> Option<PluginMap<'_>> {
-    live?.as_config_map().map(PluginMap)
+/// Returns the name of a ConfigMap for messages.
+fn describe(name: &str) -> String {
+    format!("ConfigMap {name}")
 }
 
 #[cfg(test)]
 mod tests {
     use std::{
         convert::Infallible,
-        sync::atomic::{AtomicU64, Ordering},
+        sync::{
+            Arc,
+            atomic::{AtomicU64, Ordering},
+        },
     };
 
     use futures::future::join_all;
     use http::{Request, Response};
     use kube::client::Body;
     use serde_json::json;
-    use tokio::time::sleep;
     use tower::service_fn;
 
     use super::*;
@@ -240,7 +273,7 @@ mod tests {
             let writes = Arc::clone(&writes);
             move |_: Request<Body>| {
                 let version = writes.fetch_add(1, Ordering::Relaxed).to_string();
-                let metadata = json!({"name": NAME, "namespace": "ns", "uid": "u", "resourceVersion": version});
+                let metadata = json!({"name": PLUGIN_MAPS[0], "namespace": "ns", "uid": "u", "resourceVersion": version});
                 let map = json!({ "metadata": metadata });
                 let answer = Response::new(Body::from(map.to_string().into_bytes()));
                 async { Ok::<_, Infallible>(answer) }
@@ -248,8 +281,8 @@ mod tests {
         });
         let client = Client::new(api, "ns");
         let (reflectors, _) = Reflectors::new(client.clone());
-        let cache = Caches::new(reflectors, "ns").plugin_config();
-        let config = PluginConfig::new(&client, &CallSlots::default(), "ns", cache);
+        let caches = PluginCaches::new(&Caches::new(reflectors, "ns"), |_| {});
+        let config = PluginConfig::new(&client, &CallSlots::default(), "ns", caches);
         let edit = async |node: &str, after: u64| {
             sleep(Duration::from_millis(after)).await;
             let text = || "{}".to_owned();
@@ -269,5 +302,14 @@ mod tests {
         edit("e", 2_000).await.unwrap();
         assert_eq!(count(), 3);
         assert!(began.elapsed() < PAUSE + Duration::from_millis(2_300));
+
+        // 50 nodes arrive in each second, and none waits for the end of the whole rollout.
+        let began = Instant::now();
+        let rollout = (0..500).map(async |number| {
+            edit(&format!("node-{number}"), number * 20).await.unwrap();
+            assert!(began.elapsed() < Duration::from_millis(number * 20 + 3_000));
+        });
+        join_all(rollout).await;
+        assert!(count() <= 3 + 6, "{}", count());
     }
 }

@@ -36,6 +36,7 @@ impl PolicyController {
         &self,
         name: &str,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
+        self.plugin.caches.wait_until_complete().await?;
         let state = self.states.get(&self.namespace, name);
         let known = state.clone().or_else(|| {
             // A subscriber records the deleted state. Without it, the node would get an empty spec.

@@ -234,7 +234,7 @@ impl PolicyController {
                 .cluster
                 .read(|cluster| verdict.rollout_member(name, &node, &state, own_pools, cluster));
             member.uid.clone_from(&node.uid);
-            member.has_absence = tracked.absence.is_some();
+            member.has_absence = tracked.has_absence();
             member.is_uncompared = is_queued || member.has_absence;
             if let Some(waiting) = tracked.waiting {
                 member.node.change = Some(waiting.change);

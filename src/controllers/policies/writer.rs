@@ -42,8 +42,9 @@ pub(crate) enum NodeWriteError {
     /// The API server has denied a write of the trials.
     #[error(transparent)]
     Trials(Error),
-    #[error("the ConfigMap device-plugin-config is too large to add node {0}")]
-    Full(Box<str>),
+    /// The volume is not extended yet, or other nodes have just taken the last room.
+    #[error("the ConfigMaps that the device plugins mount have no room for the node")]
+    NoRoom,
 }
 
 /// Sends the requests about single nodes.

@@ -1,6 +1,8 @@
 //! The names of the objects that the operator watches and deletes for a component.
 
-use super::{CONTROL_SWITCHES, Component, DEVICE_PLUGIN_CONFIG, ObjectName};
+use super::{
+    CONTROL_SWITCHES, Component, DEVICE_PLUGIN_CONFIG, ObjectName, plugin_volume::PLUGIN_MAPS,
+};
 use crate::settings::ClusterType;
 
 /// Returns every object that a component can have, in the order in which they are applied. The first ones are those that
@@ -14,6 +16,19 @@ pub(crate) fn objects(component: Component, cluster_type: ClusterType) -> Vec<Ob
 pub(crate) fn all_objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectName> {
     let mut objects = objects(component, cluster_type);
     objects.extend(kept(component));
+    objects
+}
+
+/// Returns the objects that `cleanup` deletes: [`all_objects`] of each type of cluster, and the
+/// further ConfigMaps of the device plugin, which the controller of policies usually deletes.
+pub(crate) fn objects_to_clean_up(component: Component) -> Vec<ObjectName> {
+    let mut objects = all_objects(component, ClusterType::OpenShift);
+    if component == Component::DevicePlugin {
+        objects.extend(PLUGIN_MAPS.into_iter().skip(1).map(|name| ObjectName {
+            name,
+            ..DEVICE_PLUGIN_CONFIG
+        }));
+    }
     objects
 }
 

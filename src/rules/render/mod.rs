@@ -17,6 +17,7 @@ mod former_variables;
 pub(crate) mod inventory;
 pub mod machine_config;
 pub mod objects;
+pub(crate) mod plugin_volume;
 mod renderer;
 #[cfg(test)]
 mod tests;

@@ -5,3 +5,4 @@ mod conditions;
 mod harness;
 mod hold;
 mod monitoring;
+mod plugin_maps;

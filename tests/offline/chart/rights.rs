@@ -68,7 +68,7 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
             let mut patched = created.clone();
             patched.extend(secrets.clone());
             patched.insert(right(CONTROL_SWITCHES));
-            patched.insert(plugin_config());
+            patched.extend(plugin_configs());
             patched.insert((
                 String::new(),
                 "configmaps".to_owned(),
@@ -85,7 +85,7 @@ fn roles_allow_writes_for_exactly_the_objects_of_the_templates() -> Result<()> {
             deleted.extend(former.copied().map(right));
             deleted.extend(secrets);
             deleted.insert(right(CONTROL_SWITCHES));
-            deleted.insert(plugin_config());
+            deleted.extend(plugin_configs());
             deleted.insert((
                 "coordination.k8s.io".to_owned(),
                 "leases".to_owned(),
@@ -242,9 +242,12 @@ fn is_of_dedicated_webhooks(object: ObjectName) -> bool {
         && !shared.contains(&object.kind)
 }
 
-fn plugin_config() -> Right {
+fn plugin_configs() -> impl Iterator<Item = Right> {
     let (group, resource, name) = PLUGIN_CONFIG;
-    (group.to_owned(), resource.to_owned(), name.to_owned())
+    (1..=15)
+        .map(move |number| format!("{name}-{number}"))
+        .chain([name.to_owned()])
+        .map(move |name| (group.to_owned(), resource.to_owned(), name))
 }
 
 fn right(object: ObjectName) -> Right {

@@ -50,6 +50,14 @@ rules:
     resources: [configmaps]
     resourceNames: [supported-nic-ids, nri-control-switches, device-plugin-config]
     verbs: [list, watch]
+  # The further ConfigMaps of the device plugin, which only large clusters have.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames:
+      {{- range untilStep 1 16 1 }}
+      - device-plugin-config-{{ . }}
+      {{- end }}
+    verbs: [get, list, watch, patch, delete]
   # The trials of the canaries.
   - apiGroups: [""]
     resources: [configmaps]
@@ -71,7 +79,7 @@ rules:
     resources: [deviceattributes, sriovresourcepolicies]
     verbs: [list, watch, create, patch, delete]
   {{- end }}
-  # The operator creates three ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
+  # The operator creates its ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]

@@ -310,7 +310,7 @@ impl Cleaner {
         self.applier.forget();
         let mut problems = Vec::new();
         let removals = Component::ALL.map(|component| {
-            let objects = ObjectRef::all(inventory::all_objects(component, ClusterType::OpenShift));
+            let objects = ObjectRef::all(inventory::objects_to_clean_up(component));
             teardown::remove(&self.applier, objects)
         });
         let removals = join_all(removals).await;

@@ -12,7 +12,6 @@ use crate::{
     certs::secrets::removal,
     k8s::apply::ObjectRef,
     rules::render::{Component, inventory},
-    settings::ClusterType,
 };
 
 impl Cleaner {
@@ -29,9 +28,7 @@ impl Cleaner {
         }
         let objects = Component::ALL
             .into_iter()
-            .flat_map(|component| {
-                ObjectRef::all(inventory::all_objects(component, ClusterType::OpenShift))
-            })
+            .flat_map(|component| ObjectRef::all(inventory::objects_to_clean_up(component)))
             .map(|object| async move { (self.applier.get_managed(&object).await, object) });
         let mut objects = stream::iter(objects).buffered(AT_ONCE);
         while let Some((live, object)) = objects.next().await {

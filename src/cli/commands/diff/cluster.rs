@@ -12,7 +12,7 @@ use crate::{
     cli::snapshot::{
         checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
         deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, part::Part,
-        reader::FactReader,
+        plugin_room, reader::FactReader,
     },
     k8s::collection::Collection,
     rules::{
@@ -32,8 +32,8 @@ pub(super) struct DiffCluster {
     pub(super) state: ClusterState,
     /// The live DaemonSet of the config daemon.
     pub(super) daemon: Option<DaemonSet>,
-    /// The live ConfigMap of the device plugin.
-    pub(super) plugins: Option<ConfigMap>,
+    /// The live ConfigMaps of the device plugin.
+    pub(super) plugins: Vec<ConfigMap>,
     /// The facts about OpenShift.
     pub(super) platform: Platform,
     /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces, without their status.
@@ -53,12 +53,13 @@ impl DiffCluster {
             FactReader::keeping(connected, &[Part::ConfigDaemon, Part::PluginConfig]).await;
         let mut cluster = Self {
             daemon: reader.one(Part::ConfigDaemon).await.required()?,
-            plugins: reader.one(Part::PluginConfig).await.required()?,
+            plugins: reader.all(Part::PluginConfig).await.required()?,
             connected: connected.clone(),
             state: ClusterState::new(settings).expecting(documents),
             platform: Platform::default(),
             live: BTreeMap::new(),
         };
+        cluster.state.plugin_volume = plugin_room::read_volume(connected).await;
         // A check of pods needs all `NetworkAttachmentDefinition`s.
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
         let mut parts = Part::for_kinds(&kinds.into_iter().chain(["Pod"]).collect());

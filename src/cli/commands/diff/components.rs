@@ -22,7 +22,7 @@ use crate::{
         model::daemon_nodes::default_daemon_nodes,
         render::{
             self, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners, RenderInput,
-            WebhookRegistration, inventory,
+            WebhookRegistration, inventory, plugin_volume::extend_plugin_volume,
         },
     },
     settings::CertificateMode,
@@ -141,6 +141,13 @@ async fn deployment_steps(
             }
         };
         rendered.use_reserved_cpus(&namespace);
+        if cluster
+            .state
+            .plugin_volume
+            .needs_all_maps(cluster.plugins.first())
+        {
+            extend_plugin_volume(&mut rendered.objects);
+        }
         let warnings = rendered.warnings.iter();
         report.warnings.extend(warnings.map(ToString::to_string));
         let kept = rendered.objects.iter().chain(&rendered.created_once);

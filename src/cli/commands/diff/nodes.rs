@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::{text::ShortList, time},
-    cli::snapshot::{held_nodes, planner::NodeStatePlanner},
+    cli::snapshot::{held_nodes, planner::NodeStatePlanner, plugin_room},
     k8s::apply::Preview,
     rules::{
         model::NodeSummary,
@@ -16,9 +16,8 @@ use crate::{
             hash_spec,
             placement::{DaemonPlacement, SelectedNode, daemon_selector, find_placement},
         },
-        render::DEVICE_PLUGIN_CONFIG,
         rollout::{
-            plugin_map::{PluginEdit, PluginMap, PluginPatch, changed_nodes},
+            plugin_map::{PluginEdit, PluginMaps, PluginPatch, PluginWrites},
             state_object::{new_state, state_patch},
             stored::{NodeStateSummary, WrittenState},
         },
@@ -35,11 +34,9 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     }
     let pools = cluster.state.pools();
     let deployed = cluster.state.daemon_selector.as_ref();
-    let plugins = cluster.plugins.as_ref().map(PluginMap);
-    let plugins_of = |node: &str| plugins.and_then(|map| map.get(node));
+    let plugins = PluginMaps::new(&cluster.plugins);
 
-    let configured = changed_nodes(plugins, None);
-    let mut names: BTreeSet<&str> = configured.iter().map(AsRef::as_ref).collect();
+    let mut names: BTreeSet<&str> = plugins.nodes();
     names.extend(cluster.state.cluster.nodes().names());
     names.extend(cluster.all_live(NODE_STATE).map(|(_, name, _)| name));
     let held = held_nodes::find(&cluster.state, time::now());
@@ -84,7 +81,7 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
                     report.warnings.push(format!("node {name} moves to {mode}, which the diff does not show; see: sriov-operator plan"));
                 }
                 if let Some(resources) = &plan.resources {
-                    let plugin = plugins_of(name);
+                    let plugin = plugins.get(name);
                     edits.extend(PluginEdit::of_resources(name, resources, plugin, false));
                 }
                 match with_spec(cluster, name, &node, &plan.spec) {
@@ -97,13 +94,13 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
         }
     }
     if let Some(config) = &config {
-        let patch = PluginPatch::new(plugins, &edits);
-        for node in &patch.left_out {
-            let name = DEVICE_PLUGIN_CONFIG.name;
-            let warning = format!("the ConfigMap {name} is too large to add node {node}");
-            report.warnings.push(warning);
+        let volume = cluster.state.plugin_volume;
+        report
+            .warnings
+            .extend(plugin_room::warnings(&plugins, &edits, volume));
+        for patch in PluginWrites::new(&plugins, &edits, volume).patches {
+            report.add(with_plugin_patch(cluster, config, &patch));
         }
-        report.add(configured_plugins(cluster, config, plugins, &patch));
     }
 }
 
@@ -153,26 +150,21 @@ fn with_spec(
     })
 }
 
-/// Returns the `ConfigMap` of the device plugins before and after a patch.
-fn configured_plugins(
+/// Returns a ConfigMap of the device plugin before and after a patch.
+fn with_plugin_patch(
     cluster: &DiffCluster,
     config: &SriovOperatorConfig,
-    plugins: Option<PluginMap<'_>>,
-    patch: &PluginPatch,
+    patch: &PluginPatch<'_>,
 ) -> Preview {
     let owner = config.metadata.uid.as_deref().unwrap_or_default();
-    let before = plugins.and_then(|live| serde_json::to_value(live.0).ok());
-    let mut after = before.clone();
-    if !patch.is_empty() {
-        let name =
-            json!({"name": DEVICE_PLUGIN_CONFIG.name, "namespace": cluster.connected.namespace});
-        let identity = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": name});
-        let change = match plugins {
-            Some(plugins) => patch.merge_patch(plugins, owner),
-            None => patch.object(owner),
-        };
-        let after: &mut Value = after.get_or_insert(identity);
-        json_patch::merge(after, &change);
+    let before = patch.current.map(|live| json!(live.0));
+    let mut after = before.clone().unwrap_or_else(|| {
+        let metadata = json!({"namespace": cluster.connected.namespace});
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+    });
+    json_patch::merge(&mut after, &patch.body(owner));
+    Preview {
+        before,
+        after: Some(after),
     }
-    Preview { before, after }
 }

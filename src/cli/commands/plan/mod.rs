@@ -28,7 +28,7 @@ use crate::{
             directory::DirectoryArgs,
             input::Document,
             kubectl_apply::{ApplyArgs, warn_about_namespace},
-            live,
+            live, plugin_room,
             reader::FactReader,
             source::{SourceArgs, check_dump_has_nodes, kinds},
         },
@@ -111,7 +111,8 @@ impl PlanCommand {
         // Reads everything that node states depend on.
         kinds.insert(ResourceKind::NodePolicy.as_str());
         let state = live::read(&cluster, &self.source.given_settings(), &kinds, documents).await;
-        let state = state.context("failed to read the cluster")?;
+        let mut state = state.context("failed to read the cluster")?;
+        state.plugin_volume = plugin_room::read_volume(&cluster).await;
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();
         let (mut report, reader) = (self.plan(state, documents)?, FactReader::new(&cluster));

@@ -7,7 +7,9 @@ use serde::Serialize;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::{fingerprint::fingerprint, time},
-    cli::snapshot::{cluster_state::ClusterState, held_nodes, planner::NodeStatePlanner},
+    cli::snapshot::{
+        cluster_state::ClusterState, held_nodes, planner::NodeStatePlanner, plugin_room,
+    },
     rules::{
         drain::{DRAIN_REQUIRED, REBOOT_REQUIRED},
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
@@ -20,11 +22,15 @@ use crate::{
             resources::moved_resources,
         },
         node_state::{
-            NodePlan, hash_spec, is_same_plugin_config,
+            NodePlan, hash_spec,
             plugin::{PluginFormat, format_config},
             refusal::refused_policies,
         },
-        rollout::{hold::HoldReason, moves::redirect, plugin_map::PluginMap},
+        rollout::{
+            hold::HoldReason,
+            moves::redirect,
+            plugin_map::{PluginEdit, PluginMaps},
+        },
     },
 };
 
@@ -44,7 +50,7 @@ impl Baseline {
             .cluster
             .nodes()
             .names()
-            .filter(|_| state.plugins.is_none());
+            .filter(|_| state.plugins.is_empty());
         let plugins = names.filter_map(|name| {
             let config = plugin_config(&planner.plan(name)?.0)?;
             Some((name.to_owned(), fingerprint(config)))
@@ -115,6 +121,8 @@ pub(super) struct NodeComparison<'a> {
     pub(super) notes: Vec<String>,
     /// True if a node drains only because the deletions come before the files.
     pub(super) needs_pause: bool,
+    plugins: PluginMaps<'a>,
+    plugin_edits: Vec<PluginEdit>,
 }
 
 impl<'a> NodeComparison<'a> {
@@ -125,7 +133,14 @@ impl<'a> NodeComparison<'a> {
             planner: NodeStatePlanner::new(state),
             notes: Vec::new(),
             needs_pause: false,
+            plugins: PluginMaps::new(&state.plugins),
+            plugin_edits: Vec::new(),
         }
+    }
+
+    /// Returns the warnings about the room for the device plugins of the compared nodes.
+    pub(super) fn room_warnings(&self) -> Vec<String> {
+        plugin_room::warnings(&self.plugins, &self.plugin_edits, self.state.plugin_volume)
     }
 
     /// Returns a node with its changes, which can be none. `None` if no config daemon runs there.
@@ -145,7 +160,11 @@ impl<'a> NodeComparison<'a> {
             changes.splice(..0, earlier.iter().cloned());
             self.needs_pause = true;
         }
-        let has_new_plugin = was_enabled && self.has_new_plugin(name, &plan);
+        let edit = plan.resources.as_ref().and_then(|resources| {
+            PluginEdit::of_resources(name, resources, self.plugins.get(name), false)
+        });
+        let has_new_plugin = was_enabled && self.has_new_plugin(name, &plan, edit.is_some());
+        self.plugin_edits.extend(edit);
 
         let cluster = &self.state.cluster;
         let refused = refused_policies(cluster, name, cluster.nics(name).unwrap_or_default());
@@ -248,17 +267,11 @@ impl<'a> NodeComparison<'a> {
     }
 
     /// Returns true if the device plugin gets another configuration or another pod. The operator then restarts it.
-    fn has_new_plugin(&self, name: &str, plan: &NodePlan) -> bool {
-        let has_new_config = plugin_config(plan).is_some_and(|config| match &self.state.plugins {
-            Some(map) => PluginMap(map)
-                .get(name)
-                .is_some_and(|stored| !is_same_plugin_config(stored, &config)),
-            None => self
-                .before
-                .plugins
-                .get(name)
-                .is_some_and(|before| *before != fingerprint(&config)),
-        });
+    fn has_new_plugin(&self, name: &str, plan: &NodePlan, has_edit: bool) -> bool {
+        let has_new_config = match self.before.plugins.get(name) {
+            Some(before) => plugin_config(plan).is_some_and(|it| fingerprint(&it) != *before),
+            None => has_edit && self.plugins.get(name).is_some(),
+        };
         has_new_config
             || self.before.settings.plugin_pod != self.state.cluster.daemon_settings().plugin_pod
     }

@@ -117,6 +117,7 @@ impl RolloutReport {
             }
             nodes.push(node);
         }
+        notes.splice(..0, comparison.room_warnings());
         if comparison.needs_pause {
             notes.insert(0, TWO_STEPS.to_owned());
         }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use crate::api::condition_reason::PLUGIN_CONFIG_FULL;
+
 /// The reason why the change of a node waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HoldReason {
@@ -61,6 +63,8 @@ pub(crate) enum WaitReason {
     ObjectMissing,
     /// No policy has existed since the installation.
     NoPolicy,
+    /// No ConfigMap has room for the new configuration of the device plugin. Drains continue.
+    PluginConfigFull,
 }
 
 impl WaitReason {
@@ -69,6 +73,7 @@ impl WaitReason {
             Self::LabelMissing,
             Self::ObjectMissing,
             Self::NoPolicy,
+            Self::PluginConfigFull,
         ])
     }
 
@@ -80,7 +85,7 @@ impl WaitReason {
     /// Returns true if this wait makes a node without its VFs `Degraded`. A deleted object does
     /// not, because each intended deletion has this wait of a few seconds.
     pub(crate) fn is_hold(self) -> bool {
-        self != Self::ObjectMissing
+        !matches!(self, Self::ObjectMissing | Self::PluginConfigFull)
     }
 
     pub(crate) fn as_str(self) -> &'static str {
@@ -89,6 +94,7 @@ impl WaitReason {
             Self::LabelMissing => "LabelMissing",
             Self::ObjectMissing => "ObjectMissing",
             Self::NoPolicy => "NoPolicy",
+            Self::PluginConfigFull => PLUGIN_CONFIG_FULL,
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::{
         model::{NodeSummary, allocation::MoveStep, daemon_settings::DaemonSettings},
         node::config_daemon::failures::{SETTLING, ended_reboots},
         rollout::{
+            hold::WaitReason,
             status::{DaemonReport, DrainPhase, NodePhase},
             stored::NodeStateSummary,
         },
@@ -169,7 +170,7 @@ impl NodeHistory {
         let short = short_resources(node, state, settings.prefix);
         let has_lost_vfs = self.lost_vfs.record(&before, &seen, node, state);
         let activity = match self.find_activity(node, state, &report, &short, now) {
-            NodePhase::WaitingForDrain if has_lost_vfs && state.conditions.verdict.is_held => {
+            NodePhase::WaitingForDrain if has_lost_vfs && state.conditions.verdict.is_held() => {
                 NodePhase::VfsLost
             }
             NodePhase::WaitingForDrain if has_lost_vfs => NodePhase::WaitingWithoutVfs,
@@ -263,6 +264,11 @@ impl NodeHistory {
             NodePhase::Ready if short.iter().any(|it| self.is_missing(it, now)) => {
                 NodePhase::Offering
             }
+            NodePhase::Ready
+                if state.conditions.verdict.wait == Some(WaitReason::PluginConfigFull) =>
+            {
+                NodePhase::NoRoom
+            }
             phase => phase,
         }
     }
@@ -300,7 +306,7 @@ impl NodeHistory {
     /// spec. Later, it means that the device plugin leaves out some VFs, and pods can use the others.
     fn is_missing(&self, short: &ShortResource, now: Timestamp) -> bool {
         let accepts_fewer = match self.activity {
-            Some(NodePhase::Ready) => true,
+            Some(NodePhase::Ready | NodePhase::NoRoom) => true,
             None if self.phase == Some(NodePhase::DrainLoop) => true,
             Some(NodePhase::Offering) | None => has_lasted(self.since, SETTLING, now),
             Some(_) => false,

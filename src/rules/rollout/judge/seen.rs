@@ -60,7 +60,7 @@ impl SeenNode {
             has_request: has_drain_request(node.daemon_request().or(request)),
             is_drained_for_reboot: drain == DrainPhase::Drained && request == Some(REBOOT_REQUIRED),
             is_held_without_offer: drain == DrainPhase::Requested
-                && state.conditions.verdict.is_held
+                && state.conditions.verdict.is_held()
                 && has_lost_offer(node, state),
             daemon,
             skips_drains: daemon.map_or(skipped_drains, |it| it.disables_drain),

@@ -1,7 +1,7 @@
 //! The phases of a node, and the table of their limits. `docs/develop/architecture.md` has a diagram.
 
 use crate::api::condition_reason::{
-    CONFIGURATION_FAILED, DRAIN_LOOP, REBOOT_LOOP, RESOURCE_NOT_OFFERED,
+    CONFIGURATION_FAILED, DRAIN_LOOP, PLUGIN_CONFIG_FULL, REBOOT_LOOP, RESOURCE_NOT_OFFERED,
 };
 
 /// The type of the condition that stores the phase of a node as its reason, and the beginning of the phase as its time.
@@ -10,6 +10,7 @@ pub(crate) const PHASE: &str = "Phase";
 const LOST_VFS: &str =
     "the node has lost its VFs, and the config daemon creates them only after a drain";
 const LOST_OFFER: &str = "the node offers no VFs while its drain is held";
+const NO_ROOM: &str = "the node lacks its policies, because its device plugin cannot get them";
 
 /// The one thing that a node does now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +35,7 @@ pub(crate) enum NodePhase {
     NotOffered,
     VfsLost,
     OfferLost,
+    NoRoom,
     Failing,
     RebootLoop,
     DrainLoop,
@@ -51,7 +53,7 @@ enum PhaseLimit {
 }
 
 impl NodePhase {
-    pub(crate) const ALL: [Self; 23] = [
+    pub(crate) const ALL: [Self; 24] = [
         Self::Starting,
         Self::Reading,
         Self::Configuring,
@@ -72,6 +74,7 @@ impl NodePhase {
         Self::NotOffered,
         Self::VfsLost,
         Self::OfferLost,
+        Self::NoRoom,
         Self::Failing,
         Self::RebootLoop,
         Self::DrainLoop,
@@ -108,6 +111,8 @@ impl NodePhase {
             Self::VfsLost => ("VfsLost", Failure(RESOURCE_NOT_OFFERED), LOST_VFS),
             // The end of the hold, or a device plugin that starts.
             Self::OfferLost => ("OfferLost", Failure(RESOURCE_NOT_OFFERED), LOST_OFFER),
+            // Room in a ConfigMap of the device plugin.
+            Self::NoRoom => ("NoRoom", Failure(PLUGIN_CONFIG_FULL), NO_ROOM),
             // The end of the last pod, or the `drain-timeout` of the pool. `DrainDegraded` names a pod that stays.
             Self::Draining => ("Draining", Open, "the operator drains the node"),
             // A ready Node.

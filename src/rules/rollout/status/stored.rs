@@ -43,11 +43,15 @@ pub(crate) struct StoredVerdict {
     pub(crate) is_spec_unread: bool,
     /// The operator has seen a request for a drain, and that drain has not ended.
     pub(crate) has_pending_drain: bool,
-    /// The conditions name a hold.
-    pub(crate) is_held: bool,
+    /// The reason why the node keeps its settings.
+    pub(crate) wait: Option<WaitReason>,
 }
 
 impl StoredVerdict {
+    pub(crate) fn is_held(&self) -> bool {
+        self.wait.is_some_and(WaitReason::is_hold)
+    }
+
     fn add(&mut self, condition: &Condition) {
         self.generation = self.generation.or(condition.observed_generation);
         if condition.type_ == PHASE {
@@ -62,7 +66,10 @@ impl StoredVerdict {
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
-            reason => self.is_held |= WaitReason::parse(reason).is_some_and(WaitReason::is_hold),
+            reason if condition.type_ == ConditionKind::Progressing.name() => {
+                self.wait = WaitReason::parse(reason);
+            }
+            _ => {}
         }
     }
 }
@@ -282,7 +289,7 @@ mod tests {
             let wanted = WantedCondition::new(ConditionKind::Progressing, false, reason, "");
             let conditions = StoredConditions::default().next(&[wanted], None, at(1));
             let stored = StoredConditions::new(&conditions, []);
-            assert_eq!(stored.verdict.is_held, is_held, "{reason}");
+            assert_eq!(stored.verdict.is_held(), is_held, "{reason}");
         }
     }
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::rules::rollout::{
     change::versions::ChangeContent,
-    hold::{Hold, HoldDecision, NodeWait, PendingChange},
+    hold::{Hold, HoldDecision, NodeWait, PendingChange, WaitReason},
     status::NodeHold,
 };
 
@@ -59,6 +59,13 @@ impl TrackedNode {
     /// Returns the permission to apply the change, if there is one.
     pub(crate) fn release(&self) -> Option<ChangeRelease> {
         self.waiting.as_ref()?.release
+    }
+
+    /// Returns true if the node waits for a label or an object, so that its next change is unknown.
+    pub(crate) fn has_absence(&self) -> bool {
+        self.absence
+            .as_ref()
+            .is_some_and(|wait| wait.reason != WaitReason::PluginConfigFull)
     }
 
     /// Returns the reason that the conditions show. A hold comes first, because it lasts longer.

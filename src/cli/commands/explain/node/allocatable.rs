@@ -18,6 +18,7 @@ use crate::{
         render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
         rollout::{
             judge::{NodeFinding, short_resources},
+            plugin_map::PluginMaps,
             status::NodePhase,
         },
     },
@@ -191,10 +192,8 @@ fn lacks_rdma(facts: &NodeFacts, resource: &str) -> bool {
 
 /// Returns whether the configuration of the device plugin contains a resource, or `None` if it cannot be read.
 fn is_configured(facts: &NodeFacts, resource: &str) -> Option<bool> {
-    let config_map = facts.plugin_config.read()?.as_ref();
-    let data = config_map.and_then(|config_map| config_map.data.as_ref());
-    let config = data.and_then(|data| data.get(&facts.name));
-    let config: Value = serde_json::from_str(config.map_or("{}", String::as_str)).ok()?;
+    let config = PluginMaps::new(facts.plugin_config.read()?).get(&facts.name);
+    let config: Value = serde_json::from_str(config.unwrap_or("{}")).ok()?;
     let mut resources = config["resourceList"].as_array().into_iter().flatten();
     Some(resources.any(|known| known["resourceName"] == resource))
 }
@@ -276,7 +275,7 @@ mod tests {
         );
 
         let mut unconfigured = one_of_four();
-        unconfigured.plugin_config = Readable::Read(None);
+        unconfigured.plugin_config = Readable::Read(Vec::new());
         problem(
             &explain(&unconfigured),
             &["has not configured", "without fast"],

@@ -38,7 +38,7 @@ pub(crate) struct NodeFacts {
     pub(super) state: Readable<Option<SriovNetworkNodeState>>,
     pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(super) daemon_set: Readable<Option<DaemonSet>>,
-    pub(super) plugin_config: Readable<Option<ConfigMap>>,
+    pub(super) plugin_config: Readable<Vec<ConfigMap>>,
     /// The pods of the operator on this node, and those that the scheduler has not placed.
     pub(super) pods: Readable<Vec<Pod>>,
     /// The Events about the node state.

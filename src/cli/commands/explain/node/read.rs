@@ -49,7 +49,7 @@ impl NodeFacts {
             state,
             policies: kept.all(Part::POLICIES).await,
             daemon_set: kept.one(Part::ConfigDaemon).await,
-            plugin_config: kept.one(Part::PluginConfig).await,
+            plugin_config: kept.all(Part::PluginConfig).await,
             pods: placed.and_then(|mut placed| {
                 unplaced.map(|unplaced| {
                     placed.extend(unplaced);

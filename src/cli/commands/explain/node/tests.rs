@@ -65,9 +65,10 @@ pub(super) fn facts() -> NodeFacts {
                 "containers": [], "nodeSelector": {"kubernetes.io/os": "linux", WORKER: ""},
             }}},
         })))),
-        plugin_config: Readable::Read(Some(object(json!({
-            "metadata": {}, "data": {"worker-1": plugin_config.to_string()},
-        })))),
+        plugin_config: Readable::Read(vec![object(json!({
+            "metadata": {"name": "device-plugin-config-1"},
+            "data": {"worker-1": plugin_config.to_string()},
+        }))]),
         pods: Readable::Read(vec![
             object(pod("daemon-x", CONFIG_DAEMON)),
             object(plugin_pod()),

@@ -1,0 +1,118 @@
+//! Reads the ConfigMaps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt;
+
+use crate::rules::render::plugin_volume::PLUGIN_MAPS;
+
+/// The annotation with the nodes whose device plugin has to restart, separated by commas.
+pub(super) const RESTARTS: &str = "sriovnetwork.openshift.io/device-plugin-restarts";
+
+/// All ConfigMaps, in the order of [`PLUGIN_MAPS`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct PluginMaps<'a>([Option<PluginMap<'a>>; PLUGIN_MAPS.len()]);
+
+impl<'a> PluginMaps<'a> {
+    pub(crate) fn new(objects: impl IntoIterator<Item = &'a ConfigMap>) -> Self {
+        let mut maps = Self::default();
+        for object in objects {
+            let name = object.metadata.name.as_deref();
+            if let Some(index) = PLUGIN_MAPS.iter().position(|it| Some(*it) == name) {
+                maps.0[index] = Some(PluginMap(object));
+            }
+        }
+        maps
+    }
+
+    pub(crate) fn at(&self, index: usize) -> Option<PluginMap<'a>> {
+        *self.0.get(index)?
+    }
+
+    /// Returns the index of the ConfigMap from which a device plugin gets its configuration.
+    pub(super) fn index_of(&self, node: &str) -> Option<usize> {
+        self.0
+            .iter()
+            .rposition(|map| map.is_some_and(|map| map.get(node).is_some()))
+    }
+
+    /// Returns the configuration of a node.
+    pub(crate) fn get(&self, node: &str) -> Option<&'a str> {
+        self.at(self.index_of(node)?)?.get(node)
+    }
+
+    pub(crate) fn is_restart_due(&self, node: &str) -> bool {
+        self.0
+            .iter()
+            .flatten()
+            .any(|map| map.restarts().any(|it| it == node))
+    }
+
+    /// Returns the nodes that have a key, and those whose device plugin has to restart.
+    pub(crate) fn nodes(&self) -> BTreeSet<&'a str> {
+        self.0
+            .iter()
+            .flatten()
+            .flat_map(|map| map.data().map(|(node, _)| node).chain(map.restarts()))
+            .collect()
+    }
+}
+
+/// One ConfigMap.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PluginMap<'a>(pub(crate) &'a ConfigMap);
+
+impl<'a> PluginMap<'a> {
+    pub(super) fn data(self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let data = self.0.data.iter().flatten();
+        data.map(|(key, value)| (key.as_str(), value.as_str()))
+    }
+
+    /// Returns the configuration of a node.
+    pub(super) fn get(self, node: &str) -> Option<&'a str> {
+        self.0.data.as_ref()?.get(node).map(String::as_str)
+    }
+
+    /// Returns the nodes whose device plugin has to restart.
+    pub(super) fn restarts(self) -> impl Iterator<Item = &'a str> {
+        let list = self.0.annotations().get(RESTARTS);
+        list.into_iter()
+            .flat_map(|list| list.split(','))
+            .filter(|node| !node.is_empty())
+    }
+
+    /// Returns the bytes of all keys and values.
+    pub(crate) fn size(self) -> usize {
+        self.data()
+            .map(|(node, text)| node.len() + text.len())
+            .sum()
+    }
+}
+
+/// Returns the nodes whose key or restart differs between two versions.
+pub(crate) fn changed_nodes(
+    before: Option<PluginMap<'_>>,
+    after: Option<PluginMap<'_>>,
+) -> Vec<Box<str>> {
+    type Of<'a> = BTreeMap<&'a str, (Option<&'a str>, bool)>;
+    fn of(map: Option<PluginMap<'_>>) -> Of<'_> {
+        let mut nodes = Of::new();
+        if let Some(map) = map {
+            for (node, text) in map.data() {
+                nodes.entry(node).or_default().0 = Some(text);
+            }
+            for node in map.restarts() {
+                nodes.entry(node).or_default().1 = true;
+            }
+        }
+        nodes
+    }
+    let (before, after) = (of(before), of(after));
+    let names: BTreeSet<&str> = before.keys().chain(after.keys()).copied().collect();
+    names
+        .into_iter()
+        .filter(|node| before.get(node) != after.get(node))
+        .map(Box::from)
+        .collect()
+}
