@@ -1,14 +1,20 @@
 //! Measures how the processor time of commands grows with their input.
 
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Stdio},
+    time::Duration,
+};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::{
     load::count,
+    operator::memory,
     report::{Limit, Report},
-    support::operator::binary,
+    support::{NAMESPACE, operator::binary, scene::Scene},
     world,
 };
 
@@ -49,6 +55,46 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Measures a command that reads the cluster. Returns its CPU time in milliseconds.
+pub(crate) async fn measure_live(
+    report: &mut Report,
+    scene: &Scene,
+    arguments: &[&str],
+) -> Result<f64> {
+    let name = arguments[0];
+    let before = time_of_children()?;
+    let mut child = Command::new(binary()?)
+        .env_clear()
+        .env("KUBECONFIG", scene.cluster.admin_kubeconfig())
+        .args(arguments)
+        .env("NAMESPACE", NAMESPACE)
+        .stdout(Stdio::null())
+        .spawn()?;
+    let mut most = 0.0;
+    let status = loop {
+        // The kernel keeps the highest memory only while the process runs.
+        if let Ok((_, highest)) = memory(child.id()) {
+            most = highest;
+        }
+        if let Some(status) = child.try_wait()? {
+            break status;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    };
+    // No config daemon runs, so `status` can find problems.
+    let has_problems = name == "status" && status.code() == Some(1);
+    ensure!(status.success() || has_problems, "{name}: {status}");
+    let used = time_of_children()? - before;
+    report.add_without_limit(format!("{name}: CPU time"), used, "ms");
+    report.figure(
+        format!("{name}: highest memory"),
+        most,
+        "MiB",
+        Limit::AtMost(512.0),
+    );
+    Ok(used)
 }
 
 /// Returns the mean processor time of a command in milliseconds.

@@ -1,10 +1,7 @@
 //! Measures node policies on a large cluster: the time until all nodes follow a changed policy, the number of writes, the
 //! memory, and the cost of an idle operator.
 
-use std::{
-    collections::HashMap,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -27,6 +24,7 @@ use crate::{
         user::User,
     },
     world,
+    written::{Written, most_of},
 };
 
 /// The number of policies. One of them selects every node, and each other one selects the nodes of one rack.
@@ -35,12 +33,8 @@ const POLICIES: usize = 100;
 const EVERYWHERE: &str = "all";
 /// The number of concurrent requests of the plain client.
 const PLAIN_WRITERS: usize = 16;
-/// If the operator writes nothing for this time, it has finished. Conditions can wait 10 s for a config daemon.
-const QUIET: Duration = Duration::from_secs(12);
 /// The time after which a new leader has listed the nodes again. The audit log shows no write for this work.
 const LEADS: Duration = Duration::from_secs(30);
-/// The time limit until the operator has finished.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
 /// The series that counts the reconciles of the controller of policies.
 const RECONCILES: &str =
     r#"controller_runtime_reconcile_time_seconds_count{controller="sriovnetworknodepolicy"}"#;
@@ -212,10 +206,6 @@ async fn time_plain_writes(account: &User) -> Result<f64> {
     Ok(began.elapsed().as_secs_f64())
 }
 
-fn most_of(writes: &HashMap<String, usize>) -> f64 {
-    count(writes.values().copied().max().unwrap_or_default())
-}
-
 fn in_rack(number: usize, rack: &str) -> Value {
     let mut node = world::node(number, 1);
     node["metadata"]["labels"]["rack"] = rack.into();
@@ -238,62 +228,4 @@ fn policy(name: &str, rack: &str, priority: u8, vfs: u8) -> Value {
             "nicSelector": { "pfNames": [nic] }, "deviceType": "netdevice",
         },
     })
-}
-
-/// The number of writes of the operator.
-#[derive(Default)]
-struct Written {
-    /// The position up to which the audit log was read.
-    offset: u64,
-    all: usize,
-    /// Writes of node states, except for their conditions.
-    states: usize,
-    /// Writes of each Node and node state by its path, except for conditions. The creation of a node state has no such path.
-    objects: HashMap<String, usize>,
-    /// Writes of the conditions of each node state.
-    statuses: HashMap<String, usize>,
-}
-
-impl Written {
-    /// Waits until the operator has written this number of node states, and writes nothing more. Returns the seconds from `began`
-    /// to the last write of a spec.
-    async fn settled(&mut self, scene: &Scene, began: Instant, states: usize) -> Result<f64> {
-        let mut last = Instant::now();
-        let mut at = 0.0;
-        while last.elapsed() < QUIET || self.states < states {
-            ensure!(
-                began.elapsed() < SETTLE_TIMEOUT,
-                "the operator does not become idle"
-            );
-            tokio::time::sleep(Duration::from_millis(250)).await;
-            let (all, specs) = (self.all, self.states);
-            self.count(scene)?;
-            if self.all != all {
-                last = Instant::now();
-            }
-            if self.states != specs {
-                at = began.elapsed().as_secs_f64();
-            }
-        }
-        Ok(at)
-    }
-
-    fn count(&mut self, scene: &Scene) -> Result<()> {
-        let calls = scene.cluster.calls_from(&mut self.offset)?;
-        for call in calls.iter().filter(|call| call.is_write()) {
-            let path = call.uri.split('?').next().unwrap_or_default().to_owned();
-            let is_state = path.contains("/sriovnetworknodestates");
-            self.all += 1;
-            if is_state && path.ends_with("/status") {
-                *self.statuses.entry(path).or_default() += 1;
-            } else if is_state || path.starts_with("/api/v1/nodes/") {
-                self.states += usize::from(is_state);
-                // The creation was the first write of a node state.
-                if call.verb != "create" {
-                    *self.objects.entry(path).or_insert(is_state.into()) += 1;
-                }
-            }
-        }
-        Ok(())
-    }
 }

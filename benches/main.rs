@@ -11,6 +11,8 @@
 //! endpoints    measures reviews whose cost does not depend on the size of the cluster
 //! leases       measures validations while many Leases are written
 //! fleet        measures how a large cluster follows its policies, and the idle operator
+//! gpu_fleet    measures the same for nodes with eight NICs and eight resources
+//! written      counts the writes of the operator
 //! fill         creates the generated objects
 //! operator     reads the webhooks, the memory and the processor time of the operator
 //! served       compares an endpoint of the operator with the baseline
@@ -20,7 +22,7 @@
 //! ```
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only the part `fleet`, with 1000 nodes.
-//! `-- endpoints` runs only that part, and `-- offline` the parts without an API server.
+//! `-- gpu-fleet 1000` and `-- endpoints` run only these parts, and `-- offline` the parts without an API server.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
@@ -39,6 +41,7 @@ mod endpoints;
 mod extent;
 mod fill;
 mod fleet;
+mod gpu_fleet;
 mod instructions;
 mod leases;
 mod load;
@@ -49,6 +52,7 @@ mod report;
 mod served;
 mod sizes;
 mod world;
+mod written;
 
 use std::process::ExitCode;
 
@@ -67,6 +71,9 @@ fn main() -> ExitCode {
             .and_then(|count| instructions::run(name, count))
             .map(|()| true),
         ["fleet", ref more @ ..] => bench(&Part::Fleet(
+            more.first().and_then(|nodes| nodes.parse().ok()),
+        )),
+        ["gpu-fleet", ref more @ ..] => bench(&Part::GpuFleet(
             more.first().and_then(|nodes| nodes.parse().ok()),
         )),
         ["endpoints", ..] => bench(&Part::Endpoints),
@@ -88,6 +95,8 @@ enum Part {
     All,
     /// A cluster with this number of nodes that follows its policies.
     Fleet(Option<usize>),
+    /// The same with eight NICs and eight policies for each node.
+    GpuFleet(Option<usize>),
     /// The endpoints whose cost does not depend on the cluster.
     Endpoints,
     /// The functions and commands that need no API server.
@@ -115,11 +124,15 @@ fn bench(part: &Part) -> Result<bool> {
         match part {
             Part::All => {
                 sizes::measure(&mut report, extent).await?;
-                fleet::measure(&mut report, extent.fleet, extent.idle).await
+                fleet::measure(&mut report, extent.fleet, extent.idle).await?;
+                gpu_fleet::measure(&mut report, extent.fleet).await
             }
             Part::Offline => Ok(()),
             Part::Fleet(nodes) => {
                 fleet::measure(&mut report, nodes.unwrap_or(extent.fleet), extent.idle).await
+            }
+            Part::GpuFleet(nodes) => {
+                gpu_fleet::measure(&mut report, nodes.unwrap_or(extent.fleet)).await
             }
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;

@@ -28,6 +28,9 @@ pub(crate) struct Call {
     /// The `resourceVersion` after a write. Empty for reads, deletions and Secrets.
     #[allow(dead_code, reason = "only the soak asks for it")]
     pub(crate) version: String,
+    /// The name and the bytes of the data of a ConfigMap after a write.
+    #[allow(dead_code, reason = "only the benchmark asks for it")]
+    pub(crate) config_map: Option<(String, usize)>,
 }
 
 impl Call {
@@ -86,7 +89,17 @@ pub(crate) fn read(log: &Path, offset: &mut u64) -> Result<Vec<Call>> {
                 user: text(&event, "/user/username").to_owned(),
                 code: event["responseStatus"]["code"].as_u64().unwrap_or_default(),
                 version: text(&event, "/responseObject/metadata/resourceVersion").to_owned(),
+                config_map: config_map_size(&event["responseObject"]),
             })
         })
         .collect()
+}
+
+fn config_map_size(object: &Value) -> Option<(String, usize)> {
+    let bytes = object["data"]
+        .as_object()?
+        .iter()
+        .map(|(key, value)| key.len() + value.as_str().map_or(0, str::len))
+        .sum();
+    Some((text(object, "/metadata/name").to_owned(), bytes))
 }
