@@ -622,6 +622,26 @@ rules:
     resources: [configmaps]
     resourceNames: [supported-nic-ids, nri-control-switches, device-plugin-config]
     verbs: [list, watch]
+  # The further ConfigMaps of the device plugin, which only large clusters have.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames:
+      - device-plugin-config-1
+      - device-plugin-config-2
+      - device-plugin-config-3
+      - device-plugin-config-4
+      - device-plugin-config-5
+      - device-plugin-config-6
+      - device-plugin-config-7
+      - device-plugin-config-8
+      - device-plugin-config-9
+      - device-plugin-config-10
+      - device-plugin-config-11
+      - device-plugin-config-12
+      - device-plugin-config-13
+      - device-plugin-config-14
+      - device-plugin-config-15
+    verbs: [get, list, watch, patch, delete]
   # The trials of the canaries.
   - apiGroups: [""]
     resources: [configmaps]
@@ -824,7 +844,7 @@ rules:
     verbs:
     - list
     - watch
-  # The operator creates three ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
+  # The operator creates its ConfigMaps, the Lease and, in self-signed mode, the Secrets with POST, which cannot have names.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]
