@@ -20,6 +20,7 @@ mod review;
 mod router;
 mod turns;
 mod webhook;
+mod webhook_test;
 
 pub use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
 pub use decision::{Decision, DecisionError, Denial, StatusDetails};

@@ -14,6 +14,8 @@ pub const READY: &str = "Ready";
 pub(crate) const DRAINING: &str = "Draining";
 /// The condition of the config that says if config daemons make no progress.
 pub(crate) const NODES_STALLED: &str = "NodesStalled";
+/// The condition of the config that says if the API server fails to call a webhook.
+pub(crate) const WEBHOOK_UNREACHABLE: &str = "WebhookUnreachable";
 
 /// The longest message of a condition.
 const MAX_MESSAGE_BYTES: usize = 2048;

@@ -12,6 +12,8 @@ pub(crate) const DRAIN_BLOCKED: &str = "DrainBlocked";
 pub(crate) const DRAINS_IN_PROGRESS: &str = "DrainsInProgress";
 pub(crate) const NO_DRAINS: &str = "NoDrains";
 pub(crate) const NO_PROGRESS: &str = "NoProgress";
+pub(crate) const CALL_FAILED: &str = "CallFailed";
+pub(crate) const NOT_TESTED: &str = "NotTested";
 
 // Policies, pools and node states.
 pub(crate) const NOT_PROGRESSING: &str = "NotProgressing";

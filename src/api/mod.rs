@@ -17,6 +17,7 @@ pub mod operator_config;
 pub mod ovs_network;
 pub mod pool_config;
 mod resource;
+pub(crate) mod webhook_test;
 
 pub use condition::Condition;
 pub use ib_network::{SriovIBNetwork, SriovIBNetworkSpec};

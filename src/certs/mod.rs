@@ -8,7 +8,8 @@
 //! ```
 //!
 //! [`serving_certificate`] is the only place that decides if the API server accepts a certificate. [`secrets`], [`published`],
-//! [`serving`] and [`webhook_call`] use the network or the caches. The other modules are pure, and their callers pass the time.
+//! [`serving`], [`webhook_call`] and `webhook_test` use the network or the caches.
+//! The other modules are pure, and their callers pass the time.
 
 pub mod bundle;
 pub mod ca;
@@ -23,6 +24,7 @@ pub mod serving;
 pub mod serving_certificate;
 pub(crate) mod signatures;
 pub mod webhook_call;
+pub(crate) mod webhook_test;
 
 use std::collections::BTreeMap;
 

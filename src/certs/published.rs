@@ -9,6 +9,7 @@ use kube::api::DynamicObject;
 
 use super::bundle::Bundle;
 use crate::{
+    api::webhook_test::has_test_entry,
     caches::{Cache, Caches},
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
     rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
@@ -110,6 +111,14 @@ impl PublishedWebhooks {
     ) -> Option<Arc<LiveWebhookConfiguration>> {
         let live = self.0.get(&configuration)?.get("", configuration.name())?;
         live.as_webhook_configuration().cloned()
+    }
+
+    /// Returns true if a dry run can test a configuration.
+    pub(crate) fn has_test_entry(&self, configuration: WebhookConfiguration) -> bool {
+        self.0
+            .get(&configuration)
+            .and_then(|cache| cache.get("", configuration.name()))
+            .is_some_and(|live| has_test_entry(live.webhooks()))
     }
 
     /// Records the answer of the API server to a write of this process.

@@ -34,3 +34,33 @@ webhooks:
         scope: "*"
     sideEffects: None
     timeoutSeconds: {{ settings.injector_webhook.timeout_seconds }}
+  # Matches only the dry run that tests if the API server reaches this webhook.
+  - name: dry-run.injector.sriovnetwork.openshift.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ mutating.ca_bundle }}
+      service:
+        name: network-resources-injector-service
+        namespace: {{ namespace }}
+        path: /mutate
+        port: 443
+    failurePolicy: Fail
+    matchConditions:
+      - name: dry-run
+        expression: has(request.dryRun) && request.dryRun
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ namespace }}
+    objectSelector:
+      matchLabels:
+        sriovnetwork.openshift.io/webhook-test: injector
+    reinvocationPolicy: Never
+    rules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [sriovoperatorconfigs]
+        scope: "*"
+    sideEffects: None
+    timeoutSeconds: 5

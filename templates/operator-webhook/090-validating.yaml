@@ -55,3 +55,32 @@ webhooks:
         scope: "*"
     sideEffects: None
     timeoutSeconds: 2
+  # Matches only the dry run that tests if the API server reaches this webhook.
+  - name: dry-run.validating.sriovnetwork.openshift.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ validating.ca_bundle }}
+      service:
+        name: operator-webhook-service
+        namespace: {{ namespace }}
+        path: /validating-custom-resource
+        port: 443
+    failurePolicy: Fail
+    matchConditions:
+      - name: dry-run
+        expression: has(request.dryRun) && request.dryRun
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ namespace }}
+    objectSelector:
+      matchLabels:
+        sriovnetwork.openshift.io/webhook-test: validating
+    rules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [sriovoperatorconfigs]
+        scope: "*"
+    sideEffects: None
+    timeoutSeconds: 5

@@ -35,11 +35,15 @@ pub(crate) struct Call {
 
 impl Call {
     /// Returns true if the request can change an object. Leases do not count, because the operator renews them all the time.
+    /// The dry runs that test the webhooks change nothing.
     pub(crate) fn is_write(&self) -> bool {
         matches!(
             self.verb.as_str(),
             "create" | "update" | "patch" | "delete" | "deletecollection"
         ) && !self.uri.contains("/leases")
+            && !self
+                .uri
+                .contains("fieldManager=sriov-operator-webhook-test")
     }
 
     /// Returns true if a role does not allow the request.

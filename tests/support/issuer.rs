@@ -235,7 +235,12 @@ async fn inject(admin: &User, role: Role, issuer: &Issuer, kind: Kind, name: &st
     };
     let current = STANDARD.decode(text(&live, "/webhooks/0/clientConfig/caBundle"))?;
     let mut bundle = String::from_utf8(current)?;
-    if !wanted || (bundle == issuer.bundle() && role != Role::CertManager) {
+    let is_injected = live["webhooks"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .all(|webhook| webhook["clientConfig"]["caBundle"] == STANDARD.encode(issuer.bundle()));
+    if !wanted || (is_injected && role != Role::CertManager) {
         return Ok(());
     }
     if role != Role::CertManager {

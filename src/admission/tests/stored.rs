@@ -6,6 +6,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 
 use super::*;
 use crate::{
+    api::webhook_test::{ANSWER, LABEL},
     caches::{Caches, ClusterStores, PodStores},
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
     rules::{inject::ControlSwitches, validate::ValidationSettings},
@@ -219,4 +220,38 @@ async fn requests_that_need_a_cache_fail_until_the_cache_is_filled() {
         .ask("/mutating-custom-resource", &node_policy(4))
         .await;
     assert_eq!(answer.response()["allowed"], true);
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_webhook_confirms_only_a_labeled_dry_run_that_keeps_the_spec() {
+    let webhooks = filled(&FakeApi::default()).await;
+    let test = json!({
+        "uid": "u-1", "operation": "UPDATE", "name": "default", "namespace": NAMESPACE,
+        "kind": {"group": "sriovnetwork.openshift.io", "kind": "SriovOperatorConfig"},
+        "object": {"metadata": {"labels": {LABEL: "injector"}}, "spec": {}},
+        "oldObject": {"metadata": {}, "spec": {}},
+        "dryRun": true,
+    });
+    for path in [
+        "/mutate",
+        "/mutating-custom-resource",
+        "/validating-custom-resource",
+    ] {
+        for (change, is_test) in [
+            (json!({}), true),
+            (json!({"dryRun": false}), false),
+            (json!({"object": {"spec": {"logLevel": 1}}}), false),
+            (
+                json!({"object": {"metadata": {"labels": {LABEL: null}}}}),
+                false,
+            ),
+            (json!({"operation": "CREATE", "oldObject": null}), false),
+        ] {
+            let mut request = test.clone();
+            json_patch::merge(&mut request, &change);
+            let answer = webhooks.ask(path, &review(&request)).await;
+            let is_confirmed = answer.response()["warnings"] == json!([ANSWER]);
+            assert_eq!(is_confirmed, is_test, "{path} {change}");
+        }
+    }
 }

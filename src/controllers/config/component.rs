@@ -73,6 +73,9 @@ impl ComponentDeployer {
                 None
             }
         };
+        if component.is_enabled(&config.spec) {
+            self.webhooks.test(component, &webhook);
+        }
         // The condition `Ready` says if a component is not finished.
         if let Some((is_enabled, has_changed)) = deployed.filter(|_| report.is_ready()) {
             self.events

@@ -49,7 +49,7 @@ use self::{
     progress::ConfigProgress,
     status::ConfigStatusWriter,
     warnings::ClusterWarnings,
-    webhooks::WebhookPlanner,
+    webhooks::{WebhookPlanner, WebhookTester},
 };
 use super::{
     controller::{Controller, ControllerContext, Error},
@@ -58,6 +58,7 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
+    certs::webhook_test::WebhookTest,
     k8s::{
         apply::{Applier, ObjectRef},
         lease::Leadership,
@@ -90,6 +91,16 @@ impl ConfigController {
     pub(super) fn guarding(mut self, others: watch::Sender<Leadership>) -> Self {
         self.guard.others = others;
         self
+    }
+
+    /// Sends the dry runs, and triggers [`ConfigKey::Status`] after each new result.
+    async fn test_webhooks(&self) {
+        let namespace = self.context.caches.namespace();
+        let run = |configuration| WebhookTest::run(&self.context.client, namespace, configuration);
+        self.status
+            .webhook_tester
+            .follow(run, || self.queue.add(ConfigKey::Status))
+            .await;
     }
 
     /// Writes the conditions while the components are deployed.
@@ -152,16 +163,18 @@ impl Controller for ConfigController {
         ));
         let config_caches = Arc::new(ConfigCaches::new(context, inputs));
         let events = Arc::new(ConfigEvents::new(context.events.clone()));
+        let webhook_tester = Arc::new(WebhookTester::new());
         Self {
             certificates: CertificateReconciler::new(context),
             deployer: ComponentDeployer {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 applier: Arc::clone(&applier),
-                webhooks: WebhookPlanner::new(context, inputs),
+                webhooks: WebhookPlanner::new(context, inputs, Arc::clone(&webhook_tester)),
                 events: Arc::clone(&events),
             },
             status: ConfigStatusWriter {
+                webhook_tester,
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 events: Arc::clone(&events),
@@ -190,6 +203,7 @@ impl Controller for ConfigController {
         tokio::join!(
             self.guard.follow(|| self.queue.add(ConfigKey::Config)),
             self.applier.follow_kinds(),
+            self.test_webhooks(),
             self.certificates
                 .follow(|| self.queue.add(ConfigKey::Certificates)),
             self.lists.follow(add_all),

@@ -14,6 +14,7 @@ use super::{
     pods::ComponentPods,
     report::{ConfigReadiness, KeyReport},
     warnings::ClusterWarnings,
+    webhooks::WebhookTester,
 };
 use crate::{
     api::{
@@ -29,6 +30,7 @@ const DEGRADED: &str = "Degraded";
 
 /// Computes and writes the conditions.
 pub(crate) struct ConfigStatusWriter {
+    pub(crate) webhook_tester: Arc<WebhookTester>,
     pub(crate) context: ControllerContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) events: Arc<ConfigEvents>,
@@ -100,7 +102,15 @@ impl ConfigStatusWriter {
         let readiness = report.readiness();
         let before = stored_conditions(config);
         let (generation, now) = (config.metadata.generation, time::now());
-        let conditions = conditions(before, &readiness, report.warnings(), generation, now);
+        let unreachable = self.webhook_tester.condition(before, generation, now);
+        let mut warnings = report.warnings().to_vec();
+        if let Some(unreachable) = &unreachable
+            && unreachable.status == "True"
+        {
+            warnings.push(unreachable.message.clone());
+        }
+        let mut conditions = conditions(before, &readiness, &warnings, generation, now);
+        conditions.extend(unreachable);
         if conditions
             .iter()
             .all(|condition| before.contains(condition))

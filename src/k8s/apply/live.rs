@@ -158,7 +158,7 @@ impl LiveObject {
     }
 
     /// Returns the webhooks of a webhook configuration, or null.
-    pub(super) fn webhooks(&self) -> &Value {
+    pub(crate) fn webhooks(&self) -> &Value {
         match &self.content {
             Some(LiveContent::WebhookConfiguration(_, webhooks)) => webhooks,
             _ => &Value::Null,

@@ -5,11 +5,12 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::ownership::applied_entry;
+use crate::api::webhook_test::is_test_entry;
 
 /// This annotation asks OpenShift's service CA to write the bundle.
 const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
 
-/// A live webhook configuration.
+/// A live webhook configuration. Its test entry does not count, because it admits no object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LiveWebhookConfiguration {
     /// The `caBundle` of its webhooks. `None` if one of them has no bundle.
@@ -31,10 +32,12 @@ impl From<DynamicObject> for LiveWebhookConfiguration {
 }
 
 fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
-    let webhooks = object.data["webhooks"]
+    let webhooks: Vec<&Value> = object.data["webhooks"]
         .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default();
+        .into_iter()
+        .flatten()
+        .filter(|webhook| !is_test_entry(webhook))
+        .collect();
     let bundle = |webhook: &Value| {
         let text = webhook.pointer("/clientConfig/caBundle")?.as_str()?;
         STANDARD
@@ -42,7 +45,7 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
             .ok()
             .filter(|bundle| !bundle.is_empty())
     };
-    let bundles: Option<Vec<Vec<u8>>> = webhooks.iter().map(bundle).collect();
+    let bundles: Option<Vec<Vec<u8>>> = webhooks.iter().copied().map(bundle).collect();
     LiveWebhookConfiguration {
         ca_bundle: bundles.and_then(|bundles| bundles.into_iter().next()),
         is_own: webhooks
@@ -113,6 +116,9 @@ mod tests {
         assert!(decode(&asking).asks_service_ca);
         assert_eq!(read(json!([with, without])).ca_bundle, None);
         assert!(!read(json!([without, with])).ignores_failures);
+        // After an upgrade, another issuer has not filled the new test entry yet.
+        let test_entry = json!({"name": "dry-run.a", "failurePolicy": "Fail"});
+        assert_eq!(read(json!([with, test_entry])), read(json!([with])));
         assert_eq!(read(json!(null)).ca_bundle, None);
     }
 

@@ -17,6 +17,7 @@ use super::{
     admission_policies,
     networks::{ListedNad, ListedNetwork},
     replicas::{self, NodeLabels},
+    webhook_test::{self, WebhookTestStatus},
 };
 use crate::{
     api::{
@@ -67,6 +68,7 @@ pub(crate) struct StatusObjects {
     /// The Secrets with the serving certificates and the CA, by name.
     pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
+    pub(crate) webhook_test: Option<WebhookTestStatus>,
     pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
     /// The networks of all namespaces.
     pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
@@ -192,14 +194,16 @@ pub(crate) async fn gather(
     let now = time::now();
     let judged = judge(&node_states, &nodes, now);
     let held_nodes = read_holds(&kept, &judged, &nodes).await;
+    let config = kept.one(Part::Config).await;
     StatusObjects {
         now,
+        webhook_test: webhook_test::run(cluster, &configurations, &config).await,
         daemon_logs: read_logs(cluster, &judged, &pods).await,
         nodes,
         replica_nodes: replicas::read_nodes(reader, &deployments, &pods).await,
         namespace: cluster.namespace.clone(),
         secret_names,
-        config: kept.one(Part::Config).await,
+        config,
         lease,
         daemon_sets,
         deployments,

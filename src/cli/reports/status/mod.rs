@@ -22,6 +22,7 @@ mod screen;
 #[cfg(test)]
 mod tests;
 mod verdict;
+mod webhook_test;
 mod webhooks;
 
 use self::gather::{StatusObjects, gather};

@@ -15,6 +15,7 @@ use super::{
     networks::{self, NetworkStatus},
     nodes::NodesStatus,
     replicas,
+    webhook_test::WebhookTestStatus,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
@@ -52,6 +53,9 @@ pub(crate) struct StatusReport {
     /// The components. The first one is the operator.
     pub(crate) components: Vec<ComponentStatus>,
     pub(crate) webhooks: Vec<WebhookStatus>,
+    /// Says if the API server reaches the webhooks. `None` without a webhook.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) webhook_test: Option<WebhookTestStatus>,
     pub(crate) certificate_mode: &'static str,
     pub(crate) certificates: Vec<CertificateStatus>,
     /// The policies in the order in which they apply. A later policy overrides an earlier one.
@@ -121,6 +125,7 @@ impl StatusReport {
             mirror_pods: pods.map(|pods| MirrorPod::all(pods, &gathered.namespace)),
             components: components::all(gathered),
             webhooks: webhooks::all(gathered),
+            webhook_test: gathered.webhook_test.clone(),
             certificate_mode: certificates::mode(gathered),
             certificates: certificates::all(gathered),
             policies: gathered.policies.as_ref().map(|it| PolicyStatus::all(it)),

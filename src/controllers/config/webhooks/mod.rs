@@ -3,6 +3,7 @@
 //! - A webhook configuration is created after a call through the Service has succeeded.
 //! - `caBundle` contains every CA that a certificate in use may need, see [`registration`]. This covers a change of the issuer.
 //! - The Service changes when the new backend can answer, see [`backend`]. This covers a change of the backend and of the port.
+//! - A dry run proves that the API server reaches a registered webhook, see [`tester`].
 //!
 //! Caches show the live objects. So if nothing changes, this sends no request.
 
@@ -12,30 +13,33 @@ mod old_cas;
 mod plan;
 mod registration;
 mod state;
+mod tester;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-pub(crate) use self::plan::WebhookPlan;
 use self::{
     backend::{Backends, LiveService},
     plan::BackendStep,
     registration::DeployedWebhook,
     state::WebhookState,
+    tester::TestSubject,
 };
+pub(crate) use self::{plan::WebhookPlan, tester::WebhookTester};
 use super::{
     ConfigKey,
     certificates::{CaBundle, IssuedCertificates},
 };
 use crate::{
-    base::time,
+    base::{fingerprint::fingerprint, time},
     certs::{
         bundle::Bundle,
         names::{self, TlsEndpoint},
         published::WebhookConfiguration,
+        webhook_test::WebhookTest,
     },
     controllers::{ControllerContext, ControllerInputs},
     rules::render::Component,
@@ -51,6 +55,7 @@ pub(crate) struct WebhookPlanner {
     context: ControllerContext,
     endpoints: [TlsEndpoint; 2],
     backends: Backends,
+    tester: Arc<WebhookTester>,
     states: Mutex<BTreeMap<Component, WebhookState>>,
 }
 
@@ -58,6 +63,7 @@ impl WebhookPlanner {
     pub(crate) fn new(
         context: &ControllerContext,
         inputs: &mut ControllerInputs<ConfigKey>,
+        tester: Arc<WebhookTester>,
     ) -> Self {
         let settings = &context.settings;
         Self {
@@ -69,6 +75,7 @@ impl WebhookPlanner {
             backends: Backends::new(context, inputs),
             context: context.clone(),
             states: Mutex::default(),
+            tester,
         }
     }
 
@@ -127,6 +134,44 @@ impl WebhookPlanner {
     /// Forgets a webhook, because the config disables it or is deleted.
     pub(crate) fn forget(&self, component: Component) {
         self.states.lock().remove(&component);
+        for configuration in configurations_of(component) {
+            self.tester
+                .set_subject(configuration, TestSubject::Disabled);
+        }
+    }
+
+    /// Starts the tests of a webhook whose objects are applied, if one of them has changed.
+    pub(crate) fn test(&self, component: Component, plan: &WebhookPlan) {
+        for configuration in configurations_of(component) {
+            self.tester
+                .set_subject(configuration, self.test_subject(configuration, plan));
+        }
+    }
+
+    fn test_subject(&self, configuration: WebhookConfiguration, plan: &WebhookPlan) -> TestSubject {
+        let published = &self.context.published;
+        let is_waiting = plan.waiting_for.is_some() || plan.step == BackendStep::Blocked;
+        let version = match published.get(configuration) {
+            Some(live) if !is_waiting => live.version.clone(),
+            _ => {
+                let test = WebhookTest::not_tested(configuration, "its component is not ready");
+                return TestSubject::Untestable(test);
+            }
+        };
+        if !published.has_test_entry(configuration) {
+            return TestSubject::Untestable(WebhookTest::without_entry(configuration));
+        }
+        let [operator, injector] = &self.endpoints;
+        let service = match configuration.component() {
+            Component::Injector => &injector.service,
+            _ => &operator.service,
+        };
+        let served = self.context.serving.certificate(service);
+        TestSubject::Registered {
+            version,
+            certificate: served.map(|served| fingerprint(served.certificate().to_pem())),
+            service: self.backends.service(&service.name),
+        }
     }
 
     async fn plan_webhook(
@@ -266,4 +311,10 @@ impl WebhookPlanner {
         plan.requeue_within(RETRY_INTERVAL);
         Some(missing)
     }
+}
+
+fn configurations_of(component: Component) -> impl Iterator<Item = WebhookConfiguration> {
+    WebhookConfiguration::ALL
+        .into_iter()
+        .filter(move |configuration| configuration.component() == component)
 }

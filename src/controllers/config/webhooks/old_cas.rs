@@ -55,7 +55,7 @@ impl WebhookPlanner {
             json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.version });
         let replacements = (0..webhooks).map(|index| {
             let path = format!("/webhooks/{index}/clientConfig/caBundle");
-            json!({ "op": "replace", "path": path, "value": bundle })
+            json!({ "op": "add", "path": path, "value": bundle })
         });
         let patch = std::iter::once(test).chain(replacements).collect();
         let Ok(patch) = serde_json::from_value(patch) else {

@@ -14,6 +14,7 @@ use crate::{
         condition::{DRAINING, NODES_STALLED},
         condition_reason::{DRAIN_BLOCKED, WAITING_FOR_CA_BUNDLE},
     },
+    certs::webhook_test::TestResult,
     cli::snapshot::readable::{Readable, UnreadableCause},
     rules::model::node_policy::EFFECT_OF_INVALID,
 };
@@ -48,6 +49,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
     for certificate in &report.certificates {
         problems.check_certificate(certificate);
     }
+    problems.check_webhook_test();
     problems.check_components();
     problems.check_admission_policies();
     problems.check_policies();
@@ -303,6 +305,18 @@ impl Problems<'_> {
                     webhook.service
                 ),
                 remedy,
+            );
+        }
+    }
+
+    fn check_webhook_test(&mut self) {
+        if let Some(status) = &self.report.webhook_test
+            && status.test.result == TestResult::Failed
+        {
+            self.add_unless_quoted(
+                &["the API server cannot call"],
+                &status.test.message,
+                "check the path from the API server to the webhook: firewalls, networkPolicy.webhookClients, and .svc in NO_PROXY of the API server. After an x509 error, compare the clocks",
             );
         }
     }

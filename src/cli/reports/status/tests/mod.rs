@@ -83,15 +83,11 @@ fn world() -> StatusObjects {
             }],
         })
     };
-    let data = |entries: &[(&str, String)]| {
-        let entries = entries
-            .iter()
-            .map(|(key, text)| ((*key).to_owned(), json!(STANDARD.encode(text))));
-        json!({"metadata": {}, "data": Value::Object(entries.collect())})
-    };
+    let ca_secret = json!({"metadata": {}, "data": {"ca.crt": bundle}});
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     StatusObjects {
         nodes: Readable::Read(BTreeMap::new()),
+        webhook_test: None,
         replica_nodes: BTreeMap::new(),
         pools: Readable::Read(Vec::new()),
         held_nodes: Readable::Read(Vec::new()),
@@ -146,10 +142,7 @@ fn world() -> StatusObjects {
             ),
             (
                 CA_SECRET.to_owned(),
-                Readable::Read(Some(object(data(&[(
-                    "ca.crt",
-                    issuer.certificate().to_pem(),
-                )])))),
+                Readable::Read(Some(object(ca_secret))),
             ),
         ]),
         lease: Readable::Read(Some(object(lease("operator-1_1_f", now())))),

@@ -1,6 +1,9 @@
 //! Tests the problems in the report and their remedies.
 
 use super::*;
+use crate::{
+    certs::webhook_test::WebhookTest, cli::reports::status::webhook_test::WebhookTestStatus,
+};
 
 #[test]
 fn the_config() {
@@ -391,4 +394,22 @@ fn a_stalled_node_with_a_known_error_is_one_problem() {
             json!({"metadata": {"name": "n"}, "status": {"lastSyncError": "no space left"}});
         world.node_states = Readable::Read(vec![object(state)]);
     });
+}
+
+#[test]
+fn a_failed_dry_run_is_one_problem_although_all_pods_are_ready() {
+    let test = WebhookTest::failed(WebhookConfiguration::OperatorValidating, "Bad Gateway");
+    for degraded in ["False", "True"] {
+        one_problem(&[&test.message, "NO_PROXY"], |world| {
+            let conditions = [
+                condition("Ready", "True", ""),
+                condition("Degraded", degraded, &test.message),
+            ];
+            world.config = Readable::Read(Some(object(config(&conditions))));
+            world.webhook_test = Some(WebhookTestStatus {
+                test: test.clone(),
+                stored_since: None,
+            });
+        });
+    }
 }
