@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::{FutureExt, future::BoxFuture};
+use tokio::time::{Instant, timeout_at};
 use tracing::{Instrument, debug_span};
 
 use super::{
@@ -28,6 +29,9 @@ const LIST_WAIT: Duration = Duration::from_secs(7);
 /// The same time for a pod with an owner. A controller has a few workers for all namespaces, and each of them waits for its review.
 /// So a user could stop the controller with pods that name a missing network. After a denial, the controller tries again later.
 const LIST_WAIT_WITH_OWNER: Duration = Duration::from_millis(500);
+/// The time in which the operator can create the definition of a network that was applied together
+/// with the pod.
+const CREATION_WAIT: Duration = Duration::from_secs(3);
 
 /// Injects network resources into new pods.
 pub struct PodWebhook {
@@ -50,13 +54,53 @@ impl PodWebhook {
         }
     }
 
-    async fn inject(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
+    async fn inject(
+        &self,
+        request: &AdmissionRequest<'_>,
+        deadline: Option<Instant>,
+    ) -> DecisionResult {
         // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
         let mut injection = self.inject_with(request, None).await?;
         if injection == Injection::UnknownNetwork {
-            injection = Box::pin(self.inject_after_list(request)).await?;
+            injection = Box::pin(self.inject_unknown(request, deadline)).await?;
         }
         Decision::from_injection(injection)
+    }
+
+    /// Decides about a pod with a network that the watch has not shown. Only the leader knows which
+    /// definitions it is about to create, so each missing one gets a moment to appear.
+    async fn inject_unknown(
+        &self,
+        request: &AdmissionRequest<'_>,
+        deadline: Option<Instant>,
+    ) -> Result<Injection, DecisionError> {
+        let metadata = request.object.and_then(|pod| pod.metadata);
+        let limit = match metadata.and_then(|metadata| member(metadata, "ownerReferences")) {
+            Some(_) => LIST_WAIT_WITH_OWNER,
+            None => LIST_WAIT,
+        };
+        let started = Instant::now();
+        let mut wait = limit.min(CREATION_WAIT);
+        if let Some(deadline) = deadline {
+            // After a timeout, the API server can admit the pod without its VFs.
+            wait = wait.min(deadline.saturating_duration_since(started) / 2);
+        }
+        let listed = self.inject_after_list(request, limit).await?;
+        if !matches!(listed, Injection::Denied { .. }) {
+            return Ok(listed);
+        }
+        let Some(mut changes) = self.stores.follow_nads() else {
+            return Ok(listed);
+        };
+        loop {
+            let watched = self.inject_with(request, None).await?;
+            if watched != Injection::UnknownNetwork {
+                return Ok(watched);
+            }
+            if timeout_at(started + wait, changes.changed()).await.is_err() {
+                return Ok(listed);
+            }
+        }
     }
 
     /// Decides with a new list of the networks. Without a list, a working watch decides alone. A user can make the list fail, and the
@@ -64,12 +108,8 @@ impl PodWebhook {
     async fn inject_after_list(
         &self,
         request: &AdmissionRequest<'_>,
+        limit: Duration,
     ) -> Result<Injection, DecisionError> {
-        let metadata = request.object.and_then(|pod| pod.metadata);
-        let limit = match metadata.and_then(|metadata| member(metadata, "ownerReferences")) {
-            Some(_) => LIST_WAIT_WITH_OWNER,
-            None => LIST_WAIT,
-        };
         let listed = self.stores.list_unwatched(limit);
         let error = match listed.instrument(debug_span!("list networks")).await {
             Ok(listed) => return self.inject_with(request, Some(&listed)).await,
@@ -150,7 +190,15 @@ impl AdmissionWebhook for PodWebhook {
     }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult> {
-        self.inject(request).boxed()
+        self.inject(request, None).boxed()
+    }
+
+    fn decide_before<'a>(
+        &'a self,
+        request: &'a AdmissionRequest<'a>,
+        deadline: Instant,
+    ) -> BoxFuture<'a, DecisionResult> {
+        self.inject(request, Some(deadline)).boxed()
     }
 
     fn failure_policy(&self) -> FailurePolicy {

@@ -259,10 +259,10 @@ impl WebhookRoute {
         } else if body.bytes.len() > LARGE_REVIEW {
             self.shared.large_reviews.clone()
         } else {
-            return self.answer_review(body, started).await;
+            return self.answer_review(body, started, last_turn).await;
         };
         let (route, bytes, body) = (self.clone(), body.bytes.len(), Arc::clone(body));
-        let answer = async move { route.answer_review(&body, started).await };
+        let answer = async move { route.answer_review(&body, started, last_turn).await };
         match turns.run(client, bytes, last_turn, answer).await {
             Ok(answer) => answer,
             Err(TurnError::Late) => Err(HttpError::Deadline),
@@ -275,6 +275,7 @@ impl WebhookRoute {
         &self,
         body: &ReceivedBody,
         started: Instant,
+        deadline: Instant,
     ) -> Result<Vec<u8>, HttpError> {
         let limit = self.shared.limits.review_bytes;
         let review = review::decode(&body.bytes);
@@ -294,7 +295,7 @@ impl WebhookRoute {
                 if let Some(decision) = webhook_test::answer(&request) {
                     return encode(&request.uid, &decision);
                 }
-                let decision = self.decide(&request).await?;
+                let decision = self.decide(&request, deadline).await?;
                 self.record(&request, &decision, started);
                 encode(&request.uid, &decision)
             }
@@ -306,7 +307,11 @@ impl WebhookRoute {
     }
 
     /// Returns the decision of the webhook.
-    async fn decide(&self, request: &AdmissionRequest<'_>) -> Result<Decision, HttpError> {
+    async fn decide(
+        &self,
+        request: &AdmissionRequest<'_>,
+        deadline: Instant,
+    ) -> Result<Decision, HttpError> {
         // Reviews of SR-IOV resources that wait for a list must not use the permits for reviews of pods.
         let _permit = if self.webhook.is_expensive() {
             None
@@ -324,7 +329,7 @@ impl WebhookRoute {
             operation = request.operation.as_str(),
         );
         // A webhook can do its work before it returns the future. The `async` block lets `catch_unwind` cover that work too.
-        let decision = async { self.webhook.decide(request).await };
+        let decision = async { self.webhook.decide_before(request, deadline).await };
         let decision = AssertUnwindSafe(decision.instrument(span)).catch_unwind();
         match decision.await {
             Ok(Ok(decision)) => Ok(decision),

@@ -1,6 +1,7 @@
 //! The trait of the webhooks.
 
 use futures::future::BoxFuture;
+use tokio::time::Instant;
 
 use super::{
     decision::{Decision, DecisionError},
@@ -17,6 +18,16 @@ pub trait AdmissionWebhook: Send + Sync {
     fn path(&self) -> &'static str;
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult>;
+
+    /// Decides like [`Self::decide`]. A webhook that waits for something overrides this, because
+    /// the failure policy decides after `deadline`.
+    fn decide_before<'a>(
+        &'a self,
+        request: &'a AdmissionRequest<'a>,
+        _deadline: Instant,
+    ) -> BoxFuture<'a, DecisionResult> {
+        self.decide(request)
+    }
 
     /// Returns true if a decision can take much processor time. The reviews of all these webhooks run one at a time.
     fn is_expensive(&self) -> bool {

@@ -119,6 +119,31 @@ async fn the_webhook_lists_the_nads_before_it_denies_a_missing_network() {
     assert_eq!(lists(&api), 2, "the webhook lists the NADs once");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_pod_waits_for_the_definitions_of_new_networks() {
+    let api = FakeApi::default();
+    let webhooks = filled(&api).await;
+    let create = async {
+        for name in ["first", "other", "second"] {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            api.put(NADS, nad(name));
+        }
+    };
+    let pod = pod("first,second");
+    let started = tokio::time::Instant::now();
+    let (answer, ()) = tokio::join!(webhooks.ask("/mutate", &pod), create);
+    assert_eq!(answer.response()["patchType"], "JSONPatch");
+    assert!(started.elapsed() < Duration::from_secs(2));
+    assert_eq!(lists(&api), 2, "the wait sends no request");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_missing_network_is_denied_within_the_shortest_timeout() {
+    let webhooks = filled(&FakeApi::default()).await;
+    let answer = webhooks.ask("/mutate?timeout=1s", &pod("missing")).await;
+    assert_eq!(answer.response()["allowed"], false);
+}
+
 /// Checks that a pod is denied because its network does not exist.
 async fn deny_missing(webhooks: &Webhooks, pod: &Value) {
     let answer = webhooks.ask("/mutate", pod).await;

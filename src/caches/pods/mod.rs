@@ -4,7 +4,10 @@
 use std::{sync::Arc, time::Duration};
 
 use kube::Client;
-use tokio::{sync::watch, time::Instant};
+use tokio::{
+    sync::{Semaphore, SemaphorePermit, watch},
+    time::{Instant, sleep},
+};
 
 use super::{
     claims::ClaimReader,
@@ -25,12 +28,34 @@ use crate::{
     },
 };
 
+/// The number of reviews that can wait for a NAD. The limit of concurrent reviews is higher.
+const MAX_FOLLOWERS: usize = 100;
+/// The time for which a waiting review collects changes, because it decodes its pod after them.
+const CHANGE_PAUSE: Duration = Duration::from_millis(50);
+
+/// The changes of the NADs, for one waiting review.
+pub(crate) struct NadChanges<'a> {
+    changes: watch::Receiver<()>,
+    _place: SemaphorePermit<'a>,
+}
+
+impl NadChanges<'_> {
+    /// Waits until the watch has shown a change.
+    pub(crate) async fn changed(&mut self) {
+        sleep(CHANGE_PAUSE).await;
+        // This cannot fail, because the borrowed stores have the sender.
+        let _ = self.changes.changed().await;
+    }
+}
+
 /// The networks and settings that the injector uses.
 pub struct PodStores {
     cache: Cache<StoredNad>,
     config_map: Cache<LiveObject>,
     /// An index of the cache, because a review looks up each network of its pod.
     nads: SharedIndex<Nads>,
+    nad_changes: watch::Sender<()>,
+    followers: Semaphore,
     lister: NadLister,
     claims: ClaimReader,
     control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
@@ -43,8 +68,10 @@ impl PodStores {
     pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
         let nads: SharedIndex<Nads> = SharedIndex::default();
         let cache = caches.nads();
+        let nad_changes = watch::Sender::new(());
         let follow_nads = cache.subscribe({
             let nads = nads.clone();
+            let nad_changes = nad_changes.clone();
             move |change| {
                 let (namespace, name) = (&change.key.namespace, &change.key.name);
                 if change.has_changed(|stored| &stored.nad) {
@@ -52,6 +79,7 @@ impl PodStores {
                         Some(stored) => nads.insert(namespace, name, stored.nad.clone()),
                         None => nads.remove(namespace, name),
                     });
+                    nad_changes.send_replace(());
                 }
             }
         });
@@ -86,6 +114,8 @@ impl PodStores {
             cache,
             config_map,
             nads,
+            nad_changes,
+            followers: Semaphore::new(MAX_FOLLOWERS),
             control_switches,
             _subscriptions: [follow_nads, follow_control_switches],
         })
@@ -103,6 +133,14 @@ impl PodStores {
     /// The list failed or takes longer than `limit`, or too many reviews wait for one.
     pub async fn list_unwatched(&self, limit: Duration) -> Result<Arc<Nads>, NadListError> {
         self.lister.unwatched(limit).await
+    }
+
+    /// Follows the changes of the NADs from now on. Returns `None` if too many reviews do so.
+    pub(crate) fn follow_nads(&self) -> Option<NadChanges<'_>> {
+        Some(NadChanges {
+            changes: self.nad_changes.subscribe(),
+            _place: self.followers.try_acquire().ok()?,
+        })
     }
 
     /// Reads the claims of a pod and their classes. The result lacks the objects that cannot be read in time.
