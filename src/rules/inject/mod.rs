@@ -55,6 +55,9 @@ use self::{
 pub const RESOURCES_CONTAINER: &str = "sriovnetwork.openshift.io/network-resources-container";
 /// The number of containers that an error lists.
 const LISTED_CONTAINERS: usize = 10;
+/// The container runtime calls no CNI plugin for a pod in the network of its node.
+const HOST_NETWORK_WARNING: &str = "spec.hostNetwork: the pod reserves the devices of its networks, \
+    but gets no interface from them; remove hostNetwork or the network annotation";
 
 /// The decision about a pod. The warnings are within the limits of the API server.
 #[derive(Debug, PartialEq, Eq)]
@@ -179,6 +182,9 @@ fn inject(
             annotations.insert(INJECTED_RESOURCES, record);
         }
         if !attachments.resources.is_empty() {
+            if spec.has_host_network {
+                warnings.push(HOST_NETWORK_WARNING.to_owned());
+            }
             let own = pod.annotations.as_ref();
             let shown = VolumeContent {
                 labels: !pod.labels.is_empty(),

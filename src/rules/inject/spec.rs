@@ -19,6 +19,7 @@ const MAX_AMOUNTS: usize = 5000;
 /// The parts of `spec`. Null means that a field is absent, as for the API server.
 #[derive(Debug)]
 pub(super) struct PodSpecParts<'a> {
+    pub(super) has_host_network: bool,
     pub(super) node_selector: Option<JsonObject<'a>>,
     /// The names of the volumes.
     pub(super) volumes: Option<Vec<Cow<'a, str>>>,
@@ -37,6 +38,7 @@ impl<'a> PodSpecParts<'a> {
         let (mut node_selector, mut volumes) = (None, None);
         let (mut containers, mut init_containers) = (None, None);
         let (mut claims, mut field, mut count) = (None, "", 0);
+        let mut host_network = None;
         let read = Scanner::new(text).members(|key, scanner| {
             field = key;
             match key {
@@ -46,6 +48,7 @@ impl<'a> PodSpecParts<'a> {
                 "initContainers" => {
                     set_once(&mut init_containers, container_list(scanner, &mut count)?)
                 }
+                "hostNetwork" => set_once(&mut host_network, scanner.value()?),
                 "resourceClaims" => set_once(&mut claims, scanner.value()?),
                 _ => scanner.value().map(drop),
             }
@@ -59,6 +62,7 @@ impl<'a> PodSpecParts<'a> {
             return Err(FieldError::malformed(format!("spec{dot}{field}")));
         }
         let spec = Self {
+            has_host_network: host_network == Some("true"),
             node_selector: node_selector.flatten(),
             volumes: volumes.flatten(),
             containers: containers.flatten().unwrap_or_default(),

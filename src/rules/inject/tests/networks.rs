@@ -347,3 +347,19 @@ fn a_small_pod_cannot_use_many_long_texts_of_networks() {
         assert!(denied.contains("at most 32768 bytes"), "{denied}");
     }
 }
+
+#[test]
+fn a_pod_in_the_host_network_is_warned_about_its_devices() {
+    for (networks, host_network, expected) in [
+        ("foo", true, vec![HOST_NETWORK_WARNING]),
+        ("foo", false, vec![]),
+        ("", true, vec![]),
+    ] {
+        let pod = json!({
+            "metadata": {"annotations": {NETWORKS: networks}},
+            "spec": {"hostNetwork": host_network, "containers": [{"name": "app"}]},
+        });
+        let (_, warnings) = World::new().admit(&pod);
+        assert_eq!(warnings, expected, "{pod}");
+    }
+}
