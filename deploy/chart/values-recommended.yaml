@@ -13,3 +13,5 @@ operator:
 # Eight more NIC models, such as the Intel 82599 and X520. In an existing installation, preview this
 # change first, because a policy that selects only a vendor also configures a newly listed NIC.
 supportedOpenShiftNICs: true
+    # During an outage of the operator, pods with networks are denied, so that none starts without its VFs.
+    requireInjector: true

@@ -89,6 +89,8 @@ operator:
   admissionControllers:
     # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates.
     enabled: false
+    # -- Deny pods with a network annotation while the injector does not answer. Otherwise, they start without their VFs.
+    requireInjector: false
     # -- The pods that serve the webhooks: `in-process` (the operator) or `dedicated` (DaemonSets of the same image).
     serving: in-process
     # -- Port of the webhooks. Empty: 6443, with `operator.hostNetwork` 9643.

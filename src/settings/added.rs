@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
-use super::values::duration;
+use super::values::{boolean, duration};
 
 /// The default of `--missing-label-delay`.
 pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
@@ -14,6 +14,11 @@ pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
 /// The values of the added settings.
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct AddedSettings {
+    /// Deny pods with a network annotation while the injector does not answer, so that they do not
+    /// start without their VFs. Other pods follow --injector-failure-policy.
+    #[arg(long, env, value_name = "BOOLEAN", default_value = "false", value_parser = boolean)]
+    #[arg(action = ArgAction::Set, help_heading = "Injector")]
+    pub(crate) require_injector: bool,
     /// Time for which a node keeps its settings, its pool and its holds after the key of a label
     /// has disappeared. Policies and pools have the same time to return after a new installation.
     /// With 0s, a missing label acts at once.

@@ -8,7 +8,7 @@ use clap::{
     parser::ValueSource,
 };
 
-use super::{Settings, SettingsError, invalid_setting, without_empty_flags};
+use super::{Settings, SettingsError, added::AddedSettings, invalid_setting, without_empty_flags};
 
 /// The settings that a user gives to a command, as flags. The command accepts all flags and variables of `sriov-operator run`, and
 /// requires none.
@@ -54,16 +54,25 @@ impl FromArgMatches for GivenSettings {
 impl Settings {
     /// Reads the settings from these flags only, and not from the process. The last flag of a setting counts.
     pub fn from_flags(flags: impl IntoIterator<Item = OsString>) -> Result<Self, SettingsError> {
-        Self::command()
+        Self::with_added(flags).map(|(settings, _)| settings)
+    }
+
+    /// Reads the settings like [`Self::from_flags`], and also returns the added ones.
+    pub(crate) fn with_added(
+        flags: impl IntoIterator<Item = OsString>,
+    ) -> Result<(Self, AddedSettings), SettingsError> {
+        let invalid = |error: clap::Error| {
+            invalid_setting(&error).unwrap_or_else(|| SettingsError(error.to_string()))
+        };
+        let matches = Self::command()
             .no_binary_name(true)
             .args_override_self(true)
             .mut_args(|setting| setting.env(Resettable::Reset))
             .try_get_matches_from(without_empty_flags(flags))
-            .and_then(|matches| Self::from_arg_matches(&matches))
-            .map_err(|error| {
-                invalid_setting(&error).unwrap_or_else(|| SettingsError(error.to_string()))
-            })?
-            .checked()
+            .map_err(invalid)?;
+        let settings = Self::from_arg_matches(&matches).map_err(invalid)?;
+        let added = AddedSettings::from_arg_matches(&matches).map_err(invalid)?;
+        Ok((settings.checked()?, added))
     }
 
     /// Returns the variables of all images, for callers that need every component.

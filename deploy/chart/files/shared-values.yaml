@@ -76,6 +76,7 @@ own:
   - operator.hostNetwork
   - operator.resources
   - operator.priorityClassName
+  - operator.admissionControllers.requireInjector
   - operator.admissionControllers.serving
   - operator.admissionControllers.port
   - namespace

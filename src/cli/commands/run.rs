@@ -49,9 +49,8 @@ impl RunCommand {
 }
 
 async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result<()> {
-    let renderer = Arc::new(process::load_renderer(
-        settings.components.templates_dir.as_deref(),
-    )?);
+    let renderer = process::load_renderer(settings.components.templates_dir.as_deref())?
+        .requiring_injector(added.require_injector);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     let client = process.clients.operator.clone();
     let kubernetes_minor = connect::check_version(&client).await?;
@@ -97,7 +96,7 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         events,
         delays: NodeDelays::default(),
         metrics,
-        renderer,
+        renderer: Arc::new(renderer),
         serving: serving_certificates,
         published,
         readiness,

@@ -23,8 +23,8 @@ use crate::{
     cli::output::print_warning,
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
-        DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
-        flags_among, flags_of_variables,
+        AddedSettings, DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images,
+        OPERATOR_CA_CRT, Settings, flags_among, flags_of_variables,
     },
 };
 
@@ -35,7 +35,7 @@ const OPENSHIFT: &str = "config.openshift.io";
 
 /// Returns the settings of an unknown operator: the defaults, and the flags of the user.
 pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings> {
-    complete(defaults("kubernetes"), given, namespace)
+    complete(defaults("kubernetes"), given, namespace).map(|(settings, _)| settings)
 }
 
 /// Reads the settings from the Deployment. Uses the defaults of the platform if this fails.
@@ -45,7 +45,7 @@ pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> R
         Err(error) => error,
     };
     let defaults = defaults(platform(cluster).await?);
-    let settings = complete(defaults, given, &cluster.namespace)?;
+    let (settings, _) = complete(defaults, given, &cluster.namespace)?;
     // Most users have no permissions in the namespace of the operator.
     let cause = error.downcast_ref().map(|error: &ReadError| error.cause);
     if cause != Some(UnreadableCause::Forbidden) {
@@ -60,6 +60,16 @@ pub(crate) async fn resolve(
     given: &GivenSettings,
     documents: &[Document],
 ) -> Result<Settings> {
+    let (settings, _) = resolve_with_added(cluster, given, documents).await?;
+    Ok(settings)
+}
+
+/// Returns the settings of [`resolve`], and the added ones.
+pub(crate) async fn resolve_with_added(
+    cluster: &ConnectedCluster,
+    given: &GivenSettings,
+    documents: &[Document],
+) -> Result<(Settings, AddedSettings)> {
     let documents = documents.iter();
     let in_files = documents.filter_map(|document| {
         let is_deployment = document.object["kind"] == "Deployment";
@@ -84,7 +94,7 @@ pub(crate) async fn resolve(
         }
         flags.extend(flags_among(operator.args.as_deref().unwrap_or_default()));
     }
-    let mut settings = complete(flags, given, &cluster.namespace)?;
+    let (mut settings, added) = complete(flags, given, &cluster.namespace)?;
     // The paths in a Deployment refer to files in its pods. The author of the Deployment must not choose which local files a command
     // prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
@@ -96,14 +106,18 @@ pub(crate) async fn resolve(
     if settings.components.images == Images::default() {
         settings.components.images = default_images()?;
     }
-    Ok(settings)
+    Ok((settings, added))
 }
 
 /// Adds the flags of the user and the namespace of the config, which override all other flags.
-fn complete(mut flags: Vec<OsString>, given: &GivenSettings, namespace: &str) -> Result<Settings> {
+fn complete(
+    mut flags: Vec<OsString>,
+    given: &GivenSettings,
+    namespace: &str,
+) -> Result<(Settings, AddedSettings)> {
     flags.extend(given.0.iter().cloned());
     flags.push(format!("--namespace={namespace}").into());
-    Ok(Settings::from_flags(flags)?)
+    Ok(Settings::with_added(flags)?)
 }
 
 /// Returns the settings that the operator requires and the chart sets.

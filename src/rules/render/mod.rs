@@ -32,6 +32,7 @@ pub use catalog::{
     OPERATOR_WEBHOOK_CONFIG, ObjectName, VALIDATING_PATH,
 };
 pub use components::Component;
+pub(crate) use components::REQUIRED_ENTRY;
 pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
 pub use error::{ComponentError, RenderError, RenderWarning};
 pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};
@@ -99,6 +100,9 @@ impl Component {
         }
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
+            if renderer.requires_injector && object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG {
+                components::add_required_entry(object, input);
+            }
             objects::set_label_and_owner(object, owners);
         }
         let (created_once, objects) = objects

@@ -23,6 +23,8 @@ pub struct Renderer {
     copied: BTreeSet<String>,
     /// The paths of the variables that the templates of each directory read. Empty for the built-in templates.
     copied_variables: BTreeMap<String, BTreeSet<String>>,
+    /// The value of `--require-injector`, for which the released `RenderInput` has no field.
+    pub(super) requires_injector: bool,
 }
 
 impl Renderer {
@@ -39,6 +41,7 @@ impl Renderer {
             files: by_directory(names),
             copied: BTreeSet::new(),
             copied_variables: BTreeMap::new(),
+            requires_injector: false,
         })
     }
 
@@ -73,6 +76,12 @@ impl Renderer {
             files.dedup();
         }
         Ok(renderer)
+    }
+
+    /// Sets the value of `--require-injector`.
+    pub(crate) fn requiring_injector(mut self, is_required: bool) -> Self {
+        self.requires_injector = is_required;
+        self
     }
 
     /// Returns the paths of the variables that the templates of a component read, unless they are the built-in ones.

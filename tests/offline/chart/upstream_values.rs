@@ -282,6 +282,9 @@ fn the_notes_say_that_the_webhooks_are_off_unless_the_values_are_the_recommended
         "{notes}"
     );
     let objects = Helm::Four.render(&recommended)?;
+    ensure!(objects.environment()?["REQUIRE_INJECTOR"] == "true");
+    let defaults = Helm::Four.render(&json!({}))?.environment()?;
+    ensure!(!defaults.contains_key("REQUIRE_INJECTOR"));
     let config = &objects.get("SriovOperatorConfig", "default")?["spec"];
     ensure!(config["enableInjector"] == true && config["enableOperatorWebhook"] == true);
     Ok(())

@@ -25,7 +25,7 @@ use crate::{
             WebhookRegistration, inventory, plugin_volume::extend_plugin_volume,
         },
     },
-    settings::CertificateMode,
+    settings::{AddedSettings, CertificateMode},
 };
 
 /// The number of objects that are read at the same time.
@@ -41,7 +41,11 @@ enum ObjectAction {
 }
 
 /// Compares the objects of all components with what the config enables.
-pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
+pub(super) async fn compare(
+    cluster: &DiffCluster,
+    added: &AddedSettings,
+    report: &mut DiffReport,
+) -> Result<()> {
     let (config, settings) = (cluster.config(), &cluster.state.settings);
     let applier = Applier::new(
         cluster.connected.client.clone(),
@@ -58,7 +62,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
                 OPERATOR_CONFIG_FINALIZER,
             ));
         }
-        deployment_steps(cluster, config, report).await?
+        deployment_steps(cluster, added, config, report).await?
     } else {
         report.warnings.push(format!(
             "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {}, so the operator deploys nothing",
@@ -97,6 +101,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
 /// Returns what the operator does to deploy the components that the config enables.
 async fn deployment_steps(
     cluster: &DiffCluster,
+    added: &AddedSettings,
     config: &SriovOperatorConfig,
     report: &mut DiffReport,
 ) -> Result<Vec<ObjectAction>> {
@@ -125,7 +130,8 @@ async fn deployment_steps(
             &LoadedControlSwitches::parse(text, &start_up).control_switches,
         ),
     };
-    let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
+    let renderer = load_renderer(settings.components.templates_dir.as_deref())?
+        .requiring_injector(added.require_injector);
     let namespace = cluster.live("Namespace", "", &cluster.connected.namespace);
     let namespace = namespace
         .and_then(|it| serde_json::from_value(it.clone()).ok())

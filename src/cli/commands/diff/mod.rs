@@ -106,7 +106,8 @@ impl DiffCommand {
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
         let connected = self.cluster.connect().await?;
         warn_about_namespace(&connected, &documents);
-        let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
+        let (settings, added) =
+            operator_settings::resolve_with_added(&connected, &self.settings, &documents).await?;
         let cluster = Box::pin(DiffCluster::read(
             &connected,
             settings,
@@ -116,7 +117,7 @@ impl DiffCommand {
         ))
         .await?;
         let mut report = DiffReport::default();
-        components::compare(&cluster, &mut report).await?;
+        components::compare(&cluster, &added, &mut report).await?;
         nodes::compare(&cluster, &mut report);
         networks::compare(&cluster, &mut report)?;
         pools::compare(&cluster, &mut report).await?;

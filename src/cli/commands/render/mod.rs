@@ -27,7 +27,9 @@ use crate::{
         model::daemon_nodes::linux_workers,
         render::{self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration},
     },
-    settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
+    settings::{
+        AddedValues, CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings,
+    },
 };
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.
@@ -56,6 +58,8 @@ pub(crate) struct RenderCommand {
     output: ObjectFormat,
     #[command(flatten)]
     settings: Settings,
+    #[command(flatten)]
+    added: AddedValues,
 }
 
 /// Hides the settings in the help text. `sriov-operator run --help` describes them.
@@ -134,7 +138,8 @@ impl RenderCommand {
             namespace.clone_into(&mut settings.process.namespace);
         }
         let settings = settings.checked()?;
-        let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
+        let renderer = load_renderer(settings.components.templates_dir.as_deref())?
+            .requiring_injector(self.added.0.require_injector);
         let [operator, injector] = registrations(&settings.certificate_mode());
         let condition =
             inject::match_condition(&default_control_switches(&settings.admission.injector));
@@ -306,6 +311,7 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
             "--cluster-type=openshift",
             "--namespace=elsewhere",
             "--injector-timeout=7s",
+            "--require-injector=true",
         ];
         let (objects, notes) = render(CONFIG, &arguments).unwrap();
         let injector = objects
@@ -314,6 +320,7 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
             .unwrap();
         let webhook = &injector["webhooks"][0];
         assert_eq!(webhook["timeoutSeconds"], 7);
+        assert_eq!(injector["webhooks"][2]["name"], render::REQUIRED_ENTRY);
         assert_eq!(
             webhook["clientConfig"]["service"]["namespace"], "elsewhere",
             "the setting wins over the config"

@@ -20,7 +20,7 @@ use crate::{
     k8s::pod::{has_labels, is_ready},
     rules::{
         model::label_selector::ParsedLabelSelector,
-        render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE},
+        render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE, REQUIRED_ENTRY},
     },
 };
 
@@ -41,6 +41,9 @@ pub(crate) struct WebhookStatus {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RegisteredWebhook {
     pub(crate) failure_policy: String,
+    /// True if a further entry denies pods with networks after a failed call.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) required_for_networks: bool,
     timeout_seconds: i64,
     pub(crate) ca_bundle: Vec<CaStatus>,
 }
@@ -104,6 +107,11 @@ fn registered(live: &Value) -> RegisteredWebhook {
     });
     RegisteredWebhook {
         failure_policy: policy.to_owned(),
+        required_for_networks: live["webhooks"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|entry| entry["name"] == REQUIRED_ENTRY && entry["failurePolicy"] == "Fail"),
         timeout_seconds: webhook["timeoutSeconds"].as_i64().unwrap_or(10),
         ca_bundle: cas.collect(),
     }

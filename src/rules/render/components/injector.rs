@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::{Value, json};
+
 use super::webhook::Webhook;
 use crate::{
     api::features::Feature,
@@ -16,6 +18,9 @@ use crate::{
     },
     settings::{FailurePolicy, InjectorSettings},
 };
+
+/// The name of the entry that `--require-injector` adds to the webhook configuration.
+pub(crate) const REQUIRED_ENTRY: &str = "required.network-resources-injector-config.k8s.io";
 
 pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
     name: "injector",
@@ -58,14 +63,7 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         image_variable: "NETWORK_RESOURCES_INJECTOR_IMAGE",
         arguments: arguments(&input.settings.admission.injector),
     };
-    let gate = Feature::ResourceInjectorMatchCondition;
-    let has_condition = input.config.features().is_enabled(gate);
-    let failure_policy = match settings.injector_webhook.failure_policy {
-        Some(policy) => policy,
-        None if has_condition => FailurePolicy::Fail,
-        None => FailurePolicy::Ignore,
-    };
-    let condition = has_condition.then(|| {
+    let condition = has_condition(input).then(|| {
         [MatchCondition {
             name: "include-networks-annotation",
             expression: input.injector_condition.to_owned(),
@@ -76,13 +74,60 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         .map(String::as_str)
         .chain(["kube-system", &input.settings.process.namespace])
         .collect();
-    let registration = input.injector_registration.context(failure_policy);
+    let registration = input.injector_registration.context(failure_policy(input));
     let values = webhook
         .values(input)?
         .with("mutating", registration)?
         .with("match_conditions", condition)?
         .with("exempt_namespaces", exempt)?;
     Ok(Some(values))
+}
+
+fn has_condition(input: &RenderInput<'_>) -> bool {
+    input
+        .config
+        .features()
+        .is_enabled(Feature::ResourceInjectorMatchCondition)
+}
+
+/// Returns the usual failure policy of the first entry.
+fn failure_policy(input: &RenderInput<'_>) -> FailurePolicy {
+    match input.settings.components.injector_webhook.failure_policy {
+        Some(policy) => policy,
+        None if has_condition(input) => FailurePolicy::Fail,
+        None => FailurePolicy::Ignore,
+    }
+}
+
+/// Adds an entry that denies pods with networks if the call fails. It is a copy of the first entry,
+/// so that it also works with the templates of users.
+///
+/// The first entry must still match these pods. If a later webhook adds the annotation, the API
+/// server calls only the entries that matched before and still match. With opposite conditions,
+/// it would call none.
+pub(crate) fn add_required_entry(configuration: &mut Value, input: &RenderInput<'_>) {
+    if failure_policy(input) == FailurePolicy::Fail {
+        return;
+    }
+    let Some(Value::Array(entries)) = configuration.get_mut("webhooks") else {
+        return;
+    };
+    let Some(mut entry) = entries.first().cloned() else {
+        return;
+    };
+    let mut conditions = entry["matchConditions"]
+        .as_array()
+        .cloned()
+        .unwrap_or_default();
+    conditions.push(json!({"name": "requires-injector", "expression": input.injector_condition}));
+    let changes = json!({
+        "name": REQUIRED_ENTRY,
+        "failurePolicy": input.injector_registration.failure_policy.unwrap_or(FailurePolicy::Fail),
+        "matchConditions": conditions,
+        "reinvocationPolicy": "Never",
+    });
+    json_patch::merge(&mut entry, &changes);
+    entries.push(entry);
 }
 
 /// Returns the arguments that pass the settings on to `sriov-operator webhook`.

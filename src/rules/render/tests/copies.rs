@@ -122,3 +122,38 @@ fn a_directory_without_any_template_is_an_error() {
     assert!(error(directory.path()).contains("no file named"));
     assert!(error(&directory.path().join("missing")).contains("No such file"));
 }
+
+/// Returns the entries of the injector.
+fn injector_entries(world: &World, renderer: &Renderer) -> Vec<Value> {
+    let name = r#""MutatingWebhookConfiguration" "network-resources-injector-config""#;
+    objects(world.all_with(renderer))[name]["webhooks"]
+        .as_array()
+        .unwrap()
+        .clone()
+}
+
+#[test]
+fn a_required_injector_has_one_more_entry_with_all_templates() {
+    for renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
+        let mut world = World::new();
+        let usual = injector_entries(&world, &renderer);
+        let renderer = renderer.requiring_injector(true);
+        let mut entries = injector_entries(&world, &renderer);
+        let required = entries.pop().unwrap();
+        assert_eq!(entries, usual);
+        assert_eq!(required["failurePolicy"], "Fail");
+        assert_eq!(required["matchConditions"][0]["name"], "requires-injector");
+        for field in ["clientConfig", "namespaceSelector", "rules"] {
+            assert_eq!(required[field], usual[0][field]);
+        }
+
+        // Another issuer has not written its bundle yet.
+        world.injector.failure_policy = Some(crate::settings::FailurePolicy::Ignore);
+        let waiting = injector_entries(&world, &renderer);
+        assert_eq!(waiting[usual.len()]["failurePolicy"], "Ignore");
+
+        // The first entry denies the pods already.
+        let failing = World::new().with("INJECTOR_FAILURE_POLICY", "Fail");
+        assert_eq!(injector_entries(&failing, &renderer).len(), usual.len());
+    }
+}

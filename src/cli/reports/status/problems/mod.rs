@@ -294,14 +294,15 @@ impl Problems<'_> {
             .is_some_and(|backend| backend.ready == 0)
         {
             let result = match registered.failure_policy.as_str() {
-                "Fail" => "denies",
-                _ => "accepts",
+                "Fail" => "denies the objects",
+                _ if registered.required_for_networks => "denies pods with networks",
+                _ => "accepts the objects",
             };
             let kubectl = &self.kubectl;
             let remedy = format!("{kubectl} get pods. The logs say why the pods are not ready");
             self.add(
                 format!(
-                    "no ready pod serves the Service {}, so the API server {result} the objects without a review",
+                    "no ready pod serves the Service {}, so the API server {result} without a review",
                     webhook.service
                 ),
                 remedy,
