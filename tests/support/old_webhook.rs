@@ -50,7 +50,8 @@ impl OldWebhook {
 
         let mut tasks = JoinSet::new();
         let listener = TcpListener::bind((address, PORT)).await?;
-        tasks.spawn(serve(listener, TlsAcceptor::from(Arc::new(tls))));
+        let router = Router::new().fallback(any(deny));
+        tasks.spawn(serve(listener, TlsAcceptor::from(Arc::new(tls)), router));
         let health = TcpListener::bind((address, HEALTH_PORT)).await?;
         tasks.spawn(async move {
             let router = Router::new().route("/readyz", get(|| async { "ok" }));
@@ -76,8 +77,8 @@ impl OldWebhook {
     }
 }
 
-async fn serve(listener: TcpListener, acceptor: TlsAcceptor) {
-    let router = Router::new().fallback(any(deny));
+/// Serves the routes of a webhook with TLS.
+pub(crate) async fn serve(listener: TcpListener, acceptor: TlsAcceptor, router: Router) {
     while let Ok((stream, _)) = listener.accept().await {
         let (acceptor, router) = (acceptor.clone(), router.clone());
         tokio::spawn(async move {

@@ -27,20 +27,20 @@ const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Creates a pod without networks.
-fn plain(name: &str) -> Value {
+pub(super) fn plain(name: &str) -> Value {
     let mut pod = world::pod(name, "");
     pod["metadata"]["annotations"] = json!({ "team": "net" });
     pod
 }
 
-fn labeled(name: &str, label: &str, value: &str) -> Value {
+pub(super) fn labeled(name: &str, label: &str, value: &str) -> Value {
     let mut pod = plain(name);
     pod["metadata"]["labels"] = json!({ label: value });
     pod
 }
 
 /// Returns the number of fast NICs that the first container requests.
-fn fast_nics(pod: &Value) -> &str {
+pub(super) fn fast_nics(pod: &Value) -> &str {
     text(
         pod,
         "/spec/containers/0/resources/requests/openshift.io~1fast_nics",
