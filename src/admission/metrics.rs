@@ -22,6 +22,10 @@ pub(super) struct WebhookMetrics {
 impl WebhookMetrics {
     /// Returns the metrics of the webhook with this path.
     pub(super) fn new(metrics: &Metrics, webhook: &'static str) -> Self {
+        // Without a series that starts at 0, `rate` misses the first bug.
+        for kind in ["handler", "panic"] {
+            metrics.bugs.with([webhook, kind]);
+        }
         Self {
             webhook,
             in_flight: metrics.webhook_requests_in_flight.with([webhook]),
