@@ -1,7 +1,13 @@
 # Set by bundle.sh.
 objects: []
-# The permissions of the operator for the variables that a Subscription can set.
+# The permissions of the operator for the variables that the bundle or a Subscription sets.
 extraRules:
+  # It adds BUNDLED_NICS to the list of supported NICs. OpenShift lets a client remove an owner of
+  # an object only if the client may delete the object.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [supported-nic-ids]
+    verbs: [get, update, delete]
   # With CLUSTER_TYPE=kubernetes, it issues its own certificates.
   - apiGroups: [""]
     resources: [secrets]

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
-use super::values::{boolean, duration};
+use super::values::{List, boolean, duration, list, named_nic};
 
 /// The default of `--missing-label-delay`.
 pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
 
 /// The values of the added settings.
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub(crate) struct AddedSettings {
     /// Deny pods with a network annotation while the injector does not answer, so that they do not
     /// start without their VFs. Other pods follow --injector-failure-policy.
@@ -25,6 +25,11 @@ pub(crate) struct AddedSettings {
     #[arg(long, env, value_name = "DURATION", default_value = "2m", value_parser = duration)]
     #[arg(help_heading = "Rollouts")]
     pub(crate) missing_label_delay: Duration,
+    /// NICs that the operator adds once to the ConfigMap supported-nic-ids, separated by commas,
+    /// such as "X520=8086 154d 10ed". The OLM bundle sets this list, and has the permissions for it.
+    #[arg(long, env, value_name = "NICS", default_value = "", value_parser = list(named_nic))]
+    #[arg(help_heading = "OLM")]
+    pub(crate) bundled_nics: List<(String, String)>,
 }
 
 /// Returns the flags of [`AddedSettings`].
@@ -34,7 +39,7 @@ pub(super) fn flags() -> Vec<Arg> {
 }
 
 /// Reads [`AddedSettings`] in a command that has their flags through `Settings`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct AddedValues(pub(crate) AddedSettings);
 
 impl Args for AddedValues {
@@ -66,5 +71,21 @@ mod tests {
         let matches = Command::new("run").args(flags()).get_matches_from(["run"]);
         let settings = AddedSettings::from_arg_matches(&matches).unwrap();
         assert_eq!(settings.missing_label_delay, MISSING_LABEL_DELAY);
+    }
+
+    #[test]
+    fn a_bundled_nic_is_a_name_and_three_pci_ids() {
+        let nic = ("X520".to_owned(), "8086 154d 10ed".to_owned());
+        assert_eq!(named_nic("X520=8086 154d 10ed"), Ok(nic));
+        for text in [
+            "8086 154d 10ed",
+            "=8086 154d 10ed",
+            "my nic=8086 154d 10ed",
+            "a=8086 154d",
+            "a=8086 154D 10ed",
+            "a=0x8086 154d 10ed",
+        ] {
+            assert!(named_nic(text).is_err(), "{text}");
+        }
     }
 }

@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::base::{
-    names::{NameError, check_dns_label, check_dns_subdomain},
+    names::{NameError, check_dns_label, check_dns_subdomain, check_label_value},
     text::quote_unless_long,
 };
 
@@ -187,6 +187,18 @@ pub(super) fn image(text: &str) -> Result<String, &'static str> {
         Err("must be an image reference without blanks")
     } else {
         Ok(text.to_owned())
+    }
+}
+
+/// Parses the name of a NIC, and the PCI ids of its vendor, its PF and its VFs.
+pub(super) fn named_nic(text: &str) -> Result<(String, String), &'static str> {
+    let (name, ids) = text.split_once('=').unwrap_or_default();
+    let is_id = |id: &str| id.len() == 4 && id.chars().all(|c| matches!(c, '0'..='9' | 'a'..='f'));
+    let has_name = !name.is_empty() && check_label_value(name).is_ok();
+    if has_name && ids.split(' ').count() == 3 && ids.split(' ').all(is_id) {
+        Ok((name.to_owned(), ids.to_owned()))
+    } else {
+        Err("must be a name and three PCI ids in lower case, such as X520=8086 154d 10ed")
     }
 }
 

@@ -10,6 +10,13 @@
 {{- $container := first $operator.spec.template.spec.containers }}
 {{- /* OLM lets every user with the role "edit" create networks, and does not install the admission policy that checks them. */}}
 {{- $_ := set $container "env" (append $container.env (dict "name" "NETWORKS_IN_ALL_NAMESPACES" "value" "false")) }}
+{{- /* OLM replaces a ConfigMap of the bundle at each upgrade, which would remove the NICs that users
+       have added. So the bundle leaves the list out, and the operator adds these NICs to it. */}}
+{{- $nics := list }}
+{{- range $name, $ids := dig "ConfigMap/supported-nic-ids" "data" dict $byName }}
+{{- $nics = append $nics (printf "%s=%s" $name $ids) }}
+{{- end }}
+{{- $_ := set $container "env" (append $container.env (dict "name" "BUNDLED_NICS" "value" (join "," $nics))) }}
 {{- with get $byName (printf "Role/%s" $operator.metadata.name) }}
 {{- $_ := set . "rules" (concat .rules $.Values.extraRules) }}
 {{- end }}
@@ -102,7 +109,7 @@ spec:
           spec:
             {{- $operator.spec | toYaml | nindent 12 }}
 {{- /* OLM creates the accounts and the roles that the ClusterServiceVersion names. It sets the namespace of the other objects. */}}
-{{- $supported := list "CustomResourceDefinition" "ConfigMap" "PodDisruptionBudget" "Role" "ClusterRole" }}
+{{- $supported := list "CustomResourceDefinition" "PodDisruptionBudget" "Role" "ClusterRole" }}
 {{- range $objects }}
 {{- if and (has .kind $supported) (not (has (printf "%s/%s" .kind .metadata.name) $bound)) }}
 ---

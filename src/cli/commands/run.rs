@@ -11,6 +11,7 @@ use crate::{
     caches::Caches,
     certs::serving::ServingStore,
     controllers::{self, NodeDelays},
+    installation::add_bundled_nics,
     k8s::{
         connect,
         events::Events,
@@ -54,6 +55,7 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     let client = process.clients.operator.clone();
     let kubernetes_minor = connect::check_version(&client).await?;
+    add_bundled_nics(&client, &settings.process.namespace, &added.bundled_nics).await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
     let cluster = process.start_cluster_stores(Installation {
         kubernetes_minor,

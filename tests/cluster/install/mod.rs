@@ -1,6 +1,7 @@
 //! Installations, their permissions, and the move from the upstream operator.
 
 pub(crate) mod adoption;
+mod bundle;
 mod harness;
 mod installation;
 mod lookups;

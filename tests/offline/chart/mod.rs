@@ -1,5 +1,6 @@
 //! The objects that the chart renders, and the files that are generated from it.
 
+pub(crate) mod bundle;
 mod documents;
 mod matrix;
 mod object_rights;

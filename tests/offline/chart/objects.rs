@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::NAMESPACE;
-use crate::support::helm::{Helm, Objects, RELEASE, everything, path, render, values_file};
+use crate::support::helm::{Helm, Objects, RELEASE, everything, render};
 use crate::support::kinds::text;
 use crate::support::manifests::{read_yaml, root};
 
@@ -564,78 +564,5 @@ fn dedicated_servers_limit_their_clients_if_the_operator_uses_the_host_network()
         "networkPolicy": { "webhookClients": clients },
     }))?;
     ensure!(objects.environment()?.get("WEBHOOK_CLIENTS") == Some(&clients.to_string()));
-    Ok(())
-}
-
-#[test]
-fn the_olm_bundle_turns_the_networks_of_users_off() -> Result<()> {
-    let chart = render(&json!({}))?;
-    let values = values_file(&json!({ "objects": [chart.get("Deployment", RELEASE)?] }))?;
-    let (bundle, file) = (path(&root().join("deploy/olm")), path(values.path()));
-    let bundle = Objects::parse(&Helm::Four.run(&["template", &bundle, "--values", &file])?)?;
-    let version = bundle
-        .of("ClusterServiceVersion")
-        .next()
-        .context("the bundle is empty")?;
-    let variable = json!({ "name": "NETWORKS_IN_ALL_NAMESPACES", "value": "false" });
-    let deployments = &version["spec"]["install"]["spec"]["deployments"];
-    ensure!(
-        deployments.to_string().contains(&variable.to_string()),
-        "{deployments}"
-    );
-    // The command `version` finds the operator and its version by these labels.
-    let labels = &chart.get("Deployment", RELEASE)?["metadata"]["labels"];
-    ensure!(deployments[0]["label"] == *labels, "{deployments}");
-    Ok(())
-}
-
-#[test]
-fn the_olm_bundle_replaces_earlier_versions_and_works_on_kubernetes() -> Result<()> {
-    let chart = render(&json!({ "operator": { "clusterType": "openshift" } }))?;
-    let objects = ["Deployment", "Role", "RoleBinding"].map(|kind| chart.get(kind, RELEASE));
-    let objects: Vec<_> = objects.into_iter().collect::<Result<_>>()?;
-    let values = values_file(&json!({ "objects": objects }))?;
-    let (bundle, file) = (path(&root().join("deploy/olm")), path(values.path()));
-    let bundle = Objects::parse(&Helm::Four.run(&["template", &bundle, "--values", &file])?)?;
-    let range = text(&bundle.0[0], "/metadata/annotations/olm.skipRange");
-    ensure!(
-        range.starts_with(concat!("<", env!("CARGO_PKG_VERSION"), " ")),
-        "{range}"
-    );
-    let rules = &bundle.0[0]["spec"]["install"]["spec"]["permissions"][0]["rules"];
-    let rule = json!({ "apiGroups": [""], "resources": ["secrets"], "verbs": ["create"] });
-    ensure!(
-        rules.as_array().is_some_and(|rules| rules.contains(&rule)),
-        "{rules}"
-    );
-    Ok(())
-}
-
-#[test]
-fn the_olm_bundle_suggests_a_namespace_for_privileged_pods() -> Result<()> {
-    let chart = render(
-        &json!({ "namespace": { "create": true }, "operator": { "clusterType": "openshift" } }),
-    )?;
-    let objects = [
-        chart.get("Deployment", RELEASE)?,
-        chart.get("Namespace", NAMESPACE)?,
-    ];
-    let values = values_file(&json!({ "objects": objects }))?;
-    let (bundle, file) = (path(&root().join("deploy/olm")), path(values.path()));
-    let bundle = Objects::parse(&Helm::Four.run(&["template", &bundle, "--values", &file])?)?;
-    ensure!(bundle.0.len() == 1, "OLM does not install a Namespace");
-    let annotation = "/metadata/annotations/operatorframework.io~1suggested-namespace-template";
-    let namespace: Value = serde_json::from_str(text(&bundle.0[0], annotation))?;
-    let labels = json!({
-        "pod-security.kubernetes.io/enforce": "privileged",
-        "pod-security.kubernetes.io/warn": "privileged",
-        "pod-security.kubernetes.io/audit": "privileged",
-        "security.openshift.io/scc.podSecurityLabelSync": "false",
-    });
-    let metadata = json!({ "name": NAMESPACE, "labels": labels });
-    ensure!(
-        namespace == json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": metadata }),
-        "{namespace}"
-    );
     Ok(())
 }
