@@ -224,3 +224,39 @@ impl NodePhase {
         !matches!(self, Self::Ready | Self::Unselected) && !self.is_failure()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, path::Path};
+
+    use super::*;
+
+    #[test]
+    fn the_manual_has_each_phase_with_its_limit() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/conditions.md");
+        let page = fs::read_to_string(path).unwrap();
+        let rows: Vec<Vec<&str>> = page
+            .split("\n## ")
+            .find(|section| section.starts_with("Phases of a node"))
+            .unwrap()
+            .lines()
+            .filter_map(|line| line.strip_prefix("| `"))
+            .map(|row| row.split(" | ").collect())
+            .collect();
+        for phase in NodePhase::ALL {
+            let (name, limit, _) = phase.row();
+            let Some(row) = rows.iter().find(|row| row[0].trim_matches('`') == name) else {
+                panic!("the page lacks the phase {name}");
+            };
+            let has_limit = match limit {
+                PhaseLimit::Timeout(next) => {
+                    row[2] == format!("`{}` after the timeout", next.name())
+                }
+                PhaseLimit::Failure(reason) => row[2] == format!("`{reason}`"),
+                PhaseLimit::Open => !row[2].starts_with('`'),
+            };
+            assert!(has_limit, "{name} has {limit:?}, but the page has {row:?}");
+        }
+        assert_eq!(rows.len(), NodePhase::ALL.len());
+    }
+}
