@@ -194,11 +194,14 @@ fn follow_nodes(nodes: &Cache<NodeSummary>, cluster: SharedIndex<Cluster>) -> Su
     nodes.subscribe(move |change| {
         let name = &change.key.name;
         // Most changes of a Node are in its status, and must not cause a copy of the index.
-        if !change.has_changed(|node| (&node.labels, &node.provider_id)) {
+        if !change.has_changed(|node| (&node.labels, &node.provider_id, node.operating_system)) {
             return;
         }
         cluster.update(|cluster| match change.after {
-            Some(node) => cluster.set_node(name, node.labels.clone(), &node.provider_id),
+            Some(node) => {
+                cluster.set_node(name, node.labels.clone(), &node.provider_id);
+                cluster.set_operating_system(name, node.operating_system);
+            }
             None => cluster.remove_node(name),
         });
     })

@@ -7,8 +7,13 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    cluster_state::ClusterState, input::Document, kubectl_apply::ApplyArgs, metadata,
-    schema::Schema, server_side,
+    cluster_state::ClusterState,
+    input::Document,
+    kubectl_apply::ApplyArgs,
+    metadata, network_warnings,
+    nic_list::{self, NicListEffects},
+    schema::Schema,
+    server_side, skipped_pods,
 };
 use crate::{
     api,
@@ -35,6 +40,8 @@ pub(crate) struct Checker {
     networks: NetworkSettings,
     apply: ApplyArgs,
     pub(crate) state: ClusterState,
+    /// The effects of a list of supported NICs among the checked documents.
+    pub(crate) nic_list: NicListEffects,
 }
 
 /// The result of checking one object.
@@ -61,6 +68,14 @@ pub(crate) struct CheckedObject {
     pub(crate) patch: Option<Vec<Value>>,
     #[serde(skip)]
     validation: Validation,
+}
+
+impl CheckedObject {
+    fn is_network(&self, network: &NetworkRef) -> bool {
+        self.name == network.name
+            && self.namespace == network.namespace
+            && self.kind == network.kind.as_str()
+    }
 }
 
 /// A reason why an object is denied.
@@ -109,6 +124,7 @@ impl Checker {
             },
             networks: NetworkSettings::new(&state.settings, &state.namespace),
             apply: ApplyArgs::default(),
+            nic_list: NicListEffects::default(),
             state,
         }
     }
@@ -126,12 +142,19 @@ impl Checker {
         let (reviewed, others): (Vec<&Document>, Vec<&Document>) = documents
             .iter()
             .partition(|document| is_reviewed(&document.object));
-        for document in others {
+        let former_nics = self.state.cluster.nic_ids().clone();
+        let mut has_nic_list = false;
+        for document in &others {
             // No report contains this object, and a repeated key can hide another object in it.
             print_warnings(document);
+            let is_nic_list = nic_list::is_list(&document.object, &self.state.namespace);
+            has_nic_list |= is_nic_list;
             match self.state.changed(&document.object) {
                 Some(stored) => {
-                    let (merged, _) = self.apply.apply(Some(stored), &document.object);
+                    let (mut merged, _) = self.apply.apply(Some(stored), &document.object);
+                    if is_nic_list {
+                        nic_list::remove_former_entries(&mut merged, stored, &document.object);
+                    }
                     self.state.insert(&merged);
                 }
                 None => self.state.insert(&document.object),
@@ -143,6 +166,14 @@ impl Checker {
         let check = |document| self.apply(document);
         let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
         self.add_warnings(&mut checked);
+        if has_nic_list {
+            self.nic_list = NicListEffects::new(&former_nics, &self.state);
+        }
+        for document in others {
+            if let Some(warning) = skipped_pods::workload_warning(&self.state, &document.object) {
+                print_warning(format_args!("{}: {warning}", document.source));
+            }
+        }
         checked
     }
 
@@ -153,6 +184,8 @@ impl Checker {
         let resources: HashSet<&String> = policies.map(|it| &it.spec().resource_name).collect();
         let is_fact = |kind: &WarningKind| match kind {
             WarningKind::Object => true,
+            // A later policy or pool can change the devices, so they are compared again below.
+            WarningKind::Devices => false,
             WarningKind::Nodes | WarningKind::Rollout => state.has_nodes,
             WarningKind::MissingResource(name) => state.is_complete && !resources.contains(name),
             WarningKind::BridgeGate => {
@@ -160,17 +193,32 @@ impl Checker {
                     && !state.cluster.daemon_settings().manages_bridges
             }
         };
+        let of_networks = network_warnings::find(state);
         for object in checked {
             object
                 .warnings
                 .splice(..0, object.validation.warnings_of(is_fact));
+            for (network, warning) in &of_networks {
+                if object.allowed && object.is_network(network) {
+                    object.warnings.push((*warning).to_owned());
+                }
+            }
         }
     }
 
     /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the objects.
     pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
+        let former_warnings = network_warnings::find(&self.state);
         let checked = self.check_all(documents);
         let Some(denied) = checked.iter().find(|object| !object.allowed) else {
+            // A policy or a pool can break a network that is not in the files.
+            for (network, warning) in
+                network_warnings::find(&self.state).difference(&former_warnings)
+            {
+                if !checked.iter().any(|object| object.is_network(network)) {
+                    print_warning(network_warnings::describe(network, warning));
+                }
+            }
             for object in &checked {
                 // The caller shows the drains and the reboots itself.
                 let rollout = object
@@ -186,7 +234,8 @@ impl Checker {
             return Ok(());
         };
         let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
-        // An ignored object can be the cause of the denial.
+        // An ignored object or an unlisted NIC can be the cause of the denial.
+        self.nic_list.print();
         for ignored in &self.state.ignored {
             print_warning(ignored);
         }
@@ -325,6 +374,11 @@ impl Checker {
             schema.complete(&mut stored);
             stored
         });
+        for field in stored.iter().flat_map(|it| schema.unknown_fields(it)) {
+            checked.warnings.push(format!(
+                "{field}: the CRDs of this version remove this field from the stored object"
+            ));
+        }
         add_webhook_defaults(kind, object, stored.as_ref());
         let subject = ValidationSubject::new(kind, object, stored.as_ref());
         let view = (&self.state.cluster).into();
@@ -398,7 +452,15 @@ impl Checker {
         });
         let is_off = self.state.stored_config().is_some()
             && !Component::Injector.is_enabled(&self.state.config().spec);
+        let is_skipped = skipped_pods::is_skipped(&self.state, &checked.namespace);
         match injection {
+            Ok(
+                Injection::Patched { .. } | Injection::Denied { .. } | Injection::UnknownNetwork,
+            ) if is_skipped => {
+                checked
+                    .warnings
+                    .push(skipped_pods::warning(&checked.namespace));
+            }
             Ok(Injection::Patched { .. } | Injection::Denied { .. }) if is_off => {
                 checked.warnings.push(INJECTOR_OFF.to_owned());
             }

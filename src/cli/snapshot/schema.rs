@@ -47,6 +47,11 @@ impl Schema {
         SCHEMAS.get(kind.as_str()).unwrap_or(&OPEN)
     }
 
+    /// Returns the schema of a kind, also that of node states. `None` for the kinds of others.
+    pub(crate) fn named(kind: &str) -> Option<&'static Self> {
+        SCHEMAS.get(kind)
+    }
+
     /// Removes null fields and sets defaults, as the API server does before admission.
     pub fn complete(&self, object: &mut Value) {
         complete(&self.0, object);
@@ -61,8 +66,16 @@ impl Schema {
 
     /// Returns the paths of unknown fields. kubectl denies them by default, and other clients lose them.
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
+        self.prune(&mut object.clone())
+            .into_iter()
+            .map(|(path, _)| path)
+            .collect()
+    }
+
+    /// Removes the unknown fields, as the API server does. Returns their paths and values.
+    pub(crate) fn prune(&self, object: &mut Value) -> Vec<(String, Value)> {
         let mut unknown = Vec::new();
-        find_unknown(&self.0, object, "", &mut unknown);
+        prune(&self.0, object, "", &mut unknown);
         unknown
     }
 }
@@ -219,29 +232,28 @@ fn check_scalar(schema: &Value, value: &Value, path: &str, errors: &mut Vec<Fiel
     }
 }
 
-fn find_unknown(schema: &Value, value: &Value, path: &str, unknown: &mut Vec<String>) {
+fn prune(schema: &Value, value: &mut Value, path: &str, unknown: &mut Vec<(String, Value)>) {
     match value {
         Value::Object(fields) => {
             // An object without a schema for its fields, such as metadata, accepts all fields.
             if let Some(known) = properties(schema) {
-                for (name, value) in fields {
+                for (name, value) in &mut *fields {
                     match known.get(name) {
-                        Some(schema) => {
-                            find_unknown(schema, value, &child(path, name), unknown);
-                        }
-                        None => unknown.push(child(path, name)),
+                        Some(schema) => prune(schema, value, &child(path, name), unknown),
+                        None => unknown.push((child(path, name), value.take())),
                     }
                 }
+                fields.retain(|name, _| known.contains_key(name));
             } else if let Some(schema) = values(schema) {
                 for (name, value) in fields {
-                    find_unknown(schema, value, &entry_path(path, name), unknown);
+                    prune(schema, value, &entry_path(path, name), unknown);
                 }
             }
         }
         Value::Array(items) => {
             if let Some(schema) = schema.get("items") {
-                for (index, item) in items.iter().enumerate() {
-                    find_unknown(schema, item, &format!("{path}[{index}]"), unknown);
+                for (index, item) in items.iter_mut().enumerate() {
+                    prune(schema, item, &format!("{path}[{index}]"), unknown);
                 }
             }
         }

@@ -9,6 +9,7 @@ use super::{
     Cluster, ReportedState,
     daemon_settings::DaemonSettings,
     ignored_object::IgnoredObject,
+    operating_system::OperatingSystem,
     pool::Pool,
     supported_nics::{CONFIG_MAP, NicIds},
 };
@@ -56,6 +57,9 @@ impl Cluster {
                 let labels = labels.map(|(key, value)| (key.as_str(), value.as_str()));
                 let provider_id = node.spec.and_then(|spec| spec.provider_id);
                 self.insert_node(name, labels, &provider_id.unwrap_or_default());
+                if let Some(info) = node.status.and_then(|status| status.node_info) {
+                    self.set_operating_system(name, OperatingSystem::parse(&info.os_image));
+                }
             }),
             "SriovNetworkNodeState" if is_managed => decode("SriovNetworkNodeState", name, object)
                 .map(|state: ReportedNodeState| {

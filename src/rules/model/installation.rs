@@ -12,6 +12,8 @@ use crate::settings::{
 pub(crate) struct Installation {
     /// The prefix of resource names. Empty if it is unknown.
     pub(crate) resource_prefix: Box<str>,
+    /// The image of the InfiniBand CNI plugin. Empty if it is unknown.
+    pub(crate) infiniband_cni_image: Box<str>,
     /// `None` if the platform is unknown.
     pub(crate) cluster_type: Option<ClusterType>,
     /// False if the operator ignores networks outside its namespace.
@@ -26,6 +28,7 @@ impl Default for Installation {
     fn default() -> Self {
         Self {
             resource_prefix: DEFAULT_RESOURCE_PREFIX.into(),
+            infiniband_cni_image: Box::default(),
             cluster_type: None,
             networks_in_all_namespaces: true,
             kubernetes_minor: None,
@@ -38,6 +41,7 @@ impl From<&ComponentSettings> for Installation {
     fn from(settings: &ComponentSettings) -> Self {
         Self {
             resource_prefix: settings.resource_prefix.as_str().into(),
+            infiniband_cni_image: settings.images.infiniband_cni.as_str().into(),
             cluster_type: Some(settings.cluster_type),
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,
@@ -54,6 +58,7 @@ impl From<&InstallationSettings> for Installation {
                 .as_deref()
                 .unwrap_or_default()
                 .into(),
+            infiniband_cni_image: Box::default(),
             cluster_type: settings.cluster_type,
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,

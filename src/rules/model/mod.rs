@@ -22,6 +22,7 @@ pub(crate) mod nics;
 pub mod node_policy;
 mod node_summary;
 mod nodes;
+pub(crate) mod operating_system;
 pub mod platform;
 pub(crate) mod pod_claims;
 pub(crate) mod pod_fields;
@@ -47,7 +48,7 @@ pub(crate) use self::nodes::SelectionIndex;
 pub(crate) use self::nodes::work;
 use self::{
     daemon_settings::DaemonSettings, installation::Installation, nic_selector::Nic,
-    policies::Policies, pool::Pool, supported_nics::NicIds,
+    operating_system::OperatingSystem, policies::Policies, pool::Pool, supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -118,6 +119,11 @@ impl Cluster {
     /// Adds or replaces a node, and shares the text of its labels.
     pub(crate) fn set_node(&mut self, name: &str, labels: LabelList, provider_id: &str) {
         Arc::make_mut(&mut self.nodes).insert(name, labels, provider_id);
+    }
+
+    /// Records the operating system of a node. Call this after [`Self::set_node`].
+    pub(crate) fn set_operating_system(&mut self, name: &str, system: OperatingSystem) {
+        Arc::make_mut(&mut self.nodes).set_operating_system(name, system);
     }
 
     pub fn remove_node(&mut self, name: &str) {

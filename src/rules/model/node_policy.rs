@@ -82,6 +82,10 @@ impl ParsedPolicy {
         &self.name
     }
 
+    pub(crate) fn uses_vfio(&self) -> bool {
+        self.spec().device_type.as_deref() == Some("vfio-pci")
+    }
+
     /// Returns a text that changes with the spec. A replaced policy with the same spec keeps it.
     pub(crate) fn version(&self) -> String {
         format!("{:08x}", self.spec_hash)

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::{
     LabelList,
     allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation, dra_devices},
+    operating_system::OperatingSystem,
     taint::NodeTaint,
 };
 use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shorten};
@@ -36,6 +37,7 @@ pub struct NodeSummary {
     pub labels: LabelList,
     /// `spec.providerID`, empty if absent.
     pub provider_id: Box<str>,
+    pub(crate) operating_system: OperatingSystem,
     /// True if the condition `Ready` is False or Unknown.
     pub is_down: bool,
     /// The time of the last transition of the condition `Ready`.
@@ -120,10 +122,12 @@ struct KubeletStatus {
     node_info: Option<KubeletInfo>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct KubeletInfo {
     #[serde(rename = "bootID")]
     boot_id: Option<String>,
+    #[serde(rename = "osImage")]
+    os_image: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -142,7 +146,7 @@ impl From<NodeBody> for NodeSummary {
         let taints = spec.taints.unwrap_or_default();
         let mut conditions = status.conditions.iter().flatten();
         let ready = conditions.find(|one| one.r#type == "Ready");
-        let boot_id = status.node_info.and_then(|info| info.boot_id);
+        let KubeletInfo { boot_id, os_image } = status.node_info.unwrap_or_default();
         let has_kubelet = ready.is_some() || status.allocatable.is_some();
         let fields = metadata.annotations.unwrap_or_default();
         let allocation = AllocationAnnotations::from(&fields);
@@ -157,6 +161,7 @@ impl From<NodeBody> for NodeSummary {
         Self {
             labels: metadata.labels,
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
+            operating_system: OperatingSystem::parse(&os_image.unwrap_or_default()),
             is_down: ready.is_some_and(|ready| ready.status != "True"),
             ready_changed_at: ready
                 .and_then(|ready| ready.last_transition_time.as_ref()?.parse().ok()),

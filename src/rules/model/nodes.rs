@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use super::labels::LabelList;
+use super::{labels::LabelList, operating_system::OperatingSystem};
 
 /// A label as `key=value`, which is unambiguous because keys contain no `=`.
 ///
@@ -18,6 +18,7 @@ type Label = Arc<str>;
 pub struct Node {
     name: Arc<str>,
     provider_id: Box<str>,
+    operating_system: OperatingSystem,
     labels: LabelList,
     /// The same labels in the index, sorted by memory address.
     indexed: Box<[Label]>,
@@ -31,6 +32,10 @@ impl Node {
     /// Returns `spec.providerID`, or an empty text if the node has none.
     pub fn provider_id(&self) -> &str {
         &self.provider_id
+    }
+
+    pub(crate) fn operating_system(&self) -> OperatingSystem {
+        self.operating_system
     }
 
     /// Returns the value of a label, if the node has the label.
@@ -140,6 +145,7 @@ impl Nodes {
         let node = Node {
             name: Arc::clone(&name),
             provider_id: provider_id.into(),
+            operating_system: OperatingSystem::default(),
             labels,
             indexed: indexed.into(),
         };
@@ -149,6 +155,12 @@ impl Nodes {
             }
         }
         self.by_name.insert(name, node);
+    }
+
+    pub(crate) fn set_operating_system(&mut self, name: &str, system: OperatingSystem) {
+        if let Some(node) = self.by_name.get_mut(name) {
+            node.operating_system = system;
+        }
     }
 
     pub(crate) fn remove(&mut self, name: &str) {

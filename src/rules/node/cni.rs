@@ -39,10 +39,31 @@ pub(crate) fn sriov_errors(spec: &SriovNetworkSpec) -> Vec<FieldError> {
 
 /// Returns the error that ib-sriov-cni finds (`runIPAMPlugin`).
 pub(crate) fn infiniband_error(ipam: &Map<String, Value>) -> Option<FieldError> {
-    (ipam_type(ipam)? == "dhcp").then(|| {
+    (plugin_type(ipam)? == "dhcp").then(|| {
         let detail = "the type must not be dhcp, because the CNI plugin for InfiniBand rejects it";
         FieldError::invalid("spec.ipam", "dhcp", detail)
     })
+}
+
+/// Returns true if the tag of an image shows an ib-sriov-cni that fails for a VF without a network
+/// interface (`LoadDeviceInfo`). An empty image means the default one.
+pub(crate) fn infiniband_lacks_vfio(image: &str) -> bool {
+    let tagged = image.split('@').next().unwrap_or_default();
+    let Some((_, tag)) = tagged.rsplit_once(':') else {
+        return image.is_empty();
+    };
+    tag.trim_start_matches('v')
+        .split('.')
+        .map(str::parse)
+        .collect::<Result<Vec<u32>, _>>()
+        .is_ok_and(|version| version <= vec![1, 3, 0])
+}
+
+/// Returns true if `ipam` or `metaPlugins` of a network configures the plugin with this name.
+pub(crate) fn has_plugin(field: &str, name: &str) -> bool {
+    field.contains(name)
+        && serde_json::from_str::<Vec<Map<String, Value>>>(&format!("[{field}]"))
+            .is_ok_and(|plugins| plugins.iter().filter_map(plugin_type).any(|it| it == name))
 }
 
 /// Returns the errors that ovs-cni finds (`splitVlanIds`).
@@ -88,7 +109,7 @@ fn has_range(vlans: &Trunk) -> bool {
 
 /// Returns the error that each plugin finds in `ipam`: the type names a program in the directory of the plugins.
 pub(crate) fn ipam_error(ipam: &Map<String, Value>) -> Option<FieldError> {
-    let name = ipam_type(ipam)?;
+    let name = plugin_type(ipam)?;
     let is_name = name.as_str().is_some_and(|name| !name.contains('/'));
     (!is_name).then(|| {
         let detail = "the type must be the name of an IPAM plugin, such as host-local";
@@ -98,7 +119,7 @@ pub(crate) fn ipam_error(ipam: &Map<String, Value>) -> Option<FieldError> {
 
 /// Returns a warning if the plugins ignore `ipam`.
 pub(crate) fn ipam_warning(ipam: &Map<String, Value>) -> Option<String> {
-    let has_type = ipam_type(ipam).is_some_and(|name| name != "");
+    let has_type = plugin_type(ipam).is_some_and(|name| name != "");
     (!ipam.is_empty() && !has_type).then(|| {
         "spec.ipam: has no effect without a \"type\", so that pods get no address".to_owned()
     })
@@ -112,9 +133,9 @@ pub(crate) fn capabilities_error(capabilities: &Map<String, Value>) -> Option<Fi
     Some(FieldError::invalid("spec.capabilities", name, detail))
 }
 
-/// Returns the type of the IPAM plugin. Go decodes the keys of JSON in any letter case.
-fn ipam_type(ipam: &Map<String, Value>) -> Option<&Value> {
-    let types = ipam
+/// Returns the type of a plugin. Go decodes the keys of JSON in any letter case.
+fn plugin_type(config: &Map<String, Value>) -> Option<&Value> {
+    let types = config
         .iter()
         .filter(|(key, _)| key.eq_ignore_ascii_case("type"));
     types.map(|(_, name)| name).find(|name| !name.is_null())

@@ -32,7 +32,7 @@ pub use catalog::{
     OPERATOR_WEBHOOK_CONFIG, ObjectName, VALIDATING_PATH,
 };
 pub use components::Component;
-pub(crate) use components::REQUIRED_ENTRY;
+pub(crate) use components::{REQUIRED_ENTRY, skipped_namespaces};
 pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
 pub use error::{ComponentError, RenderError, RenderWarning};
 pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};

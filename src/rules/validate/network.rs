@@ -4,6 +4,7 @@
 use serde::de::DeserializeOwned;
 
 use super::{
+    network_devices::ResourceDevices,
     subject::{ValidationSettings, ValidationSubject},
     validation::{Validation, WarningKind},
 };
@@ -61,6 +62,10 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
         warn_about_missing_resource(spec.common().resource_name, view, validation);
         for warning in spec.warnings() {
             validation.add_warning(warning);
+        }
+        let devices = ResourceDevices::find(spec.common().resource_name, view);
+        for warning in devices.warnings(kind, subject.spec) {
+            validation.add_warning_of(WarningKind::Devices, warning);
         }
     }
 }

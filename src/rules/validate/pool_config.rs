@@ -1,9 +1,12 @@
 //! Rules of `SriovNetworkPoolConfig`.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde::Deserialize;
 
 use super::{
+    operating_systems::warn_about_arguments,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::{Validation, WarningKind},
 };
@@ -23,7 +26,7 @@ use crate::{
             max_unavailable::{self, MaxUnavailable},
             pool::{Pool, common_drain_limit},
         },
-        node::config_daemon::{NodeChange, NodeEffect},
+        node::config_daemon::{NodeChange, NodeEffect, host},
         rollout::plan::AffectedNodes,
     },
     settings::ClusterType,
@@ -135,6 +138,7 @@ pub(super) fn warn_about_restarts(
     }
     let mut affected = AffectedNodes::default();
     let mut drained = Vec::new();
+    let mut by_new_mode: BTreeMap<&str, Vec<&Node>> = BTreeMap::new();
     for (index, node) in view.cluster.daemon_nodes().enumerate() {
         if index == MAX_COMPARED {
             affected.set_partial();
@@ -147,7 +151,13 @@ pub(super) fn warn_about_restarts(
             let text = format!("rdmaMode: {old} -> {new}, if no other pool selects them");
             affected.add(1, &[NodeChange::of_node(NodeEffect::Restart, text)]);
             drained.push(node);
+            if !is_virtual(node, view) {
+                by_new_mode.entry(new).or_default().push(node);
+            }
         }
+    }
+    for (mode, nodes) in by_new_mode {
+        warn_about_arguments("spec.rdmaMode", host::rdma_step(mode), nodes, validation);
     }
     if !view.cluster.daemon_settings().disables_drain {
         let others = view.cluster.pools();

@@ -34,6 +34,8 @@ pub(crate) enum WarningKind {
     Rollout,
     /// No policy creates this resource.
     MissingResource(String),
+    /// The devices that the policies give to the resource of a network.
+    Devices,
     /// The feature gate for bridges is off.
     BridgeGate,
 }

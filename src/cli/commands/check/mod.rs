@@ -83,6 +83,7 @@ impl CheckCommand {
             .read(&[&*self.files, &self.filename].concat())?;
         let mut checker = Checker::new(self.cluster_state(&input.documents)?).applying(&self.apply);
         let report = CheckReport::new(&mut checker, &input.documents).with_files(&input);
+        checker.nic_list.print();
         let unusable = input.ignored.iter().find(|file| file.unusable);
         if !report.objects.is_empty() {
             self.report.print(&report)?;

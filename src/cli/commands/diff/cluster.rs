@@ -6,13 +6,14 @@ use anyhow::Result;
 use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use serde_json::Value;
 
+use super::stored_fields::StoredFields;
 use crate::{
     api::SriovOperatorConfig,
     cli::output::print_warning,
     cli::snapshot::{
         checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
-        deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, part::Part,
-        plugin_room, reader::FactReader,
+        deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs,
+        nic_list::NicListEffects, part::Part, plugin_room, reader::FactReader,
     },
     k8s::collection::Collection,
     rules::{
@@ -36,6 +37,8 @@ pub(super) struct DiffCluster {
     pub(super) plugins: Vec<ConfigMap>,
     /// The facts about OpenShift.
     pub(super) platform: Platform,
+    pub(super) stored_fields: StoredFields,
+    pub(super) nic_list: NicListEffects,
     /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces, without their status.
     live: BTreeMap<LiveKey, Value>,
 }
@@ -57,6 +60,8 @@ impl DiffCluster {
             connected: connected.clone(),
             state: ClusterState::new(settings).expecting(documents),
             platform: Platform::default(),
+            stored_fields: StoredFields::default(),
+            nic_list: NicListEffects::default(),
             live: BTreeMap::new(),
         };
         cluster.state.plugin_volume = plugin_room::read_volume(connected).await;
@@ -78,10 +83,12 @@ impl DiffCluster {
         let mut checker = Checker::new(cluster.state).applying(apply);
         checker.accept_all(documents)?;
         cluster.state = checker.state;
+        cluster.nic_list = checker.nic_list;
         Ok(cluster)
     }
 
-    fn insert(&mut self, mut object: Value) {
+    fn insert(&mut self, object: Value) {
+        let mut object = self.stored_fields.prune(object, &self.connected.namespace);
         self.state.insert(&object);
         if let Some(fields) = object.as_object_mut() {
             fields.remove("status");

@@ -14,8 +14,10 @@ mod networks;
 mod nodes;
 mod pools;
 mod report;
+mod stored_fields;
 #[cfg(test)]
 mod tests;
+mod workloads;
 
 use std::{io::stdout, path::PathBuf, process::ExitCode};
 
@@ -47,10 +49,13 @@ use crate::{
 /// It changes nothing, needs only read permissions, and also works while the upstream operator runs. So you can test a migration, an
 /// upgrade or a change of the settings.
 ///
+/// Losses come first: stored fields that the CRDs of this version remove, used NICs that the list in
+/// the files lacks, and workloads whose next pods get no VF. Run the command before you apply CRDs.
+///
 /// The settings are those of the Deployment of the operator. All flags and variables of `sriov-operator run` override them. Without a
 /// Deployment, they have the defaults of this version.
 ///
-/// The exit code is 0 without a difference, 1 if the operator would change something, and 2 if the command fails.
+/// The exit code is 0 without a difference, 1 if the operator would change or lose something, and 2 if the command fails.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator diff
@@ -95,12 +100,25 @@ impl DiffCommand {
             .directories
             .read_all(&[&*self.filename, &self.files].concat())?;
         let report = process::runtime()?.block_on(self.report(documents))?;
+        let losses = report.print_losses(self.color.is_enabled());
+        if self.output == DiffFormat::Diff {
+            output::print(&mut stdout().lock(), &losses)?;
+        } else {
+            // Programs read the standard output of the other formats.
+            for loss in &report.losses {
+                output::print_to_stderr(format_args!("loss: {loss}"));
+            }
+        }
         for warning in &report.warnings {
             output::print_warning(warning);
         }
         let text = report.print(self.output, self.color.is_enabled())?;
         output::print(&mut stdout().lock(), &text)?;
-        Ok(report.changes.is_empty())
+        if !report.losses.is_empty() && !report.changes.is_empty() {
+            // A long diff moves the losses off the screen.
+            output::print_warning("read the losses at the beginning of the output");
+        }
+        Ok(report.changes.is_empty() && report.losses.is_empty())
     }
 
     async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
@@ -117,6 +135,12 @@ impl DiffCommand {
         ))
         .await?;
         let mut report = DiffReport::default();
+        cluster.stored_fields.report(&mut report);
+        report.losses.extend_from_slice(&cluster.nic_list.losses);
+        report
+            .warnings
+            .extend_from_slice(&cluster.nic_list.warnings);
+        workloads::compare(&cluster, &mut report).await;
         components::compare(&cluster, &added, &mut report).await?;
         nodes::compare(&cluster, &mut report);
         networks::compare(&cluster, &mut report)?;

@@ -59,6 +59,9 @@ pub(crate) struct ObjectChange {
 /// All differences.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct DiffReport {
+    /// The settings, NICs and workloads that stop working, each with the remedy.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) losses: Vec<String>,
     pub(crate) changes: Vec<ObjectChange>,
     /// The tasks that the operator cannot do, each with the reason.
     pub(crate) warnings: Vec<String>,
@@ -79,6 +82,16 @@ impl DiffReport {
             before,
             after,
         });
+    }
+
+    /// Returns one line for each loss.
+    pub(crate) fn print_losses(&self, colors: bool) -> String {
+        let label = output::paint("loss", output::BAD, colors);
+        let mut text = String::new();
+        for loss in &self.losses {
+            text.extend([label.as_str(), ": ", &escape_control(loss), "\n"]);
+        }
+        text
     }
 
     /// Returns the differences as text.

@@ -18,7 +18,7 @@ use crate::{
         input::{self, Document},
         readable::Readable,
     },
-    rules::network::RESOURCE_ANNOTATION,
+    rules::{network::RESOURCE_ANNOTATION, validate::network_devices::REPEATS_ADDRESSES},
 };
 
 /// The flag that sets each field.
@@ -142,6 +142,10 @@ fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>)
             );
         }
         for warning in checked.warnings {
+            // `Ipam::choose` gives this warning together with the flags that avoid it.
+            if warning == REPEATS_ADDRESSES {
+                continue;
+            }
             // Each policy has its own nodes, so equal warnings are different facts.
             if has_several_policies {
                 warnings.push(format!("{}: {warning}", checked.name));

@@ -28,7 +28,9 @@ use crate::{
             directory::DirectoryArgs,
             input::Document,
             kubectl_apply::{ApplyArgs, warn_about_namespace},
-            live, plugin_room,
+            live,
+            part::Part,
+            plugin_room,
             reader::FactReader,
             source::{SourceArgs, check_dump_has_nodes, kinds},
         },
@@ -39,6 +41,11 @@ use crate::{
 
 /// Exit code if a file is not usable.
 const UNUSABLE: u8 = 2;
+const NETWORK_KINDS: [ResourceKind; 3] = [
+    ResourceKind::Network,
+    ResourceKind::IbNetwork,
+    ResourceKind::OvsNetwork,
+];
 
 /// Show which nodes a change drains or reboots, and why.
 ///
@@ -113,6 +120,13 @@ impl PlanCommand {
         let state = live::read(&cluster, &self.source.given_settings(), &kinds, documents).await;
         let mut state = state.context("failed to read the cluster")?;
         state.plugin_volume = plugin_room::read_volume(&cluster).await;
+        if !documents.is_empty() {
+            // The networks only add warnings, so the user needs no permission to list them.
+            let networks = NETWORK_KINDS.map(Part::Everywhere);
+            FactReader::new(&cluster)
+                .for_each_of(&networks, |network| state.insert(&network))
+                .await;
+        }
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();
         let (mut report, reader) = (self.plan(state, documents)?, FactReader::new(&cluster));
@@ -142,6 +156,7 @@ impl PlanCommand {
         }
         let mut checker = Checker::new(state).applying(&self.apply);
         checker.accept_all(documents)?;
+        checker.nic_list.print();
         Ok(RolloutReport::new(&checker.state, &before))
     }
 }

@@ -16,7 +16,7 @@ use crate::{
         node::{
             config_daemon::{
                 NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect,
-                predict_changes,
+                predict_changes_on,
             },
             device_plugin::restart::PluginEffect,
             resources::moved_resources,
@@ -253,17 +253,26 @@ impl<'a> NodeComparison<'a> {
             let is_selected = node.is_some_and(|node| !cluster.policies_of(node).is_empty());
             return is_selected.then(NodeChange::unknown).into_iter().collect();
         };
-        predict_changes(&RolloutView {
-            reported,
-            before: stored,
-            after: &plan.spec,
-            is_spec_changed: hash_spec(stored) != hash_spec(&plan.spec),
-            settings_before: self.before.settings,
-            settings: DaemonSettings {
-                disables_drain: false,
-                ..cluster.daemon_settings()
+        let system = self
+            .state
+            .nodes
+            .get(name)
+            .map(|node| node.operating_system)
+            .unwrap_or_default();
+        predict_changes_on(
+            system,
+            &RolloutView {
+                reported,
+                before: stored,
+                after: &plan.spec,
+                is_spec_changed: hash_spec(stored) != hash_spec(&plan.spec),
+                settings_before: self.before.settings,
+                settings: DaemonSettings {
+                    disables_drain: false,
+                    ..cluster.daemon_settings()
+                },
             },
-        })
+        )
     }
 
     /// Returns true if the device plugin gets another configuration or another pod. The operator then restarts it.

@@ -40,7 +40,7 @@ pub(crate) struct ProtectedPod {
     pub(crate) allowed_evictions: i32,
 }
 
-/// Returns the protected pods on these nodes, sorted by node.
+/// Returns the protected pods on these nodes, sorted by node. Those that block a drain come first.
 pub(crate) async fn find(
     reader: &FactReader<'_>,
     evictions: &BTreeMap<&str, DrainRequest>,
@@ -67,6 +67,7 @@ pub(crate) async fn find(
     }
     drop_pods_without_vfs(reader, &mut pods).await;
     pods.sort_unstable();
+    pods.sort_by_key(|(pod, _)| pod.allowed_evictions > 0);
     pods.into_iter().map(|(pod, _)| pod).collect()
 }
 

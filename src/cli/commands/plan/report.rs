@@ -94,12 +94,10 @@ impl RolloutReport {
         let mut comparison = NodeComparison::new(state, before);
         let mut names: Vec<&str> = state.cluster.nodes().names().collect();
         names.sort_unstable();
-        let mut notes = state.ignored.clone();
-        notes.extend(describe_running_drains(state, &names));
-        notes.extend(describe_waiting_policies(state));
+        let mut notes = Vec::new();
         let mut nodes = Vec::new();
         let mut summary = EffectCounts::default();
-        for name in names {
+        for name in &names {
             let Some(node) = comparison.compare(name) else {
                 continue;
             };
@@ -117,9 +115,9 @@ impl RolloutReport {
             }
             nodes.push(node);
         }
-        notes.splice(..0, comparison.room_warnings());
+        notes.extend(comparison.room_warnings());
         if comparison.needs_pause {
-            notes.insert(0, TWO_STEPS.to_owned());
+            notes.push(TWO_STEPS.to_owned());
         }
         let moved = nodes.iter().flat_map(|node| &node.moved_resources);
         for resource in moved.collect::<BTreeSet<_>>() {
@@ -128,6 +126,10 @@ impl RolloutReport {
             ));
         }
         notes.append(&mut comparison.notes);
+        // The screen shows only the first notes, so those about the change come before these.
+        notes.extend_from_slice(&state.ignored);
+        notes.extend(describe_running_drains(state, &names));
+        notes.extend(describe_waiting_policies(state));
         Self {
             summary,
             drains: drains(state, &nodes),
@@ -140,12 +142,13 @@ impl RolloutReport {
         }
     }
 
-    /// Groups the nodes by their changes. Reboots come first, and then possible reboots, failures and drains.
+    /// Groups the nodes by their changes. The order is: failures, reboots, possible reboots, drains.
     fn groups(&self) -> Vec<EqualNodes<'_>> {
         let mut groups = BTreeMap::new();
         for node in &self.nodes {
             let is_reboot = |effect| effect == Some(NodeEffect::Restart);
             let rank = (
+                node.effect == NodeEffect::Fail,
                 is_reboot(Some(node.effect)),
                 is_reboot(node.possible_effect),
                 node.effect,

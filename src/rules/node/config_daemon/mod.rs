@@ -33,6 +33,7 @@ mod change;
 mod drain_request;
 pub(crate) mod failures;
 mod firmware;
+pub(crate) mod host;
 pub mod known_errors;
 pub(crate) mod limits;
 pub(crate) mod link;
@@ -53,18 +54,29 @@ pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
 pub(crate) use timing::settle_time;
 pub use view::RolloutView;
 
-use crate::{api::SriovNetworkNodeStateSpec, rules::model::daemon_settings::DaemonSettings};
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    rules::model::{daemon_settings::DaemonSettings, operating_system::OperatingSystem},
+};
 
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.
 pub fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
-    let rdma_mode = node::rdma_mode(view);
+    predict_changes_on(OperatingSystem::Other, view)
+}
+
+/// Returns the changes like [`predict_changes`], with texts that name the limits of the host.
+pub(crate) fn predict_changes_on(
+    system: OperatingSystem,
+    view: &RolloutView<'_>,
+) -> Vec<NodeChange> {
+    let rdma_mode = node::rdma_mode(view, system);
     let is_replaced = view.settings.replaces_daemon(view.settings_before);
     let is_compared =
         view.is_spec_changed || is_replaced || !view.reported.is_synced || rdma_mode.is_some();
     let mut changes = Vec::new();
     if is_compared || nics::is_drifted(view) {
         changes.extend(rdma_mode);
-        changes.extend(node::first_vfio(view));
+        changes.extend(node::first_vfio(view, system));
         changes.extend(node::first_switchdev(view));
         changes.extend(node::bridges(view));
         changes.extend(firmware::changes(view));

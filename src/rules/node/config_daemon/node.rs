@@ -5,15 +5,19 @@ use super::{
         NodeChange,
         NodeEffect::{Drain, Restart},
     },
+    host,
     view::RolloutView,
 };
-use crate::api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV};
+use crate::{
+    api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV},
+    rules::model::operating_system::OperatingSystem,
+};
 
 /// The driver and device type of virtual functions for user space.
 const VFIO: &str = "vfio-pci";
 
 /// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual machines ignores the mode.
-pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
+pub(super) fn rdma_mode(view: &RolloutView<'_>, system: OperatingSystem) -> Option<NodeChange> {
     if view.reported.is_virtual() {
         return None;
     }
@@ -27,13 +31,16 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>) -> Option<NodeChange> {
     };
     (old != new).then(|| {
         let (old, new) = (old.unwrap_or("none"), new.unwrap_or("none"));
-        let text = format!("rdmaMode: {old} -> {new}");
+        let mut text = format!("rdmaMode: {old} -> {new}");
+        if host::needs_manual_arguments(system) {
+            text = describe_loop(&text, system, host::rdma_step(new));
+        }
         NodeChange::of_node(Restart, text)
     })
 }
 
 /// Returns the change for the first virtual function with vfio-pci. The kernel of the node may lack the arguments for it.
-pub(super) fn first_vfio(view: &RolloutView<'_>) -> Option<NodeChange> {
+pub(super) fn first_vfio(view: &RolloutView<'_>, system: OperatingSystem) -> Option<NodeChange> {
     let uses_vfio = |spec: &SriovNetworkNodeStateSpec| {
         let mut groups = spec.groups();
         groups.any(|group| group.device_type.as_deref() == Some(VFIO))
@@ -45,9 +52,19 @@ pub(super) fn first_vfio(view: &RolloutView<'_>) -> Option<NodeChange> {
         .any(|vfs| &*vfs.driver == VFIO)
         || (view.reported.is_synced && uses_vfio(view.before));
     (uses_vfio(view.after) && !is_in_use && !view.reported.is_virtual()).then(|| {
-        let text = "first vfio-pci, if the kernel lacks intel_iommu=on or iommu=pt";
+        let text = if host::needs_manual_arguments(system) {
+            describe_loop("vfio-pci", system, host::IOMMU_STEP)
+        } else {
+            "first vfio-pci, if the kernel lacks intel_iommu=on or iommu=pt".to_owned()
+        };
         NodeChange::of_node(Restart, text).uncertain()
     })
+}
+
+/// Describes a change of the kernel arguments that the config daemon cannot make.
+fn describe_loop(change: &str, system: OperatingSystem, step: &str) -> String {
+    let system = system.name();
+    format!("{change}: endless reboots on {system}, unless you first {step}")
 }
 
 /// Returns the change for the first NIC in the mode switchdev. The config daemon adds the hardware offload to the service of Open

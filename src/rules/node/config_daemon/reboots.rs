@@ -6,7 +6,10 @@
 //! state is `Draining`, and reset the request after a success.
 
 use super::{change::NodeEffect, firmware, node, reported::ReportedNode, view::RolloutView};
-use crate::{api::SriovNetworkNodeStateSpec, rules::model::daemon_settings::DaemonSettings};
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    rules::model::{daemon_settings::DaemonSettings, operating_system::OperatingSystem},
+};
 
 /// Returns true if a new spec may reboot a node whose stored spec needs no reboot.
 pub(crate) fn adds_reboot(
@@ -30,8 +33,8 @@ pub(crate) fn adds_reboot(
     };
     settings.uses_systemd
         || changes_firmware(&view)
-        || node::rdma_mode(&view).is_some()
-        || node::first_vfio(&view).is_some()
+        || node::rdma_mode(&view, OperatingSystem::Other).is_some()
+        || node::first_vfio(&view, OperatingSystem::Other).is_some()
         || node::first_switchdev(&view).is_some()
 }
 
@@ -60,7 +63,7 @@ impl PendingReboot {
         };
         Self {
             for_firmware: changes_firmware(&view),
-            for_rdma_mode: node::rdma_mode(&view).is_some(),
+            for_rdma_mode: node::rdma_mode(&view, OperatingSystem::Other).is_some(),
         }
     }
 

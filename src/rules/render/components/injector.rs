@@ -16,7 +16,7 @@ use crate::{
         conditions::MatchCondition,
         definition::{ComponentDefinition, ComponentValues},
     },
-    settings::{FailurePolicy, InjectorSettings},
+    settings::{FailurePolicy, InjectorSettings, Settings},
 };
 
 /// The name of the entry that `--require-injector` adds to the webhook configuration.
@@ -69,11 +69,7 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
             expression: input.injector_condition.to_owned(),
         }]
     });
-    let exempt = settings.injector_webhook.exempt_namespaces.iter();
-    let exempt: BTreeSet<&str> = exempt
-        .map(String::as_str)
-        .chain(["kube-system", &input.settings.process.namespace])
-        .collect();
+    let exempt = skipped_namespaces(input.settings);
     let registration = input.injector_registration.context(failure_policy(input));
     let values = webhook
         .values(input)?
@@ -128,6 +124,18 @@ pub(crate) fn add_required_entry(configuration: &mut Value, input: &RenderInput<
     });
     json_patch::merge(&mut entry, &changes);
     entries.push(entry);
+}
+
+/// Returns the namespaces whose pods the API server does not send to the injector.
+pub(crate) fn skipped_namespaces(settings: &Settings) -> BTreeSet<&str> {
+    settings
+        .components
+        .injector_webhook
+        .exempt_namespaces
+        .iter()
+        .map(String::as_str)
+        .chain(["kube-system", &settings.process.namespace])
+        .collect()
 }
 
 /// Returns the arguments that pass the settings on to `sriov-operator webhook`.

@@ -13,7 +13,7 @@ mod webhook;
 
 use std::fmt;
 
-pub(crate) use self::injector::{REQUIRED_ENTRY, add_required_entry};
+pub(crate) use self::injector::{REQUIRED_ENTRY, add_required_entry, skipped_namespaces};
 use super::{ObjectName, definition::ComponentDefinition};
 use crate::api::SriovOperatorConfigSpec;
 

@@ -23,6 +23,7 @@ use crate::{
         validate::{
             Validation, ValidationSettings, WarningKind,
             node_groups::{NodeGroup, NodeGroups},
+            operating_systems,
             rollout::Rollout,
         },
     },
@@ -52,6 +53,7 @@ pub(crate) fn check<'a>(
     }
 
     let groups = NodeGroups::new(policy.name(), view, &nodes);
+    operating_systems::warn_about_policy(policy, &groups.groups, cluster, validation);
     let mut conflicts = Conflicts::new(policy);
     let mut resource = SharedResource::new(policy);
     let mut limits = NicLimits::default();

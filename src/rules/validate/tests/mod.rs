@@ -3,6 +3,7 @@
 mod configs;
 mod conformance;
 mod kinds;
+mod limits;
 mod networks;
 mod properties;
 mod rollouts;

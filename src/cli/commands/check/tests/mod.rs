@@ -25,6 +25,7 @@ use crate::{
 mod agreement;
 mod apply;
 mod effects;
+mod limits;
 mod offline;
 mod repository;
 mod shown;

@@ -97,6 +97,24 @@ fn a_changed_policy_drains_and_restarts_nodes_in_the_order_of_the_pool() {
 }
 
 #[test]
+fn a_reboot_loop_on_ubuntu_is_named_with_its_remedy() {
+    let mut ubuntu = node("worker-1", &json!({}));
+    ubuntu["status"] = json!({"nodeInfo": {"osImage": "Ubuntu 24.04.2 LTS"}});
+    let spec = json!({"rdmaMode": "exclusive"});
+    let pool = custom_resource_in(NAMESPACE, "SriovNetworkPoolConfig", "workers", spec);
+    let vfio = policy(&json!({"deviceType": "vfio-pci"}));
+    for (object, argument) in [(vfio, "iommu=pt"), (pool, "ib_core.netns_mode=0")] {
+        let plan = plan(&[ubuntu.clone(), object]).unwrap();
+        let text = plan["nodes"][1]["changes"][0]["text"].to_string();
+        assert!(
+            text.contains("endless reboots on Ubuntu") && text.contains(argument),
+            "{plan:#}"
+        );
+        assert!(!plan["nodes"][0].to_string().contains("endless"));
+    }
+}
+
+#[test]
 fn pools_and_the_config_restart_nodes() {
     let object =
         |kind: &str, name: &str, spec: Value| custom_resource_in(NAMESPACE, kind, name, spec);

@@ -1,0 +1,47 @@
+//! Finds the networks of a cluster state whose CNI plugins cannot use the devices of their resource.
+
+use std::collections::{BTreeSet, HashMap};
+
+use serde_json::Value;
+
+use super::cluster_state::ClusterState;
+use crate::rules::{
+    network::{NetworkKind, NetworkRef},
+    validate::{ResourceKind, network_devices::ResourceDevices},
+};
+
+/// Returns each warning with its network.
+pub(crate) fn find(state: &ClusterState) -> BTreeSet<(NetworkRef, &'static str)> {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let mut resources: HashMap<String, ResourceDevices> = HashMap::new();
+    let mut warnings = BTreeSet::new();
+    for resource_kind in ResourceKind::ALL {
+        let Some(kind) = NetworkKind::parse(resource_kind.as_str()) else {
+            continue;
+        };
+        for object in state.all(resource_kind) {
+            let devices = resources
+                .entry(text(&object["spec"]["resourceName"]))
+                .or_insert_with_key(|name| ResourceDevices::find(name, (&state.cluster).into()));
+            for warning in devices.warnings(kind, &object["spec"]) {
+                let network = NetworkRef {
+                    kind,
+                    namespace: text(&object["metadata"]["namespace"]),
+                    name: text(&object["metadata"]["name"]),
+                };
+                warnings.insert((network, warning));
+            }
+        }
+    }
+    warnings
+}
+
+/// Returns a warning together with the name of its network.
+pub(crate) fn describe(network: &NetworkRef, warning: &str) -> String {
+    let NetworkRef {
+        kind,
+        namespace,
+        name,
+    } = network;
+    format!("{} {namespace}/{name}: {warning}", kind.as_str())
+}
