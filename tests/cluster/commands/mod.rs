@@ -6,6 +6,7 @@ mod diff;
 mod documented;
 mod inventory;
 mod kubectl;
+mod losses;
 mod operations;
 mod plan;
 mod reader;

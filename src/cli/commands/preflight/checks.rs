@@ -1,7 +1,7 @@
 //! Decides about each requirement of the installation.
 
 use super::{
-    facts::{ClusterFacts, FoundDaemonSet},
+    facts::{ClusterFacts, FoundDaemonSet, FoundOperator},
     report::{
         Check,
         CheckResult::{Failed, Passed, Unknown, Warning},
@@ -12,13 +12,17 @@ use crate::{
     base::text::{ShortList, node_count, quote},
     cli::snapshot::live::WHEREABOUTS_GROUP,
     k8s::apply::Kind,
-    rules::model::daemon_nodes::default_daemon_nodes,
+    rules::{
+        model::{Node, daemon_nodes::default_daemon_nodes},
+        node::config_daemon::host,
+    },
 };
 
 /// The oldest version of Kubernetes that the chart accepts.
 pub(super) const OLDEST_KUBERNETES: (u32, u32) = (1, 30);
 /// The default of the chart value `operator.cniBinPath`.
 pub(super) const DEFAULT_CNI_DIRECTORY: &str = "/opt/cni/bin";
+const K3S_CNI_DIRECTORY: &str = "/var/lib/rancher/k3s/data/cni";
 const ENFORCE_LABEL: &str = "pod-security.kubernetes.io/enforce";
 const OPENSHIFT_GROUP: &str = "config.openshift.io";
 
@@ -47,8 +51,15 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
 }
 
 fn is_installed(facts: &ClusterFacts) -> bool {
-    let mut operators = facts.operators.read().into_iter().flatten();
-    operators.any(|it| it.is_own && it.namespace == facts.namespace)
+    installed_operator(facts).is_some()
+}
+
+fn installed_operator(facts: &ClusterFacts) -> Option<&FoundOperator> {
+    facts
+        .operators
+        .read()?
+        .iter()
+        .find(|it| it.is_own && it.namespace == facts.namespace)
 }
 
 fn kubernetes(facts: &ClusterFacts) -> Finding {
@@ -79,20 +90,23 @@ fn nodes(facts: &ClusterFacts) -> Finding {
     Finding::of(&facts.nodes, |nodes| {
         let selector = default_daemon_nodes(nodes, None);
         let selected = nodes
-            .iter()
-            .filter(|node| node.has_labels(&selector))
-            .count();
+            .selection(&selector)
+            .map(|selection| nodes.selected(&selection))
+            .unwrap_or_default();
         let labels: Vec<String> = selector
             .iter()
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
         let message = format!(
-            "the default selector of the config daemon selects {selected} of {}: {}",
+            "the default selector of the config daemon selects {} of {}: {}",
+            selected.len(),
             node_count(nodes.iter().count()),
             labels.join(",")
         );
-        if selected > 0 {
-            return Passed.because(message);
+        if !selected.is_empty() {
+            let mut finding = Passed.because(message);
+            warn_about_systems(&selected, &mut finding);
+            return finding;
         }
         Warning.because(message).with_fix(
             "Add Linux nodes with SR-IOV NICs, or set the chart value sriovOperatorConfig.configDaemonNodeSelector.",
@@ -100,7 +114,78 @@ fn nodes(facts: &ClusterFacts) -> Finding {
     })
 }
 
+fn warn_about_systems(nodes: &[&Node], finding: &mut Finding) {
+    let mut unusable = ShortList::default();
+    let mut manual = ShortList::default();
+    for node in nodes {
+        let system = node.operating_system();
+        let name = || format!("{} ({})", node.name(), system.name());
+        if !host::can_run_daemon(system) {
+            unusable.add(name);
+        } else if host::needs_manual_arguments(system) {
+            manual.add(name);
+        }
+    }
+    if !unusable.is_empty() {
+        finding.add_warning(
+            &format!("The config daemon cannot work on {}", unusable.join(", ")),
+            "Exclude them with the chart value sriovOperatorConfig.configDaemonNodeSelector.",
+        );
+    }
+    if !manual.is_empty() {
+        let problem = format!(
+            "With vfio-pci or rdmaMode, a missing kernel argument causes endless reboots of {}",
+            manual.join(", ")
+        );
+        finding.add_warning(
+            &problem,
+            "Before you use these settings, see docs/install/prepare-nodes.md.",
+        );
+    }
+}
+
 fn multus(facts: &ClusterFacts) -> Finding {
+    let mut finding = multus_pods(facts);
+    if let Some(directory) = needed_cni_directory(facts) {
+        finding.add_warning(
+            "Multus looks for the CNI plugins in another directory",
+            format!(
+                "Set the chart value operator.cniBinPath to {}, where Multus has its plugins.",
+                quote(directory)
+            ),
+        );
+    }
+    let step = "Set cni.exclusive=false in the chart of Cilium.";
+    if facts.has_exclusive_cilium.read() == Some(&true) {
+        finding.add_warning("Cilium disables the configuration of Multus", step);
+    } else if let Some(reason) = facts.has_exclusive_cilium.reason() {
+        finding.add_warning(&format!("Cilium can disable Multus, and {reason}"), step);
+    }
+    finding
+}
+
+/// Returns the directory of the plugins of Multus, if the operator uses another one.
+fn needed_cni_directory(facts: &ClusterFacts) -> Option<&str> {
+    let of_multus = facts
+        .daemon_sets
+        .read()?
+        .multus
+        .iter()
+        .max_by_key(|multus| multus.ready)
+        .and_then(|multus| multus.cni_directory.as_deref());
+    let needed = match of_multus {
+        Some(directory) => directory,
+        None if facts.version.contains("+k3s") => K3S_CNI_DIRECTORY,
+        None => return None,
+    };
+    let used = match installed_operator(facts) {
+        Some(operator) => operator.cni_directory.as_deref()?,
+        None => DEFAULT_CNI_DIRECTORY,
+    };
+    (needed != used).then_some(needed)
+}
+
+fn multus_pods(facts: &ClusterFacts) -> Finding {
     const INSTALL: &str = "Install Multus: https://github.com/k8snetworkplumbingwg/multus-cni";
     if !facts
         .api_groups
@@ -121,7 +206,7 @@ fn multus(facts: &ClusterFacts) -> Finding {
             name,
             ready,
             desired,
-            cni_directory,
+            ..
         } = multus;
         let message =
             format!("the DaemonSet {namespace}/{name} has {ready} of {desired} pods ready");
@@ -133,18 +218,6 @@ fn multus(facts: &ClusterFacts) -> Finding {
         let mut finding = result.because(message);
         if result != Passed {
             finding = finding.with_fix(format!("kubectl -n {namespace} describe daemonset {name}"));
-        }
-        let directory = cni_directory
-            .as_deref()
-            .filter(|it| *it != DEFAULT_CNI_DIRECTORY);
-        if let Some(directory) = directory.filter(|_| !is_installed(facts)) {
-            if result == Passed {
-                finding.result = Warning;
-            }
-            finding = finding.with_fix(format!(
-                "Set the chart value operator.cniBinPath to {}, where Multus has its plugins.",
-                quote(directory)
-            ));
         }
         finding
     })

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
-    core::v1::{Namespace, Node, PodSpec},
+    core::v1::{ConfigMap, Namespace, Node, PodSpec},
 };
-use kube::{ResourceExt, api::PartialObjectMeta};
+use kube::ResourceExt;
 use serde_json::Value;
 
 use super::permissions;
@@ -20,7 +20,7 @@ use crate::{
         reader::FactReader,
     },
     k8s::{call::call, collection::Collection},
-    rules::model::Nodes,
+    rules::model::{NodeSummary, Nodes},
 };
 
 #[derive(Clone, Debug)]
@@ -34,6 +34,8 @@ pub(super) struct ClusterFacts {
     pub(super) namespace_labels: Readable<Option<BTreeMap<String, String>>>,
     pub(super) nodes: Readable<Nodes>,
     pub(super) daemon_sets: Readable<NetworkDaemonSets>,
+    /// True if Cilium removes the configurations of other CNI plugins from the nodes.
+    pub(super) has_exclusive_cilium: Readable<bool>,
     pub(super) operators: Readable<Vec<FoundOperator>>,
     /// The webhook configurations that have the names of ours, each with the namespace that it calls.
     pub(super) webhooks: Readable<Vec<(String, String)>>,
@@ -63,6 +65,8 @@ pub(super) struct FoundOperator {
     pub(super) name: String,
     /// False for the upstream operator.
     pub(super) is_own: bool,
+    /// The directory into which the operator installs the CNI plugins.
+    pub(super) cni_directory: Option<String>,
 }
 
 pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
@@ -74,7 +78,7 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     let has_namespace = !matches!(namespace, Readable::Read(None));
     let (mut nodes, mut daemon_sets, mut operators) =
         (Nodes::default(), NetworkDaemonSets::default(), Vec::new());
-    let all_nodes = Collection::of::<Node>(None).metadata_only();
+    let all_nodes = Collection::of::<Node>(None);
     let all_daemon_sets = Collection::of::<DaemonSet>(None);
     let all_deployments = Collection::of::<Deployment>(None);
     let (
@@ -88,9 +92,11 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     ) = tokio::join!(
         call("read", "the version", cluster.client.apiserver_version()),
         reader.api_groups(),
-        reader.for_each(&all_nodes, |node: PartialObjectMeta| add_node(
-            &mut nodes, &node
-        )),
+        reader.scan(
+            &all_nodes,
+            |_| true,
+            |object, node| add_node(&mut nodes, &object.key.name, node)
+        ),
         reader.for_each(&all_daemon_sets, |found: DaemonSet| daemon_sets.add(&found)),
         reader.scan(
             &all_deployments,
@@ -102,10 +108,13 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
         read_webhooks(&reader),
         permissions::find_missing(cluster, has_namespace),
     );
+    let version = version?.git_version;
+    let api_groups = groups?;
     Ok(ClusterFacts {
         namespace: cluster.namespace.clone(),
-        version: version?.git_version,
-        api_groups: groups?,
+        version,
+        has_exclusive_cilium: read_exclusive_cilium(&reader, &api_groups).await,
+        api_groups,
         namespace_labels: namespace.map(|found| found.map(|found| found.labels().clone())),
         nodes: listed_nodes.map(|()| nodes),
         daemon_sets: listed_daemon_sets.map(|()| daemon_sets),
@@ -115,11 +124,23 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     })
 }
 
-fn add_node(nodes: &mut Nodes, node: &PartialObjectMeta) {
-    let labels = node.metadata.labels.iter().flatten();
-    let labels = labels.map(|(key, value)| (key.as_str(), value.as_str()));
-    let name = node.metadata.name.as_deref().unwrap_or_default();
-    nodes.insert(name, labels.collect(), "");
+fn add_node(nodes: &mut Nodes, name: &str, node: NodeSummary) {
+    nodes.insert(name, node.labels, "");
+    nodes.set_operating_system(name, node.operating_system);
+}
+
+async fn read_exclusive_cilium(
+    reader: &FactReader<'_>,
+    api_groups: &BTreeSet<String>,
+) -> Readable<bool> {
+    if !api_groups.contains("cilium.io") {
+        return Readable::Read(false);
+    }
+    let configs = Collection::of::<ConfigMap>(None).named("cilium-config");
+    let mut is_exclusive = false;
+    let add = |config: Value| is_exclusive |= config["data"]["cni-exclusive"] == "true";
+    let listed = reader.for_each(&configs, add).await;
+    listed.map(|()| is_exclusive)
 }
 
 async fn read_webhooks(reader: &FactReader<'_>) -> Readable<Vec<(String, String)>> {
@@ -193,13 +214,20 @@ impl FoundOperator {
     /// Returns `None` if the Deployment is no SR-IOV operator.
     pub(super) fn new(deployment: &Deployment) -> Option<Self> {
         let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
-        let mut variables = pod.containers.iter().flat_map(|it| it.env.iter().flatten());
-        variables
-            .any(|variable| variable.name == OPERATOR_VARIABLE)
-            .then(|| Self {
-                namespace: deployment.namespace().unwrap_or_default(),
-                name: deployment.name_any(),
-                is_own: is_operator(deployment),
-            })
+        let variable = |name: &str| {
+            pod.containers
+                .iter()
+                .flat_map(|container| container.env.iter().flatten())
+                .find(|variable| variable.name == name)
+        };
+        variable(OPERATOR_VARIABLE)?;
+        Some(Self {
+            namespace: deployment.namespace().unwrap_or_default(),
+            name: deployment.name_any(),
+            is_own: is_operator(deployment),
+            cni_directory: variable("SRIOV_CNI_BIN_PATH")
+                .and_then(|variable| variable.value.as_deref())
+                .map(|path| path.trim_end_matches('/').to_owned()),
+        })
     }
 }

@@ -19,7 +19,7 @@ use crate::cli::{output::ReportArgs, snapshot::client::ClusterArgs};
 
 /// Check if the cluster is ready for the operator, and show how to fix it.
 ///
-/// The command checks the version of Kubernetes, the nodes, Multus, Whereabouts, Pod Security, your permissions, and if another
+/// The command checks the version of Kubernetes, the nodes and their operating systems, Multus, Whereabouts, Pod Security, your permissions, and if another
 /// SR-IOV operator runs. It works before the installation, and changes nothing. --namespace names the namespace into which you
 /// install the operator.
 ///

@@ -59,6 +59,15 @@ impl Finding {
         }
     }
 
+    /// Adds a problem that does not prevent the installation, with the step that solves it.
+    pub(super) fn add_warning(&mut self, problem: &str, step: impl Into<String>) {
+        if self.result == CheckResult::Passed {
+            self.result = CheckResult::Warning;
+        }
+        self.message = format!("{}. {problem}", self.message);
+        self.fix.push(step.into());
+    }
+
     pub(super) fn with_fix(mut self, step: impl Into<String>) -> Self {
         self.fix.push(step.into());
         self

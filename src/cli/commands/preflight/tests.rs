@@ -15,7 +15,7 @@ use crate::{
         output::Report,
         snapshot::{input, readable::Readable},
     },
-    rules::model::Nodes,
+    rules::model::{Nodes, operating_system::OperatingSystem},
 };
 
 const MULTUS: &str = "ghcr.io/k8snetworkplumbingwg/multus-cni:v4";
@@ -64,6 +64,7 @@ fn ready_cluster() -> ClusterFacts {
         namespace_labels: level("privileged"),
         nodes: Readable::Read(nodes),
         daemon_sets: daemon_sets(&[(MULTUS, 2), ("example.com/other", 0)], "/opt/cni/bin/"),
+        has_exclusive_cilium: Readable::Read(false),
         operators: Readable::Read(Vec::new()),
         webhooks: Readable::Read(Vec::new()),
         missing_permissions: Readable::Read(Vec::new()),
@@ -200,6 +201,52 @@ fn other_installations_are_found() {
             "/opt/cni/bin",
         );
     });
+}
+
+#[test]
+fn the_limits_of_operating_systems_are_warnings() {
+    for (os_image, result, said) in [
+        (
+            "Ubuntu 24.04.2 LTS",
+            Warning,
+            "endless reboots of a (Ubuntu)",
+        ),
+        ("Talos (v1.9.0)", Warning, "cannot work on a (Talos)"),
+        ("Rocky Linux 9.4 (Blue Onyx)", Passed, "1 of 1 node"),
+    ] {
+        finds("nodes", result, said, |facts| {
+            let mut nodes = facts.nodes.read().unwrap().clone();
+            nodes.set_operating_system("a", OperatingSystem::parse(os_image));
+            facts.nodes = Readable::Read(nodes);
+        });
+    }
+}
+
+#[test]
+fn settings_that_disable_multus_or_hide_the_plugins_are_warnings() {
+    finds("multus", Warning, "cni.exclusive=false", |facts| {
+        facts.has_exclusive_cilium = Readable::Read(true);
+    });
+    finds(
+        "multus",
+        Warning,
+        "/var/lib/rancher/k3s/data/cni",
+        |facts| {
+            facts.version = "v1.31.4+k3s1".into();
+            facts.daemon_sets = daemon_sets(&[], "");
+        },
+    );
+    finds(
+        "multus",
+        Warning,
+        "cniBinPath to \"/opt/cni/bin\"",
+        |facts| {
+            facts.operators = operator("sriov", "sriov-operator").map(|mut found| {
+                found[0].cni_directory = Some("/elsewhere".into());
+                found
+            });
+        },
+    );
 }
 
 #[test]
