@@ -53,13 +53,12 @@ impl Rollout {
         Ok(outcome.out)
     }
 
-    /// Returns the plan for an object, and then creates the object.
-    async fn plan_and_create(&self, object: &Value) -> Result<String> {
-        let file = tempfile::NamedTempFile::new()?;
-        std::fs::write(file.path(), object.to_string())?;
-        let path = file.path().to_string_lossy();
-        let plan = self.output_of(&["plan", "-o", "json", "-f", &path]).await?;
+    /// Creates an object. Returns the plan from before the operator sees it.
+    async fn plan_and_create(&mut self, object: &Value) -> Result<String> {
+        self.scene.operator.kill();
         self.admin.create(object).await?;
+        let plan = self.output_of(&["plan", "-o", "json"]).await?;
+        self.scene.operator.start()?;
         Ok(plan)
     }
 
