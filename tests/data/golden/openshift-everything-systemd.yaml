@@ -75,6 +75,39 @@ webhooks:
     scope: "*"
   sideEffects: None
   timeoutSeconds: 10
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: operator-webhook-service
+      namespace: sriov
+      path: /mutating-custom-resource
+      port: 443
+  failurePolicy: Fail
+  matchConditions:
+  - expression: has(request.dryRun) && request.dryRun
+    name: dry-run
+  matchPolicy: Equivalent
+  name: dry-run.defaulting.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
+  objectSelector:
+    matchLabels:
+      sriovnetwork.openshift.io/webhook-test: defaulting
+  reinvocationPolicy: Never
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - UPDATE
+    resources:
+    - sriovoperatorconfigs
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 5
 ---
 # operator-webhook
 apiVersion: admissionregistration.k8s.io/v1
@@ -205,6 +238,38 @@ webhooks:
     scope: "*"
   sideEffects: None
   timeoutSeconds: 2
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: operator-webhook-service
+      namespace: sriov
+      path: /validating-custom-resource
+      port: 443
+  failurePolicy: Fail
+  matchConditions:
+  - expression: has(request.dryRun) && request.dryRun
+    name: dry-run
+  matchPolicy: Equivalent
+  name: dry-run.validating.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
+  objectSelector:
+    matchLabels:
+      sriovnetwork.openshift.io/webhook-test: validating
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - UPDATE
+    resources:
+    - sriovoperatorconfigs
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 5
 ---
 # injector
 apiVersion: v1
@@ -283,6 +348,39 @@ webhooks:
     - CREATE
     resources:
     - pods
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 5
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: network-resources-injector-service
+      namespace: sriov
+      path: /mutate
+      port: 443
+  failurePolicy: Fail
+  matchConditions:
+  - expression: has(request.dryRun) && request.dryRun
+    name: dry-run
+  matchPolicy: Equivalent
+  name: dry-run.injector.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
+  objectSelector:
+    matchLabels:
+      sriovnetwork.openshift.io/webhook-test: injector
+  reinvocationPolicy: Never
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - UPDATE
+    resources:
+    - sriovoperatorconfigs
     scope: "*"
   sideEffects: None
   timeoutSeconds: 5
