@@ -16,6 +16,7 @@ use super::{
     immutable::{is_immutable_change, with_live_selector},
     known::{KnownObject, KnownObjects},
     ownership::{AdoptedFields, Installation, ObjectOwner, full_adoption, last_other_manager},
+    webhook_configuration::removal_of_entries,
 };
 use crate::k8s::{
     cache::Subscription,
@@ -192,7 +193,9 @@ impl Applier {
             (Err(error), Some(live))
                 if error.is_invalid() && self.calls.check(object, rendering).await.is_ok() =>
             {
-                let patch = full_adoption(&live.metadata).ok_or(error)?;
+                let patch = removal_of_entries(live, rendering)
+                    .or_else(|| full_adoption(&live.metadata))
+                    .ok_or(error)?;
                 info!(%object, "removing the fields of other field managers, because they make the object invalid");
                 self.calls.adopt(object, patch).await?;
                 self.calls.apply(object, &guarded).await?

@@ -1,6 +1,7 @@
 //! The parts of a live webhook configuration that the operator reads.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
+use json_patch::Patch;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
@@ -75,6 +76,27 @@ fn has_own_bundle(object: &DynamicObject, webhook: &Value) -> bool {
         })
 }
 
+/// Returns the patch that removes the webhooks that a rendering lacks, if there are any.
+///
+/// An apply cannot remove a webhook whose `caBundle` an issuer has applied. An adoption of the
+/// issuer's fields would empty the other bundles, and the issuer can apply them again at once.
+pub(super) fn removal_of_entries(live: &DynamicObject, rendering: &Value) -> Option<Patch> {
+    let rendered = rendering["webhooks"].as_array()?;
+    let mut operations = Vec::new();
+    for (index, entry) in live.data["webhooks"].as_array()?.iter().enumerate().rev() {
+        let name = &entry["name"];
+        if !rendered.iter().any(|wanted| wanted["name"] == *name) {
+            let path = format!("/webhooks/{index}");
+            operations.push(json!({"op": "test", "path": format!("{path}/name"), "value": name}));
+            operations.push(json!({"op": "remove", "path": path}));
+        }
+    }
+    if operations.is_empty() {
+        return None;
+    }
+    serde_json::from_value(Value::Array(operations)).ok()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -92,6 +114,17 @@ mod tests {
             "webhooks": webhooks,
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn only_the_entries_that_the_rendering_lacks_are_removed() {
+        let entries = json!([{"name": "a"}, {"name": "b", "timeoutSeconds": 1}, {"name": "c"}]);
+        let mut live = configuration(&entries, FIELD_MANAGER, "Apply");
+        let rendering = json!({"webhooks": [{"name": "b"}]});
+        let patch = removal_of_entries(&live, &rendering).unwrap();
+        json_patch::patch(&mut live.data, &patch).unwrap();
+        assert_eq!(live.data["webhooks"], json!([entries[1]]));
+        assert!(removal_of_entries(&live, &rendering).is_none());
     }
 
     #[test]

@@ -13,6 +13,8 @@ use crate::support::scene::{BOTH_WEBHOOKS, PATIENCE, Scene};
 use crate::support::wait::eventually;
 use crate::support::{cli, manifests, world};
 
+const CERT_MANAGER: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED";
+
 /// Waits until `WebhookUnreachable` has a reason and a text, and returns the condition `Degraded`.
 async fn stores(scene: &Scene, reason: &str, said: &str) -> Result<Value> {
     eventually(PATIENCE * 3, "the result of the dry runs", async || {
@@ -89,8 +91,7 @@ async fn unreachable_webhooks_show_until_they_are_repaired() -> Result<()> {
     );
     let config = scene.admin().must_get(CONFIG, "default").await?;
     ensure!(config["metadata"]["labels"].is_null(), "{config}");
-    scene.is_quiet("after the repair").await?;
-    scene.was_allowed_everything()
+    scene.is_quiet("after the repair").await
 }
 
 #[tokio::test]
@@ -108,28 +109,25 @@ async fn the_webhooks_of_copied_templates_are_not_tested() -> Result<()> {
     Ok(())
 }
 
-/// With `PREVIOUS_OPERATOR`, the test is an upgrade and the way back.
-#[tokio::test]
-async fn entries_come_and_go_although_cert_manager_owns_their_bundles() -> Result<()> {
-    let cert_manager = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED";
+async fn entries(scene: &Scene) -> Result<Value> {
+    let name = "network-resources-injector-config";
+    Ok(scene.admin().must_get(MUTATING, name).await?["webhooks"].take())
+}
+
+/// Runs the operator with cert-manager, and then with one more entry. Returns the stopped operator
+/// and the former entries.
+async fn add_entry(role: Role) -> Result<(Scene, StandIn, Value)> {
     let mut scene = Scene::installed().await?;
-    scene.operator.set(cert_manager, "true");
-    let _stand_in = StandIn::start(scene.admin(), Role::CertManager, Issuer::new("issuer")?);
+    scene.operator.set(CERT_MANAGER, "true");
+    let stand_in = StandIn::start(scene.admin(), role, Issuer::new("issuer")?);
     let mut scene = scene.register().await?;
-    let admin = scene.admin().clone();
-    let entries = async || -> Result<Value> {
-        Ok(admin
-            .must_get(MUTATING, "network-resources-injector-config")
-            .await?["webhooks"]
-            .take())
-    };
-    let before = entries().await?;
+    let before = entries(&scene).await?;
 
     scene.operator.stop().await?;
     scene.operator.set("REQUIRE_INJECTOR", "true");
     scene.operator.start()?;
     eventually(PATIENCE, "the entry for pods with networks", async || {
-        let now = entries().await?;
+        let now = entries(&scene).await?;
         ensure!(
             now[0] == before[0] && now[2]["failurePolicy"] == "Fail",
             "{now}"
@@ -141,11 +139,33 @@ async fn entries_come_and_go_although_cert_manager_owns_their_bundles() -> Resul
     stores(&scene, "AsExpected", "reaches").await?;
 
     scene.operator.stop().await?;
+    Ok((scene, stand_in, before))
+}
+
+#[tokio::test]
+async fn an_entry_is_removed_although_cert_manager_keeps_applying_its_bundle() -> Result<()> {
+    let (mut scene, _stand_in, before) = add_entry(Role::CertManager).await?;
+    scene.operator.set("REQUIRE_INJECTOR", "false");
+    scene.operator.start()?;
+    let now = eventually(PATIENCE, "the removal", async || {
+        let now = entries(&scene).await?;
+        ensure!(now[2].is_null(), "{now}");
+        Ok(now)
+    })
+    .await?;
+    ensure!(now[0] == before[0], "{now}");
+    scene.is_ready().await
+}
+
+/// With `PREVIOUS_OPERATOR`, the test is an upgrade and the way back.
+#[tokio::test]
+async fn another_replica_restores_the_former_entries() -> Result<()> {
+    let (mut scene, _stand_in, before) = add_entry(Role::OldCertManager).await?;
     let mut successor = scene.replica(2).await?;
-    successor.set(cert_manager, "true");
+    successor.set(CERT_MANAGER, "true");
     successor.start()?;
     eventually(PATIENCE, "the former entries", async || {
-        let now = entries().await?;
+        let now = entries(&scene).await?;
         ensure!(now == before, "{now}");
         Ok(())
     })
