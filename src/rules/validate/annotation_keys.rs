@@ -117,7 +117,7 @@ fn find_similar(name: &str) -> Option<&'static str> {
         .rev()
         .map(|(known, ..)| known)
         .filter(|known| count_shared(known) * 4 >= name.len() * 3)
-        .max_by_key(|known| count_shared(known))
+        .max_by_key(|known| count_shared(known).min(name.len()))
 }
 
 #[cfg(test)]
