@@ -73,11 +73,16 @@ async fn each_fault_shows_in_a_condition_in_status_and_in_a_metric() -> Result<(
     faults.extend(pod_faults());
     faults.extend(node_faults());
     faults.extend(access_faults()?);
+    let mut hidden = Vec::new();
     for fault in &faults {
         is_read_by_an_alert(fault.signal.series)?;
         site.perform(&fault.cause).await?;
         // A denied watch shows when the operator renews it, after a minute.
-        eventually(PATIENCE * 4, fault.says, async || site.shows(fault).await).await?;
+        let shown = eventually(PATIENCE * 4, fault.says, async || site.shows(fault).await).await;
+        if let Err(error) = shown {
+            println!("{error:#}");
+            hidden.push(fault.says);
+        }
         site.perform(&fault.repair).await?;
         let end = format!("the end of {:?}", fault.says);
         eventually(PATIENCE * 4, &end, async || {
@@ -85,6 +90,7 @@ async fn each_fault_shows_in_a_condition_in_status_and_in_a_metric() -> Result<(
         })
         .await?;
     }
+    ensure!(hidden.is_empty(), "these faults did not show: {hidden:?}");
     Ok(())
 }
 
@@ -333,12 +339,13 @@ impl Site {
             let variable = format!("ADMISSION_CONTROLLERS_CERTIFICATES_{webhook}_CA_CRT");
             scene.operator.set(&variable, &issuer.bundle());
         }
-        let admin = scene.admin();
+        let admin = scene.admin().clone();
         for (service, name) in ENDPOINTS {
             admin
                 .create(&secret(name, "Opaque", &issuer.issue(service)?, ""))
                 .await?;
         }
+        let scene = scene.register().await?;
         let linux = json!({ "kubernetes.io/os": "linux" });
         let policy = json!({
             "resourceName": "fast_nics", "numVfs": 4,
@@ -357,7 +364,7 @@ impl Site {
         let ready = json!({ "conditions": [{ "type": "Ready", "status": "True" }] });
         admin.merge_status(POD, "replica", &ready).await?;
         let mut site = Self {
-            scene: scene.register().await?,
+            scene,
             daemons: ConfigDaemons::default(),
         };
         eventually(PATIENCE * 2, "a healthy cluster", async || {
