@@ -5,6 +5,7 @@ pub(crate) mod former_names;
 mod program;
 pub(crate) mod progress;
 mod report;
+mod shortened;
 mod table;
 mod text;
 
@@ -21,7 +22,8 @@ use serde_json::{Value, json};
 
 pub(crate) use self::{
     report::{Report, TextStyle},
-    text::{BAD, GOOD, STRONG, paint, render, templates},
+    shortened::Shortened,
+    text::{BAD, ColoredText, GOOD, STRONG, paint, render, templates},
 };
 use crate::{
     base::text::{error_chain, escape_control},
@@ -153,7 +155,8 @@ pub(crate) fn print(out: &mut impl Write, text: &str) -> Result<bool> {
 
 /// Prints one line about work in progress. The work continues if nobody reads the line.
 pub(crate) fn print_progress(text: impl std::fmt::Display) {
-    let _ = writeln!(stdout(), "{}", escape_control(&text.to_string()));
+    let text = program::with_name(&text.to_string(), program::name());
+    let _ = writeln!(stdout(), "{}", escape_control(&text));
 }
 
 /// Prints one line to standard error.

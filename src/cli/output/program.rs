@@ -3,18 +3,26 @@
 use std::{env, path::Path};
 
 const NAMES: [&str; 2] = ["sriov-operator", "kubectl sriov"];
-/// The commands that a hint can name.
-const COMMANDS: [&str; 11] = [
+/// The commands that both programs have.
+const COMMANDS: [&str; 19] = [
     "check",
     "cleanup",
+    "completion",
     "crds",
+    "diff",
     "explain",
     "generate",
+    "images",
+    "man",
     "nics",
     "plan",
     "preflight",
+    "render",
     "rollout",
     "status",
+    "support-bundle",
+    "verify",
+    "version",
     "vfs",
 ];
 
@@ -34,9 +42,10 @@ pub(super) fn with_name(text: &str, program: &str) -> String {
         let (before, after) = (&text[..start], &text[start + other.len()..]);
         let word = after
             .strip_prefix(' ')
-            .and_then(|it| it.split(|c: char| !c.is_alphanumeric()).next());
+            .and_then(|it| it.split(|c: char| !c.is_alphanumeric() && c != '-').next());
         // A namespace or a path can also end with the name.
         let is_value = before.ends_with("-n ")
+            || before.ends_with("namespace ")
             || before.ends_with(|c: char| c.is_alphanumeric() || "-/=".contains(c));
         if word.is_some_and(|word| COMMANDS.contains(&word)) && !is_value {
             changed.extend([&text[end..start], program]);
@@ -48,6 +57,8 @@ pub(super) fn with_name(text: &str, program: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use clap::CommandFactory;
+
     use super::*;
 
     #[test]
@@ -63,5 +74,16 @@ mod tests {
         );
         let values = "kubectl -n sriov-operator rollout restart; name=sriov-operator status; Lease sriov-operator is held";
         assert_eq!(with_name(values, NAMES[1]), values);
+    }
+
+    #[test]
+    fn a_hint_can_name_each_command_of_the_plugin() {
+        for command in crate::cli::KubectlPlugin::command().get_subcommands() {
+            let name = command.get_name();
+            assert_eq!(
+                with_name(&format!("run sriov-operator {name}."), NAMES[1]),
+                format!("run kubectl sriov {name}.")
+            );
+        }
     }
 }

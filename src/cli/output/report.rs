@@ -2,11 +2,11 @@
 
 use std::io::stdout;
 
-use minijinja::{Environment, Error};
+use minijinja::{Environment, Error, Value as Variable, value::Serde};
 use serde::Serialize;
 use terminal_size::{Width, terminal_size_of};
 
-use super::text::{render_within, templates};
+use super::{program, table::align_tables, text::templates};
 
 /// The look of a text for people.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,6 +16,8 @@ pub(crate) struct TextStyle {
     pub(crate) is_wide: bool,
     /// The width into which tables must fit.
     pub(crate) columns: Option<usize>,
+    /// The name with which hints begin. `None` keeps them as they are.
+    pub(crate) program: Option<&'static str>,
 }
 
 /// The result of a command. Its JSON is also the input of its template.
@@ -25,17 +27,24 @@ pub(crate) trait Report: Serialize + Sized {
     /// Adds the filters and the variables that only this template needs.
     fn prepare(&self, _environment: &mut Environment<'static>) {}
 
+    /// Chooses, sorts and words the rows of the text. The template has the result as `screen`, and
+    /// only lays it out.
+    fn screen(&self, _is_wide: bool) -> impl Serialize {}
+
     /// Returns the text for people.
     fn render(&self, style: TextStyle) -> Result<String, Error> {
         let mut environment = templates(style.colors)?;
         environment.add_global("wide", style.is_wide);
         self.prepare(&mut environment);
-        render_within(
-            &environment,
-            Self::template(style.is_wide),
-            self,
-            style.columns,
-        )
+        let screen = self.screen(style.is_wide);
+        environment.add_global("screen", Variable::from(Serde(&screen)));
+        let template = Self::template(style.is_wide);
+        let mut text = environment.render_str(template, Variable::from(Serde(self)))?;
+        // A table can break a hint into lines, and the name changes the width of a cell.
+        if let Some(program) = style.program {
+            text = program::with_name(&text, program);
+        }
+        Ok(align_tables(&text, style.columns))
     }
 
     /// Returns the default text, as a pipe gets it.
@@ -52,7 +61,7 @@ pub(crate) trait Report: Serialize + Sized {
         self.render(TextStyle {
             colors,
             is_wide: true,
-            columns: None,
+            ..TextStyle::default()
         })
     }
 
@@ -74,6 +83,7 @@ impl TextStyle {
             colors,
             is_wide,
             columns: if is_wide { None } else { columns },
+            program: Some(program::name()),
         }
     }
 }

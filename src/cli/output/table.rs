@@ -1,85 +1,162 @@
-//! Aligns tables. Neighboring lines with tabs are the rows of a table, and the tabs separate their cells.
+//! Aligns tables. Neighboring lines with tabs are the rows of a table, and the tabs separate their
+//! cells. A line whose only tab is its first character is a note about the row above it.
+//!
+//! No word is ever split, because users copy the names in a table.
 
-use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
+use unicode_width::UnicodeWidthStr;
 
 /// The widest column. A longer cell does not widen its column, because cells contain texts of users.
 const MAX_COLUMN: usize = 256;
 /// A column does not shrink below this width to fit a terminal.
-const MIN_COLUMN: usize = 6;
+const MIN_COLUMN: usize = 12;
+/// A longer word in the last column, such as a URL in a message, does not change the layout.
+const MAX_LAST_WORD: usize = 52;
 const GAP: &str = "  ";
+const NOTE_INDENT: &str = "    ";
 
-/// Aligns the columns of all tables. If a table is wider than `columns`, its widest cells continue on the next lines.
-pub(super) fn align_tables(text: &str, columns: Option<usize>) -> String {
+#[derive(Clone, Copy, Default)]
+struct Column {
+    width: usize,
+    /// The smallest width at which all words fit.
+    min_width: usize,
+}
+
+/// Aligns the columns of all tables. If a table is wider than the terminal, its widest cells continue
+/// on the next lines. If that is not enough, the first cells of each row get their own lines.
+pub(super) fn align_tables(text: &str, terminal: Option<usize>) -> String {
     let lines: Vec<&str> = text.lines().collect();
     let mut aligned = String::new();
     for table in lines.chunk_by(|a, b| a.contains('\t') && b.contains('\t')) {
-        let mut widths = column_widths(table);
-        // A terminal wraps other lines itself, and a command in them must stay in one piece.
-        let columns = columns.filter(|_| widths.len() > 1);
-        if let Some(columns) = columns {
-            shrink(&mut widths, columns);
-        }
-        for row in table {
-            let cells = row
-                .split('\t')
-                .zip(&widths)
-                .map(|(cell, widest)| match columns {
-                    Some(_) => wrap(cell, *widest),
-                    None => vec![cell.to_owned()],
-                });
-            let cells: Vec<Vec<String>> = cells.collect();
-            for line in 0..cells.iter().map(Vec::len).max().unwrap_or_default() {
-                let parts = cells.iter().zip(&widths).map(|(cell, widest)| {
-                    let part = cell.get(line).map_or("", String::as_str);
-                    part.to_owned() + &" ".repeat(widest.saturating_sub(width(part)))
-                });
-                aligned.push_str(parts.collect::<Vec<_>>().join(GAP).trim_end());
-                aligned.push('\n');
-            }
+        match table {
+            // A terminal wraps other lines itself, and a command in them must stay in one piece.
+            [line] if !line.contains('\t') => push_line(&mut aligned, "", line),
+            _ => push_table(&mut aligned, table, terminal),
         }
     }
     aligned
 }
 
-fn column_widths(table: &[&str]) -> Vec<usize> {
-    let mut widths: Vec<usize> = Vec::new();
-    for (column, cell) in table.iter().flat_map(|row| row.split('\t').enumerate()) {
-        let width = width(cell).min(MAX_COLUMN);
-        match widths.get_mut(column) {
-            Some(widest) => *widest = width.max(*widest),
-            None => widths.push(width),
+fn push_table(out: &mut String, table: &[&str], terminal: Option<usize>) {
+    let mut columns = measure(table);
+    let inner_indent = format!("{}{GAP}", indent_of(table[0]));
+    let own_lines = terminal.map_or(0, |terminal| {
+        fit(&mut columns, terminal, inner_indent.len())
+    });
+    for row in table {
+        if let Some(note) = as_note(row) {
+            let room = terminal
+                .unwrap_or(usize::MAX)
+                .saturating_sub(NOTE_INDENT.len());
+            for line in wrap(note, room) {
+                push_line(out, NOTE_INDENT, &line);
+            }
+            continue;
         }
+        let mut cells = row.split('\t');
+        let mut indent = "";
+        for cell in cells.by_ref().take(own_lines) {
+            push_line(out, indent, cell);
+            indent = &inner_indent;
+        }
+        let cells: Vec<Vec<String>> = cells
+            .zip(&columns)
+            .map(|(cell, column)| match terminal {
+                Some(_) => wrap(cell, column.width),
+                None => vec![cell.to_owned()],
+            })
+            .collect();
+        push_cells(out, indent, &cells, &columns);
     }
-    widths
 }
 
-fn shrink(widths: &mut [usize], columns: usize) {
-    let gaps = GAP.len() * (widths.len() - 1);
-    while gaps + widths.iter().sum::<usize>() > columns {
-        match widths.iter_mut().max() {
-            Some(widest) if *widest > MIN_COLUMN => *widest -= 1,
-            _ => return,
+/// Adds the lines of cells that stand beside each other.
+fn push_cells(out: &mut String, indent: &str, cells: &[Vec<String>], columns: &[Column]) {
+    for index in 0..cells.iter().map(Vec::len).max().unwrap_or_default() {
+        let mut line = String::new();
+        for (cell, column) in cells.iter().zip(columns) {
+            let part = cell.get(index).map_or("", String::as_str);
+            let padding = " ".repeat(column.width.saturating_sub(width(part)));
+            line.extend([part, &padding, GAP]);
         }
+        push_line(out, indent, &line);
     }
 }
 
-/// Breaks a cell into lines, between words if possible. A broken cell loses its colors, which would also paint its neighbors.
-fn wrap(cell: &str, columns: usize) -> Vec<String> {
-    if width(cell) <= columns {
+fn push_line(out: &mut String, indent: &str, text: &str) {
+    out.extend([indent, text.trim_end(), "\n"]);
+}
+
+fn as_note(row: &str) -> Option<&str> {
+    row.strip_prefix('\t').filter(|note| !note.contains('\t'))
+}
+
+fn indent_of(text: &str) -> &str {
+    &text[..text.len() - text.trim_start_matches(' ').len()]
+}
+
+fn measure(table: &[&str]) -> Vec<Column> {
+    let mut columns: Vec<Column> = Vec::new();
+    for row in table.iter().filter(|row| as_note(row).is_none()) {
+        for (index, cell) in row.split('\t').enumerate() {
+            if index == columns.len() {
+                columns.push(Column::default());
+            }
+            let whole = width(cell).min(MAX_COLUMN);
+            let longest_word = cell.split(' ').map(width).max().unwrap_or_default();
+            let needed = (indent_of(cell).len() + longest_word).max(MIN_COLUMN);
+            let column = &mut columns[index];
+            column.width = column.width.max(whole);
+            column.min_width = column.min_width.max(needed.min(whole));
+        }
+    }
+    if let Some(last) = columns.last_mut() {
+        last.min_width = last.min_width.min(MAX_LAST_WORD);
+    }
+    columns
+}
+
+/// Fits the columns into the terminal. Removes the first columns if they need their own lines, and
+/// returns their number. The other columns then begin after `indent`.
+fn fit(columns: &mut Vec<Column>, terminal: usize, indent: usize) -> usize {
+    let mut room = terminal;
+    let mut removed = 0;
+    while columns.len() > 1 && total(columns, |it| it.min_width) > room {
+        columns.remove(0);
+        removed += 1;
+        room = terminal.saturating_sub(indent);
+    }
+    while total(columns, |it| it.width) > room {
+        let widest = columns
+            .iter_mut()
+            .filter(|it| it.width > it.min_width)
+            .max_by_key(|it| it.width);
+        match widest {
+            Some(widest) => widest.width -= 1,
+            None => break,
+        }
+    }
+    removed
+}
+
+/// Returns the width of the columns with their gaps.
+fn total(columns: &[Column], width_of: fn(&Column) -> usize) -> usize {
+    columns.iter().map(width_of).sum::<usize>() + GAP.len() * columns.len().saturating_sub(1)
+}
+
+/// Breaks a cell into lines between its words. A broken cell loses its colors, which would also paint
+/// its neighbors.
+fn wrap(cell: &str, room: usize) -> Vec<String> {
+    if width(cell) <= room {
         return vec![cell.to_owned()];
     }
-    let (mut lines, mut line) = (Vec::new(), String::new());
-    for character in uncolored(cell).flat_map(str::chars) {
-        if character != ' ' && line.width() + character.width().unwrap_or_default() > columns {
-            let blank = line
-                .rfind(' ')
-                .filter(|blank| !line[..*blank].trim().is_empty());
-            let rest = line.split_off(blank.map_or(line.len(), |blank| blank + 1));
-            lines.push(std::mem::replace(&mut line, rest).trim_end().to_owned());
+    let text: String = uncolored(cell).collect();
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_ascii_whitespace() {
+        match lines.last_mut() {
+            Some(line) if line.width() + word.width() < room => line.extend([" ", word]),
+            _ => lines.push(format!("{}{word}", indent_of(&text))),
         }
-        line.push(character);
     }
-    lines.push(line.trim_end().to_owned());
     lines
 }
 
@@ -116,10 +193,43 @@ mod tests {
     fn a_table_fits_the_terminal_and_loses_no_text() {
         let text = "a line that is no table stays whole\nNAME\tCHANGE\tN\nworker-with-a-long-name\t\x1b[31mone two three four\x1b[0m\t1";
         let expected = "a line that is no table stays whole
-NAME           CHANGE        N
-worker-with-a  one two       1
--long-name     three four
+NAME                     CHANGE        N
+worker-with-a-long-name  one two       1
+                         three four
 ";
+        assert_eq!(align_tables(text, Some(40)), expected);
+    }
+
+    #[test]
+    fn a_name_that_leaves_no_room_gets_its_own_line() {
+        let text = "  NODE\tNIC\tVFS\n  worker-with-a-long-name\tens1f0\t4";
+        let expected = "  NODE\n    NIC     VFS\n  worker-with-a-long-name\n    ens1f0  4\n";
         assert_eq!(align_tables(text, Some(30)), expected);
+    }
+
+    #[test]
+    fn a_note_neither_ends_nor_widens_its_table() {
+        let text = "a\t1\n\tdefault/one, default/two\nlonger\t2";
+        let expected = "a       1\n    default/one,\n    default/two\nlonger  2\n";
+        assert_eq!(align_tables(text, Some(20)), expected);
+    }
+
+    #[test]
+    fn no_terminal_splits_or_loses_a_word() {
+        let node = "n".repeat(40);
+        let text =
+            format!("POD\tNODE\tTEXT\ndefault/upf-866f99b67f-vvt7w\t{node}\tsome words on {node}");
+        let mut words: Vec<&str> = text.split_whitespace().collect();
+        words.sort_unstable();
+        for terminal in 0..140 {
+            let aligned = align_tables(&text, Some(terminal));
+            let mut shown: Vec<&str> = aligned.split_whitespace().collect();
+            shown.sort_unstable();
+            assert_eq!(shown, words);
+            assert!(
+                aligned.lines().all(|line| line.len() <= terminal.max(42)),
+                "{aligned}"
+            );
+        }
     }
 }

@@ -8,7 +8,7 @@ use minijinja::{
 };
 use serde::Serialize;
 
-use super::table::align_tables;
+use super::{shortened::more, table::align_tables};
 use crate::base::text::{ShortList, escape_control};
 
 /// The codes of the colors.
@@ -16,6 +16,35 @@ pub(crate) const GOOD: u8 = 32;
 pub(crate) const BAD: u8 = 31;
 const WARN: u8 = 33;
 pub(crate) const STRONG: u8 = 1;
+
+/// A text whose color depends on its meaning. A template prints it with the filter `colored`.
+#[derive(Debug, Serialize)]
+pub(crate) struct ColoredText {
+    text: String,
+    color: Option<u8>,
+}
+
+impl ColoredText {
+    pub(crate) fn plain(text: impl Into<String>) -> Self {
+        Self::new(text.into(), None)
+    }
+
+    pub(crate) fn good(text: impl Into<String>) -> Self {
+        Self::new(text.into(), Some(GOOD))
+    }
+
+    pub(crate) fn warn(text: impl Into<String>) -> Self {
+        Self::new(text.into(), Some(WARN))
+    }
+
+    pub(crate) fn bad(text: impl Into<String>) -> Self {
+        Self::new(text.into(), Some(BAD))
+    }
+
+    fn new(text: String, color: Option<u8>) -> Self {
+        Self { text, color }
+    }
+}
 
 /// Colors the text of each line if `colors` is true. Control characters in the text must be escaped already.
 pub(crate) fn paint(text: &str, code: u8, colors: bool) -> String {
@@ -33,6 +62,7 @@ pub(crate) fn paint(text: &str, code: u8, colors: bool) -> String {
 ///
 /// Neighboring lines with tabs are the rows of a table. The filters `good`, `bad`, `warn` and `strong` color a text if `colors` is
 /// true, `json` writes a value as JSON, and `few` writes the first items of a list and the number of the others.
+/// `colored` prints a [`ColoredText`], and `more` counts the items that a shortened list hides.
 pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
     let mut environment = Environment::new();
     let syntax = SyntaxConfig::builder()
@@ -54,6 +84,18 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
             Variable::from_safe_string(paint(&escaped(&text), code, colors))
         });
     }
+    environment.add_filter(
+        "colored",
+        move |value: Variable| -> Result<Variable, Error> {
+            let text = escaped(&value.get_attr("text")?);
+            let painted = match u8::try_from(value.get_attr("color")?) {
+                Ok(code) => paint(&text, code, colors),
+                Err(_) => text.into_owned(),
+            };
+            Ok(Variable::from_safe_string(painted))
+        },
+    );
+    environment.add_filter("more", more);
     environment.add_filter("json", |value: Variable| {
         serde_json::to_string(&value).unwrap_or_default()
     });
@@ -69,18 +111,8 @@ pub(crate) fn render(
     template: &str,
     value: &impl Serialize,
 ) -> Result<String, Error> {
-    render_within(environment, template, value, None)
-}
-
-/// Renders like [`render`], with tables of at most this width.
-pub(super) fn render_within(
-    environment: &Environment<'_>,
-    template: &str,
-    value: &impl Serialize,
-    columns: Option<usize>,
-) -> Result<String, Error> {
     let text = environment.render_str(template, Variable::from(Serde(value)))?;
-    Ok(align_tables(&text, columns))
+    Ok(align_tables(&text, None))
 }
 
 fn write_escaped(out: &mut Output, _: &mut State, value: &Variable) -> Result<(), Error> {
