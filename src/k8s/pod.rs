@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
 
 use crate::base::text::{one_line, shorten};
@@ -95,6 +96,26 @@ pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
     let parts = [reason, message].into_iter().flatten();
     let parts: Vec<String> = parts.map(|part| one_line(part)).collect();
     Some(shorten(&parts.join(": "), MAX_REASON_BYTES).into_owned())
+}
+
+/// Returns a time at which a pod had its present sandbox, and thus its interfaces. `status.startTime`
+/// does not show this, because a pod gets a new sandbox after a reboot.
+pub(crate) fn sandbox_ready_at(pod: &Pod) -> Option<Timestamp> {
+    let status = pod.status.as_ref()?;
+    let sandbox = status
+        .conditions
+        .iter()
+        .flatten()
+        .find(|it| it.type_ == "PodReadyToStartContainers");
+    match sandbox {
+        Some(sandbox) if sandbox.status == "True" => Some(sandbox.last_transition_time.as_ref()?.0),
+        Some(_) => None,
+        // Older kubelets do not write the condition.
+        None => container_statuses(status)
+            .filter_map(|it| it.state.as_ref()?.running.as_ref()?.started_at.as_ref())
+            .map(|started| started.0)
+            .min(),
+    }
 }
 
 #[cfg(test)]

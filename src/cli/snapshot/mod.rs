@@ -34,6 +34,7 @@ pub(crate) mod operator_settings;
 pub(crate) mod part;
 pub(crate) mod planner;
 pub(crate) mod plugin_room;
+pub(crate) mod pod_networks;
 pub(crate) mod polling;
 pub(crate) mod readable;
 pub(crate) mod reader;

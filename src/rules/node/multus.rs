@@ -1,20 +1,31 @@
 //! The interfaces that Multus has added to a pod, and what has happened to their VFs since then.
 
+use std::time::Duration;
+
+use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::resources::resources_by_address;
 use crate::{
-    api::SriovNetworkNodeState, base::text::non_empty, rules::model::vf_use::DeviceCounts,
+    api::SriovNetworkNodeState,
+    base::{text::non_empty, time::span},
+    rules::model::vf_use::DeviceCounts,
 };
 
 /// The annotation in which Multus lists the interfaces of a pod.
 pub(crate) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
+/// The time that can pass between the config daemon's look at the VFs and its report. It also covers
+/// a small difference between the clocks of the node and the API server.
+const REPORT_DELAY: Duration = Duration::from_secs(15);
+
 /// An entry of [`NETWORK_STATUS`].
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub(crate) struct Attachment {
+    /// The network as `namespace/name`.
+    name: String,
     pub(crate) interface: String,
     pub(crate) ips: Option<Vec<String>>,
     device_info: Value,
@@ -35,12 +46,24 @@ impl Attachment {
         serde_json::from_str(annotation).unwrap_or_default()
     }
 
+    /// Returns true if the entry belongs to this network. An entry may omit the namespace.
+    pub(crate) fn is_of(&self, namespace: &str, name: &str) -> bool {
+        self.name == name || self.name.split_once('/') == Some((namespace, name))
+    }
+
     pub(crate) fn pci_address(&self) -> Option<&str> {
         self.device_info["pci"]["pci-address"].as_str()
     }
 }
 
-/// Compares the device of a pod with a report that is newer than the pod. `requested` has the resources of the pod.
+/// Returns true if a report shows the VFs as they were after a pod got its own. The config daemon
+/// writes no report if only VFs change, so an earlier report can show a used VF on the host forever.
+pub(crate) fn is_report_newer(reported_at: Timestamp, attached_at: Timestamp) -> bool {
+    span(attached_at, reported_at) >= REPORT_DELAY
+}
+
+/// Compares the device of a pod with a report for which [`is_report_newer`] is true. `requested` has
+/// the resources of the pod.
 pub(crate) fn find_vf_fault(
     address: &str,
     requested: &DeviceCounts,

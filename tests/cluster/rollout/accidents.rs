@@ -40,9 +40,15 @@ impl Rollout {
         Ok(values)
     }
 
-    /// Waits until `status` says that both nodes wait for this reason.
+    /// Waits until `status` says that both nodes wait for this reason. `explain` must name it too.
     async fn both_wait(&mut self, reason: &str, says: &str) -> Result<()> {
-        self.is_in_status(&NODES[..2], reason, says).await
+        self.is_in_status(&NODES[..2], reason, says).await?;
+        let kubeconfig = self.scene.cluster.admin_kubeconfig();
+        let report = cli::run(&kubeconfig, &["explain", "node", NODES[0]])
+            .await?
+            .out;
+        ensure!(report.contains(reason) && report.contains(says), "{report}");
+        Ok(())
     }
 
     async fn until_origins_contain(&mut self, text: &str) -> Result<()> {

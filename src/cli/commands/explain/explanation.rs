@@ -24,6 +24,9 @@ pub(crate) struct Explanation {
     pub(crate) evidence: Vec<Evidence>,
     /// The next command.
     pub(crate) next: String,
+    /// The reason why the object is not ready yet. A report without problems ends with it.
+    #[serde(skip)]
+    pub(crate) wait: Option<String>,
 }
 
 /// A field of an object.
@@ -59,7 +62,14 @@ impl Explanation {
             text: shorten(&one_line(text), MAX_TEXT_BYTES).into_owned(),
             evidence,
             next,
+            wait: None,
         }
+    }
+
+    /// Marks the answer as a reason why the object is not ready yet.
+    pub(crate) fn with_wait(mut self, wait: &str) -> Self {
+        self.wait = Some(shorten(&one_line(wait), MAX_TEXT_BYTES).into_owned());
+        self
     }
 }
 

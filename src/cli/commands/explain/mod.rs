@@ -28,7 +28,10 @@ use self::{
 use crate::{
     cli::{
         output::{self, ReportArgs},
-        snapshot::{client::ClusterArgs, reader::FactReader},
+        snapshot::{
+            client::{ClusterArgs, ConnectedCluster},
+            reader::FactReader,
+        },
     },
     process,
 };
@@ -42,7 +45,7 @@ const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise
 /// changes nothing. It names the permissions that you lack.
 ///
 /// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot read the object, or finds no problem but
-/// cannot check everything.
+/// cannot check everything. A running pod that has all its interfaces needs no further check.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator explain node/worker-1
@@ -90,37 +93,39 @@ impl ExplainCommand {
             }
             target => (self.cluster.connect().await?, target),
         };
-        let reader = FactReader::new(&cluster);
-        let explanations = match &target {
-            ExplainTarget::Node(name) => {
-                node::explain(&Box::pin(NodeFacts::read(&reader, name)).await?)
-            }
+        match &target {
+            ExplainTarget::Node(name) => node_report(&cluster, name).await,
             ExplainTarget::Pod { namespace, name } => {
-                let namespace = namespace.as_deref().unwrap_or_default();
-                pod::explain(&Box::pin(PodFacts::read(&reader, namespace, name)).await?)
+                pod_report(&cluster, namespace.as_deref().unwrap_or_default(), name).await
             }
-        };
-        let subject = target.to_string();
-        Ok(ExplainReport::new(
-            subject,
-            explanations,
-            reader.unreadable(),
-        ))
+        }
     }
 }
 
 /// Returns the report of `explain node/NAME`.
-#[cfg(test)]
-pub(crate) async fn node_report(
-    cluster: &crate::cli::snapshot::client::ConnectedCluster,
-    name: &str,
-) -> Result<ExplainReport> {
+pub(crate) async fn node_report(cluster: &ConnectedCluster, name: &str) -> Result<ExplainReport> {
     let reader = FactReader::new(cluster);
-    let explanations = node::explain(&Box::pin(NodeFacts::read(&reader, name)).await?);
+    let facts = Box::pin(NodeFacts::read(&reader, name)).await?;
     let subject = ExplainTarget::Node(name.to_owned()).to_string();
     Ok(ExplainReport::new(
         subject,
-        explanations,
+        node::explain(&facts),
         reader.unreadable(),
     ))
+}
+
+/// Returns the report of `explain pod/NAMESPACE/NAME`.
+async fn pod_report(
+    cluster: &ConnectedCluster,
+    namespace: &str,
+    name: &str,
+) -> Result<ExplainReport> {
+    let reader = FactReader::new(cluster);
+    let facts = Box::pin(PodFacts::read(&reader, namespace, name)).await?;
+    let subject = format!("pod/{namespace}/{name}");
+    let mut report = ExplainReport::new(subject, pod::explain(&facts), reader.unreadable());
+    if facts.runs_with_all_interfaces() {
+        report.accept_unchecked_parts();
+    }
+    Ok(report)
 }

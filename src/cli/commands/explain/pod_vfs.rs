@@ -7,15 +7,16 @@ use kube::ResourceExt;
 use super::explanation::{Evidence, Explanation};
 use crate::{
     api::SriovNetworkNodeState,
-    base::{field_error::annotation_path, time::span},
-    cli::snapshot::reader::FactReader,
-    k8s::{collection::Collection, object::RawObject},
+    base::field_error::annotation_path,
+    cli::snapshot::{
+        judged_node::{NodeContext, ReadNode},
+        reader::FactReader,
+    },
+    k8s::{collection::Collection, object::RawObject, pod::sandbox_ready_at},
     rules::{
         model::vf_use::{DeviceCounts, HOLDING_PODS, requested_devices},
-        node::{
-            config_daemon::failures::SETTLING,
-            multus::{Attachment, NETWORK_STATUS, VfFault, find_vf_fault},
-        },
+        node::multus::{Attachment, NETWORK_STATUS, VfFault, find_vf_fault, is_report_newer},
+        rollout::status::DaemonReport,
     },
 };
 
@@ -25,8 +26,13 @@ pub(super) fn explain(
     state: &SriovNetworkNodeState,
     now: Timestamp,
 ) -> Option<Explanation> {
-    // A report can be half a minute old.
-    if span(attached_at(pod)?, now) < SETTLING {
+    let phase = pod.status.as_ref()?.phase.as_deref();
+    // A pod that stops returns its VFs to the host.
+    if phase != Some("Running") || pod.metadata.deletion_timestamp.is_some() {
+        return None;
+    }
+    let node = ReadNode::new(None, state, NodeContext::default(), now)?;
+    if !is_report_newer(node.state.times.report?, sandbox_ready_at(pod)?) {
         return None;
     }
     let attached = Attachment::all(pod.annotations().get(NETWORK_STATUS)?);
@@ -48,6 +54,8 @@ pub(super) fn explain(
             "has lost its VF".to_owned(),
             "on the host, or missing".to_owned(),
         ),
+        // The VF stays in its resource until the config daemon has read the new spec.
+        VfFault::Moved(_) if node.verdict.report == DaemonReport::Outdated => return None,
         VfFault::Moved(resource) => (
             format!(
                 "keeps a VF that has moved to the resource {resource}, so a new pod that gets this VF does not start"
@@ -85,19 +93,6 @@ pub(super) async fn read(
     problems
 }
 
-/// Returns when a running pod got its interfaces. After a reboot, this is later than its start.
-fn attached_at(pod: &Pod) -> Option<Timestamp> {
-    let status = pod.status.as_ref();
-    let status = status.filter(|it| it.phase.as_deref() == Some("Running"))?;
-    let mut conditions = status.conditions.iter().flatten();
-    let time = match conditions.find(|it| it.type_ == "PodReadyToStartContainers") {
-        Some(sandbox) if sandbox.status != "True" => return None,
-        Some(sandbox) => sandbox.last_transition_time.as_ref(),
-        None => status.start_time.as_ref(),
-    };
-    Some(time.or(pod.metadata.creation_timestamp.as_ref())?.0)
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -113,8 +108,10 @@ mod tests {
         let recording = read_recording(recording);
         let state = &recording[moment]["nodeState"];
         let status = json!({"syncStatus": state["status"]["syncStatus"], "interfaces": state["status"]["interfaces"]});
+        let write =
+            json!({"manager": "daemon", "subresource": "status", "time": "2027-01-15T07:30:00Z"});
         serde_json::from_value(
-            json!({"metadata": {"name": "a"}, "spec": state["spec"], "status": status}),
+            json!({"metadata": {"name": "a", "managedFields": [write]}, "spec": state["spec"], "status": status}),
         )
         .unwrap()
     }
@@ -122,10 +119,14 @@ mod tests {
     fn pod(address: &str, started: &str) -> Value {
         let attached = json!([{"name": "default"}, {"interface": "net1", "device-info": {"pci": {"pci-address": address}}}]);
         let container = json!({"name": "c", "resources": {"requests": {"openshift.io/both": "1"}}});
+        let running = json!({"running": {"startedAt": format!("2027-01-15T{started}Z")}});
         json!({
             "metadata": {"name": "p", "namespace": "default", "annotations": {NETWORK_STATUS: attached.to_string()}},
             "spec": {"nodeName": "a", "containers": [container]},
-            "status": {"phase": "Running", "startTime": format!("2027-01-15T{started}Z")},
+            "status": {
+                "phase": "Running", "startTime": "2027-01-01T00:00:00Z",
+                "containerStatuses": [{"name": "c", "state": running}],
+            },
         })
     }
 
@@ -143,6 +144,9 @@ mod tests {
                 Some("has lost its VF"),
             ),
             (recreated, "after", used, "07:59:30", None),
+            // The pod has got its VF after the report, or while the config daemon wrote it.
+            (moved, "before", used, "07:31:00", None),
+            (moved, "before", used, "07:29:55", None),
             (
                 recreated,
                 "before",

@@ -3,7 +3,10 @@
 use serde::Serialize;
 
 use super::explanation::Explanation;
-use crate::cli::output::Report;
+use crate::cli::output::{ColoredText, Report, Shortened};
+
+/// The most answers that the default output shows.
+const MAX_ANSWERS: usize = 30;
 
 /// The answers about one object.
 #[derive(Debug, Serialize)]
@@ -18,13 +21,22 @@ pub(crate) struct ExplainReport {
     explanations: Vec<Explanation>,
     /// The parts that the command could not read, with the reasons.
     not_checked: Vec<String>,
+    /// The reason why the object is not ready yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    waiting: Option<String>,
+}
+
+#[derive(Serialize)]
+struct ExplainScreen<'a> {
+    answers: Shortened<(ColoredText, &'a Explanation)>,
+    ending: Vec<ColoredText>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(crate) enum ExplainVerdict {
     Healthy,
     Unhealthy,
-    /// No problem shows, but a part could not be read.
+    /// No problem shows, but a part that could change this is unreadable.
     Unknown,
 }
 
@@ -44,15 +56,54 @@ impl ExplainReport {
                 (false, false) => ExplainVerdict::Unknown,
             },
             has_problems,
+            waiting: explanations.iter().find_map(|it| it.wait.clone()),
             explanations,
             not_checked,
         }
+    }
+
+    /// Records that the object itself shows that it works, so that unreadable parts do not decide.
+    pub(crate) fn accept_unchecked_parts(&mut self) {
+        if self.verdict == ExplainVerdict::Unknown {
+            self.verdict = ExplainVerdict::Healthy;
+        }
+    }
+
+    /// Returns the last lines of the text.
+    fn ending(&self) -> Vec<ColoredText> {
+        let mut lines = Vec::new();
+        match self.verdict {
+            ExplainVerdict::Unhealthy => return lines,
+            ExplainVerdict::Unknown => lines.push(ColoredText::warn(
+                "Unknown: a problem can be in the parts that were not checked.",
+            )),
+            ExplainVerdict::Healthy if self.waiting.is_some() => {}
+            ExplainVerdict::Healthy => lines.push(ColoredText::good("No problems found.")),
+        }
+        if let Some(wait) = &self.waiting {
+            lines.push(ColoredText::warn(format!("Not ready yet: {wait}.")));
+        }
+        lines
     }
 }
 
 impl Report for ExplainReport {
     fn template(_: bool) -> &'static str {
         include_str!("report.txt")
+    }
+
+    fn screen(&self, is_wide: bool) -> impl Serialize {
+        let answers = self.explanations.iter().map(|answer| {
+            if answer.is_problem {
+                (ColoredText::bad("Problem"), answer)
+            } else {
+                (ColoredText::plain("Note"), answer)
+            }
+        });
+        ExplainScreen {
+            answers: Shortened::new(answers, MAX_ANSWERS, is_wide),
+            ending: self.ending(),
+        }
     }
 }
 

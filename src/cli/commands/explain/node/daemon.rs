@@ -84,6 +84,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     let next = facts.kubectl(&format!("describe pod {name}"));
     Some(if is_starting {
         Explanation::information("The pod of the config daemon starts.", evidence, next)
+            .with_wait("the node waits for the pod of its config daemon")
     } else {
         Explanation::problem("The pod of the config daemon does not run.", evidence, next)
     })

@@ -54,6 +54,8 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let waiting = event.filter(|event| event.reason.as_deref() == Some("DrainWaiting"));
     let cause = match &judged.blocked_drain {
         Some(cause) => Some(("status.conditions[DrainDegraded]", cause)),
+        // The wait of the Event has ended.
+        None if phase == DrainPhase::Draining => None,
         None => {
             Some("the Event DrainWaiting").zip(waiting.and_then(|event| event.message.as_ref()))
         }
@@ -134,6 +136,11 @@ mod tests {
         let waiting = explain(&facts);
         assert!(!waiting[0].is_problem, "{waiting:?}");
         assert!(waiting[0].text.contains("draining now: worker-2"));
+
+        change_state(&mut facts, |state| {
+            state["metadata"]["annotations"][CURRENT_STATE] = json!("Draining");
+        });
+        assert_eq!(explain(&facts)[0].text, "The operator drains the node");
 
         // The Events have expired.
         facts.events = Readable::Read(Vec::new());

@@ -10,7 +10,7 @@ use k8s_openapi::api::{
 use serde_json::json;
 
 use crate::{
-    api::{SriovNetworkNodePolicy, SriovNetworkNodeState},
+    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::{
@@ -36,6 +36,7 @@ pub(crate) struct NodeFacts {
     pub(super) namespace: String,
     pub(super) node: Readable<Option<Node>>,
     pub(super) state: Readable<Option<SriovNetworkNodeState>>,
+    pub(super) config: Readable<Option<SriovOperatorConfig>>,
     pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(super) daemon_set: Readable<Option<DaemonSet>>,
     pub(super) plugin_config: Readable<Vec<ConfigMap>>,

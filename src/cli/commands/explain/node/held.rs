@@ -1,29 +1,44 @@
-//! Explains why the changes of the node are held.
+//! Explains why the change of the node waits: for the end of a hold, or for something that is missing.
 
 use super::facts::NodeFacts;
-use crate::cli::commands::explain::explanation::{Evidence, Explanation};
+use crate::{
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    rules::rollout::hold::WaitReason,
+};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let explanation = facts.held.as_ref().map(|held| {
-        let has_failed = facts
-            .judged()
-            .is_some_and(|node| node.verdict.phase.is_failure());
-        let text = if has_failed {
-            format!(
-                "The node has failed, and its next change waits: {}",
-                held.text
-            )
-        } else {
-            format!("The node keeps its settings: {}", held.text)
-        };
-        let evidence = vec![Evidence::new(
-            &facts.state_name(),
-            "spec",
-            held.reason.as_str(),
-        )];
-        Explanation::information(&text, evidence, "sriov-operator plan".to_owned())
-    });
-    explanation.into_iter().collect()
+    let Some(held) = &facts.held else {
+        return Vec::new();
+    };
+    let has_failed = facts
+        .judged()
+        .is_some_and(|node| node.verdict.phase.is_failure());
+    let effect = if has_failed {
+        "The node has failed, and its next change waits"
+    } else {
+        "The node keeps its settings"
+    };
+    let (advice, next) = match held.reason {
+        WaitReason::Held(_) | WaitReason::PluginConfigFull => {
+            ("", "sriov-operator plan".to_owned())
+        }
+        WaitReason::LabelMissing => (
+            ". If this is an accident, label the node again before the wait ends.",
+            format!("kubectl get node {} --show-labels", facts.name),
+        ),
+        WaitReason::ObjectMissing => (
+            ". If this is an accident, apply the object again before the wait ends.",
+            facts.kubectl("get sriovnetworknodepolicies,sriovnetworkpoolconfigs"),
+        ),
+        WaitReason::NoPolicy => ("", facts.kubectl("get sriovnetworknodepolicies")),
+    };
+    let reason = held.reason.as_str();
+    let answer = Explanation::information(
+        &format!("{effect}: {}{advice}", held.text),
+        vec![Evidence::new(&facts.state_name(), "spec", reason)],
+        next,
+    );
+    vec![answer.with_wait(&format!("{} ({reason})", held.text))]
 }
 
 #[cfg(test)]
@@ -31,7 +46,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::explain::node::tests::facts,
-        rules::rollout::hold::{HoldReason, NodeWait, WaitReason},
+        rules::rollout::hold::{HoldReason, NodeWait},
     };
 
     #[test]

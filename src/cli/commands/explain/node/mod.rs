@@ -3,6 +3,7 @@
 mod allocatable;
 mod allocation;
 mod applied;
+mod config;
 mod daemon;
 mod drain;
 mod facts;
@@ -23,6 +24,7 @@ use super::explanation::Explanation;
 /// The questions, in the order of the answers. To add a question, add a file and its function here.
 const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     operator::explain,
+    config::explain,
     ready::explain,
     held::explain,
     daemon::explain,

@@ -4,7 +4,10 @@ use serde_json::json;
 
 use super::facts::NodeFacts;
 use crate::{
-    api::{SriovNetworkNodeState, node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup},
+    api::{
+        SriovNetworkNodePolicy, SriovNetworkNodeState, condition::READY,
+        node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup,
+    },
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
@@ -28,7 +31,10 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     for policy in policies {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         match ParsedPolicy::new(policy) {
-            Ok(parsed) if is_selected(facts, &parsed) => selecting.push(parsed),
+            Ok(parsed) if is_selected(facts, &parsed) => {
+                explanations.extend(explain_unreconciled(facts, policy));
+                selecting.push(parsed);
+            }
             Ok(_) => {}
             Err(error) => explanations.push(Explanation::problem(
                 &format!("The policy {name} is invalid, so it is not applied."),
@@ -91,6 +97,34 @@ fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
         && selector.all(|(key, value)| has(key, value))
 }
 
+/// Explains that the node state says nothing about the latest change of a policy.
+fn explain_unreconciled(facts: &NodeFacts, policy: &SriovNetworkNodePolicy) -> Option<Explanation> {
+    let name = policy.metadata.name.as_deref()?;
+    let generation = policy.metadata.generation?;
+    let observed = policy
+        .status
+        .as_ref()?
+        .conditions
+        .iter()
+        .find(|it| it.type_ == READY)?
+        .observed_generation?;
+    if observed >= generation {
+        return None;
+    }
+    let answer = Explanation::information(
+        &format!("The operator has not reconciled the latest change of the policy {name} yet."),
+        vec![Evidence::new(
+            &format!("SriovNetworkNodePolicy {name}"),
+            "metadata.generation",
+            format!("{generation}, but the conditions are about {observed}"),
+        )],
+        facts.kubectl(&format!("get sriovnetworknodepolicy {name} -o yaml")),
+    );
+    Some(answer.with_wait(&format!(
+        "the node waits for the change of the policy {name}"
+    )))
+}
+
 fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {
     Explanation::problem(
         &format!("The operator ignores NICs of the node, because {USABLE_NICS}."),
@@ -134,15 +168,6 @@ fn explain_nic(
         let object = format!("SriovNetworkNodePolicy {}", policy.name());
         evidence.push(Evidence::new(&object, "spec.priority", policy.priority()));
     }
-    let names = |policies: &[&ParsedPolicy]| {
-        let names: Vec<&str> = policies.iter().map(|policy| policy.name()).collect();
-        let noun = if names.len() == 1 {
-            "policy"
-        } else {
-            "policies"
-        };
-        format!("{noun} {}", names.join(", "))
-    };
     let next = |policy: &ParsedPolicy| {
         facts.kubectl(&format!(
             "get sriovnetworknodepolicy {} -o yaml",
@@ -182,7 +207,8 @@ fn explain_nic(
             ),
             evidence,
             "sriov-operator plan".to_owned(),
-        ),
+        )
+        .with_wait(&format!("the node waits for the {}", names(all))),
         ([], all) => Explanation::problem(
             &format!(
                 "The operator has not applied the {} to {label}.",
@@ -210,6 +236,17 @@ fn explain_nic(
             next(first),
         ),
     }
+}
+
+/// Names policies, such as `policies a, b`.
+fn names(policies: &[&ParsedPolicy]) -> String {
+    let names: Vec<&str> = policies.iter().map(|policy| policy.name()).collect();
+    let noun = if names.len() == 1 {
+        "policy"
+    } else {
+        "policies"
+    };
+    format!("{noun} {}", names.join(", "))
 }
 
 /// Returns true if the node is held, or if the operator has had no time for the last change.

@@ -80,7 +80,12 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> 
     } else {
         "sriov-operator rollout status".to_owned()
     };
-    Explanation::new(is_problem, &text, evidence, next)
+    let answer = Explanation::new(is_problem, &text, evidence, next);
+    if is_problem {
+        answer
+    } else {
+        answer.with_wait(&verdict.text)
+    }
 }
 
 /// Returns the phase with its duration, such as `Configuring for 3m`.

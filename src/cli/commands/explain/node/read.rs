@@ -47,6 +47,7 @@ impl NodeFacts {
             namespace: reader.cluster.namespace.clone(),
             node,
             state,
+            config: kept.one(Part::Config).await,
             policies: kept.all(Part::POLICIES).await,
             daemon_set: kept.one(Part::ConfigDaemon).await,
             plugin_config: kept.all(Part::PluginConfig).await,

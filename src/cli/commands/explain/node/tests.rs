@@ -6,11 +6,18 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     api::DEVICE_PLUGIN_LABEL,
-    cli::snapshot::readable::Readable,
+    cli::{
+        commands::explain::report::{ExplainReport, ExplainVerdict},
+        output::Report,
+        snapshot::readable::Readable,
+    },
     rules::{
         drain::{CURRENT_STATE, DESIRED_STATE},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::testing::{NODE, Recording},
+        rollout::{
+            status::NodePhase,
+            testing::{NODE, Recording},
+        },
     },
     testing::{object, reported_nic},
 };
@@ -34,6 +41,7 @@ pub(super) fn facts() -> NodeFacts {
     let mut facts = NodeFacts {
         judged: None,
         held: None,
+        config: Readable::Read(Some(object(json!({"metadata": {}, "spec": {}})))),
         is_operator_stopped: false,
         pod_problems: Vec::new(),
         now,
@@ -100,6 +108,14 @@ pub(super) fn policy(name: &str, priority: i64, nic_selector: &Value) -> Value {
     })
 }
 
+/// Returns a condition of the generation 1.
+pub(super) fn condition(type_: &str, status: &str, reason: &str, message: &str) -> Value {
+    json!({
+        "type": type_, "status": status, "reason": reason, "message": message,
+        "observedGeneration": 1, "lastTransitionTime": "2027-01-15T07:00:00Z",
+    })
+}
+
 pub(super) fn change_state(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)) {
     let mut state = json!(facts.state().unwrap());
     change(&mut state);
@@ -142,6 +158,7 @@ fn what_cannot_be_read_is_not_explained() {
     let mut facts = facts();
     facts.node = denied();
     facts.state = denied();
+    facts.config = denied();
     facts.policies = denied();
     facts.daemon_set = denied();
     facts.plugin_config = denied();
@@ -167,10 +184,64 @@ fn each_moment_of_the_recordings_is_explained() {
                 ..facts()
             };
             facts.judge();
-            let problems = explain(&facts)
-                .into_iter()
-                .filter(|answer| answer.is_problem);
+            let answers = explain(&facts);
+            if facts.judged().unwrap().verdict.phase != NodePhase::Ready {
+                let has_cause = answers.iter().any(|it| it.is_problem || it.wait.is_some());
+                assert!(has_cause, "{}: {answers:?}", recording.name);
+            }
+            let problems = answers.into_iter().filter(|answer| answer.is_problem);
             problems.map(|answer| answer.text).collect()
         });
+    }
+}
+
+/// Returns the last line about a node without problems.
+fn last_line(facts: &NodeFacts) -> String {
+    let report = ExplainReport::new(String::new(), explain(facts), Vec::new());
+    let text = report.text(false).unwrap();
+    assert_eq!(report.verdict, ExplainVerdict::Healthy, "{text}");
+    text.lines().last().unwrap().to_owned()
+}
+
+#[test]
+fn the_report_about_an_unfinished_node_ends_with_its_wait() {
+    assert_eq!(last_line(&facts()), "No problems found.");
+
+    let mut waiting = facts();
+    change_state(&mut waiting, |state| {
+        state["metadata"]["annotations"][DESIRED_STATE] = json!("Drain_Required");
+        state["status"]["syncStatus"] = json!("InProgress");
+    });
+    assert_eq!(
+        last_line(&waiting),
+        "Not ready yet: the config daemon waits for the drain of the node."
+    );
+
+    let mut edited = policy("fast", 10, &json!({"pfNames": ["ens1f0"]}));
+    edited["metadata"]["generation"] = json!(2);
+    edited["status"] = json!({"conditions": [condition("Ready", "True", "PolicyReady", "")]});
+    let mut outdated = facts();
+    outdated.policies = Readable::Read(vec![object(edited)]);
+    assert_eq!(
+        last_line(&outdated),
+        "Not ready yet: the node waits for the change of the policy fast."
+    );
+}
+
+#[test]
+fn each_wait_for_something_missing_is_named() {
+    for reason in ["LabelMissing", "ObjectMissing", "NoPolicy"] {
+        let mut facts = facts();
+        facts.policies = Readable::Read(Vec::new());
+        change_state(&mut facts, |state| {
+            state["metadata"]["generation"] = json!(1);
+            state["status"]["conditions"] =
+                json!([condition("Progressing", "False", reason, "x is missing")]);
+        });
+        facts.held = facts.judged.clone().unwrap().hold;
+        assert_eq!(
+            last_line(&facts),
+            format!("Not ready yet: x is missing ({reason}).")
+        );
     }
 }

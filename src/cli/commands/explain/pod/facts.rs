@@ -1,26 +1,25 @@
 //! The objects on which the answers about a pod are based.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 use k8s_openapi::api::{
     admissionregistration::v1::MutatingWebhookConfiguration,
-    core::v1::{Event, Node, Pod},
+    core::v1::{Event, Pod},
 };
 use kube::ResourceExt;
 
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
-    base::field_error::join_errors,
-    cli::{commands::explain::explanation::Explanation, snapshot::readable::Readable},
-    rules::model::allocation::{DRA_DEVICES, dra_devices},
+    cli::{
+        commands::explain::explanation::Explanation,
+        snapshot::{node::NamedNode, pod_networks::selected_networks, readable::Readable},
+    },
     rules::{
-        inject::{DEFAULT_NETWORK, NETWORKS, Nad, selection},
-        model::{
-            pod_claims::PodClaims,
-            vf_use::{DeviceCounts, devices},
+        inject::Nad,
+        model::{NodeSummary, pod_claims::PodClaims, vf_use::DeviceCounts},
+        node::{
+            dra::{ClaimObjects, ClaimedVf, DeviceClass, ResourceClaim},
+            multus::{Attachment, NETWORK_STATUS},
         },
-        node::dra::{ClaimObjects, ClaimedVf, DeviceClass, ResourceClaim},
     },
 };
 
@@ -70,8 +69,7 @@ pub(crate) struct PodNetwork {
 #[derive(Clone, Debug)]
 pub(crate) struct OfferingNode {
     pub(super) name: String,
-    pub(super) labels: BTreeMap<String, String>,
-    pub(super) is_cordoned: bool,
+    summary: NodeSummary,
     pub(super) offered: DeviceCounts,
     /// The devices that pods use. `None` if the pods of the node were not read.
     pub(super) used: Option<DeviceCounts>,
@@ -102,6 +100,41 @@ impl PodFacts {
         claims.flat_map(ResourceClaim::vfs)
     }
 
+    /// Returns the interfaces that Multus has added.
+    pub(super) fn attachments(&self) -> Vec<Attachment> {
+        Attachment::all(annotation(&self.pod, NETWORK_STATUS))
+    }
+
+    /// Returns the namespace and the name of each selected network that lacks its interface.
+    pub(super) fn unattached_networks(&self) -> Vec<(String, String)> {
+        let mut attachments = self.attachments();
+        let mut unattached = Vec::new();
+        let selected = selected_networks(&self.pod.metadata, &self.multus_namespace);
+        for (namespace, name) in selected.unwrap_or_default() {
+            // A pod that selects a network twice needs two interfaces.
+            if let Some(index) = attachments
+                .iter()
+                .position(|it| it.is_of(&namespace, &name))
+            {
+                attachments.swap_remove(index);
+            } else {
+                unattached.push((namespace, name));
+            }
+        }
+        unattached
+    }
+
+    pub(crate) fn runs_with_all_interfaces(&self) -> bool {
+        self.phase() == "Running" && self.unattached_networks().is_empty()
+    }
+
+    pub(super) fn uses_host_network(&self) -> bool {
+        self.pod
+            .spec
+            .as_ref()
+            .is_some_and(|spec| spec.host_network == Some(true))
+    }
+
     pub(super) fn phase(&self) -> &str {
         let status = self.pod.status.as_ref();
         let phase = status.and_then(|status| status.phase.as_deref());
@@ -111,35 +144,53 @@ impl PodFacts {
 
 impl OfferingNode {
     /// Returns `None` if the node offers none of the devices.
-    pub(super) fn new(node: &Node, requested: &DeviceCounts) -> Option<Self> {
-        let status = node.status.as_ref()?;
-        let mut offered = devices(status.allocatable.iter().flatten());
-        let published = node.annotations().get(DRA_DEVICES);
-        let published = dra_devices(published.map_or("", String::as_str));
-        offered.extend(published.map(|(name, count)| (name.to_owned(), count.into())));
+    pub(super) fn new(node: NamedNode, requested: &DeviceCounts) -> Option<Self> {
+        let NamedNode(name, summary) = node;
         // The pod can have the wrong prefix.
         let is_requested = |name: &str| {
             requested
                 .keys()
                 .any(|it| without_prefix(it) == without_prefix(name))
         };
-        offered.retain(|name, count| *count > 0 && is_requested(name));
-        let spec = node.spec.as_ref();
-        (!offered.is_empty()).then(|| Self {
-            name: node.metadata.name.clone().unwrap_or_default(),
-            labels: node.labels().clone(),
-            is_cordoned: spec.and_then(|spec| spec.unschedulable) == Some(true),
+        let offered: DeviceCounts = summary
+            .devices
+            .iter()
+            .flatten()
+            .filter(|(name, count)| *count > 0 && is_requested(name))
+            .map(|(name, count)| (name.to_string(), i64::from(*count)))
+            .collect();
+        if offered.is_empty() {
+            return None;
+        }
+        Some(Self {
+            name,
+            summary,
             offered,
             used: None,
         })
     }
 
-    /// Returns whether the scheduler can place the pod on the node, by its cordon and the node selector of the pod.
+    /// Returns why the scheduler cannot place the pod on the node.
+    pub(super) fn obstacle(&self, pod: &Pod) -> Option<&'static str> {
+        let is_selected = pod
+            .spec
+            .iter()
+            .flat_map(|spec| spec.node_selector.iter().flatten())
+            .all(|(key, value)| self.summary.labels.get(key) == Some(value.as_str()));
+        if self.summary.is_down {
+            // The status still has the devices that the kubelet reported last.
+            Some("the node is NotReady")
+        } else if self.summary.is_cordoned() {
+            Some("the node is cordoned")
+        } else if is_selected {
+            None
+        } else {
+            Some("spec.nodeSelector of the pod excludes the node")
+        }
+    }
+
     pub(super) fn can_run(&self, pod: &Pod) -> bool {
-        let spec = pod.spec.as_ref();
-        let selector = spec.and_then(|spec| spec.node_selector.as_ref());
-        let mut selector = selector.into_iter().flatten();
-        !self.is_cordoned && selector.all(|(key, value)| self.labels.get(key) == Some(value))
+        self.obstacle(pod).is_none()
     }
 }
 
@@ -150,23 +201,4 @@ pub(super) fn without_prefix(resource: &str) -> &str {
 /// Returns the annotation of a pod, or an empty text.
 pub(super) fn annotation<'a>(pod: &'a Pod, key: &str) -> &'a str {
     pod.annotations().get(key).map_or("", String::as_str)
-}
-
-/// Returns the namespace and the name of each network that the pod selects, or the errors in its annotations.
-pub(super) fn selected_networks(
-    pod: &Pod,
-    multus_namespace: &str,
-) -> Result<Vec<(String, String)>, String> {
-    let own = pod.metadata.namespace.as_deref().unwrap_or_default();
-    let mut selected = Vec::new();
-    for (key, namespace) in [(NETWORKS, own), (DEFAULT_NETWORK, multus_namespace)] {
-        let selections = selection::parse(key, annotation(pod, key))
-            .map_err(|errors| join_errors(&errors, 0))?;
-        let networks = selections.networks.into_iter();
-        selected.extend(networks.map(|network| {
-            let namespace = network.namespace.unwrap_or_else(|| namespace.to_owned());
-            (namespace, network.name)
-        }));
-    }
-    Ok(selected)
 }

@@ -19,6 +19,10 @@ use crate::{
 type InjectionCause = (String, Evidence, String);
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
+    // No request gives such a pod an interface.
+    if facts.uses_host_network() {
+        return Vec::new();
+    }
     let requested = requested_devices(&facts.pod);
     let needed = needed_devices(facts);
     let missing = needed.iter().filter_map(|(name, needed)| {
@@ -56,7 +60,15 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 /// Returns the devices that the networks of the pod need.
 fn needed_devices(facts: &PodFacts) -> DeviceCounts {
     let mut needed = DeviceCounts::new();
+    let attachments = facts.attachments();
     for network in &facts.networks {
+        // A running pod keeps its device if the network gets another resource later.
+        let has_device = attachments
+            .iter()
+            .any(|it| it.is_of(&network.namespace, &network.name) && it.pci_address().is_some());
+        if has_device && facts.phase() == "Running" {
+            continue;
+        }
         let nad = network.nad.read().and_then(Option::as_ref);
         for resource in nad.into_iter().flat_map(Nad::resources) {
             *needed.entry(resource.to_owned()).or_default() += 1;
@@ -160,7 +172,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::{
-            commands::explain::pod::tests::{change_pod, facts, problem},
+            commands::explain::pod::tests::{attach, change_pod, facts, problem},
             snapshot::readable::Readable,
         },
         testing::object,
@@ -217,5 +229,12 @@ mod tests {
         let mut facts = facts();
         facts.networks.push(facts.networks[0].clone());
         problem(&explain(&facts), &["does not request openshift.io/fast"]);
+    }
+
+    #[test]
+    fn a_pod_that_has_its_vf_needs_no_other_request() {
+        let mut facts = without_request();
+        attach(&mut facts, "0000:01:10.2", "2027-01-15T07:00:00Z");
+        assert_eq!(explain(&facts), []);
     }
 }

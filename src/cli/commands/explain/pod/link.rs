@@ -1,18 +1,16 @@
 //! Checks that the NICs of the pod's virtual functions have a link.
 
-use super::facts::{PodFacts, annotation, without_prefix};
+use super::facts::{PodFacts, without_prefix};
 use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         reports::pod_nics::{has_vf, nic_name, resources_of},
+        snapshot::judged_node::{NodeContext, ReadNode},
     },
     rules::{
         model::vf_use::requested_devices,
-        node::{
-            config_daemon::link::nics_without_link,
-            multus::{Attachment, NETWORK_STATUS},
-        },
+        node::{config_daemon::link::nics_without_link, multus::Attachment},
     },
 };
 
@@ -24,6 +22,11 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     else {
         return Vec::new();
     };
+    // After a change, the config daemon reports a NIC before its link is negotiated.
+    let judged = ReadNode::new(None, state, NodeContext::default(), facts.now);
+    if judged.is_some_and(|node| !node.is_quiet()) {
+        return Vec::new();
+    }
     let node = state.metadata.name.as_deref().unwrap_or_default();
     let nics = nics_without_link(&state.spec, status).filter(|nic| is_used(facts, state, nic));
     let answers = nics.map(|nic| {
@@ -44,7 +47,7 @@ fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatu
     if facts.claimed_vfs().any(|vf| has_vf(nic, &vf.pci_address)) {
         return true;
     }
-    let attached = Attachment::all(annotation(&facts.pod, NETWORK_STATUS));
+    let attached = facts.attachments();
     let mut addresses = attached
         .iter()
         .filter_map(Attachment::pci_address)
@@ -63,6 +66,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::explain::pod::tests::{change_pod, facts, problem},
+        rules::node::multus::NETWORK_STATUS,
         testing::object,
     };
 
@@ -85,6 +89,14 @@ mod tests {
             &explain(&facts),
             &["ens1 has no link", "explain node/worker-1"],
         );
+        let mut early = facts.clone();
+        early
+            .node_state
+            .as_mut()
+            .unwrap()
+            .metadata
+            .creation_timestamp = object(json!("2027-01-15T07:59:50Z"));
+        assert_eq!(explain(&early), [], "the link is being negotiated");
         change_pod(&mut facts, |pod| {
             pod["metadata"]["annotations"][NETWORK_STATUS] =
                 json!(r#"[{"device-info": {"pci": {"pci-address": "0000:02:10.0"}}}]"#);

@@ -25,7 +25,6 @@ const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
     starting::explain,
     rejected::explain,
     interfaces::explain,
-    |facts| facts.neighbors.clone(),
     link::explain,
 ];
 

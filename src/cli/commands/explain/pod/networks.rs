@@ -1,11 +1,11 @@
 //! Checks that the pod selects networks that need virtual functions.
 
-use super::facts::{PodFacts, annotation, selected_networks};
+use super::facts::{PodFacts, annotation};
 use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::readable::Readable,
+        snapshot::{pod_networks::selected_networks, readable::Readable},
     },
     rules::{inject::NETWORKS, model::vf_use::requested_devices},
 };
@@ -14,7 +14,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let field = annotation_path(NETWORKS);
     let value = annotation(&facts.pod, NETWORKS);
     let show = |value: &str| vec![Evidence::new(&facts.object(), &field, value)];
-    match selected_networks(&facts.pod, &facts.multus_namespace) {
+    match selected_networks(&facts.pod.metadata, &facts.multus_namespace) {
         Err(errors) => vec![Explanation::problem(
             &format!("An annotation of the pod is invalid: {errors}"),
             show(value),

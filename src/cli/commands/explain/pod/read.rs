@@ -9,7 +9,7 @@ use kube::api::PartialObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::facts::{OfferingNode, PodFacts, PodNetwork, selected_networks};
+use super::facts::{OfferingNode, PodFacts, PodNetwork};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
     base::time,
@@ -17,7 +17,10 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::{
         commands::explain::{events::read_events, pod_vfs},
-        snapshot::{operator_settings, readable::Readable, reader::FactReader},
+        snapshot::{
+            node::NamedNode, operator_settings, pod_networks::selected_networks,
+            readable::Readable, reader::FactReader,
+        },
     },
     k8s::{apply::Kind, claims, collection::Collection, pod::node_of},
     rules::{
@@ -102,7 +105,7 @@ async fn read_networks(
     pod: &Pod,
     injector: &InjectorSettings,
 ) -> Vec<PodNetwork> {
-    let selected = selected_networks(pod, &injector.multus_namespace).unwrap_or_default();
+    let selected = selected_networks(&pod.metadata, &injector.multus_namespace).unwrap_or_default();
     let mut different = selected.clone();
     different.sort_unstable();
     different.dedup();
@@ -152,7 +155,7 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<Offering
         return Readable::Read(Vec::new());
     }
     let mut found: Vec<OfferingNode> = Vec::new();
-    let add = |node: Node| found.extend(OfferingNode::new(&node, &requested));
+    let add = |node: NamedNode| found.extend(OfferingNode::new(node, &requested));
     let listed = reader.for_each(&Collection::of::<Node>(None), add).await;
     let examined = found.iter_mut().filter(|node| node.can_run(pod));
     let examined = examined.take(MAX_EXAMINED).map(|node| async move {

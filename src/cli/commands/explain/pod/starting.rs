@@ -9,7 +9,7 @@ use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::{
         event_time::last_seen,
-        pod::{CREATING, container_statuses, node_of},
+        pod::{CREATING, container_statuses, node_of, sandbox_ready_at},
     },
     rules::node::sandbox_errors,
 };
@@ -34,7 +34,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let on_node = Evidence::new(&facts.object(), "spec.nodeName", node);
     if warnings.is_empty() && containers.is_empty() {
         let text = "The pod is not ready yet, and reports no error.";
-        return vec![Explanation::information(text, vec![on_node], describe)];
+        let answer = Explanation::information(text, vec![on_node], describe);
+        return vec![answer.with_wait("the pod waits for its containers")];
     }
     let last = warnings.first().map_or("", |(_, message)| message);
     let (text, next) = if last.contains(WITHOUT_DEVICE) {
@@ -65,7 +66,12 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         Evidence::message(&facts.object(), &format!("the Event {reason}"), message)
     });
     let evidence = events.chain(containers).chain([on_node]).collect();
-    vec![Explanation::problem(&text, evidence, next)]
+    let mut answers = vec![Explanation::problem(&text, evidence, next)];
+    // Another pod can keep the VF only from a pod that has not got its interfaces.
+    if sandbox_ready_at(&facts.pod).is_none() {
+        answers.extend_from_slice(&facts.neighbors);
+    }
+    answers
 }
 
 /// Returns the reason and the message of the last warning of the node for each reason. The newest one comes first.
@@ -74,6 +80,10 @@ fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
     let mut events: Vec<&Event> = events
         .filter(|it| it.type_.as_deref() == Some("Warning"))
         .collect();
+    // The pod has overcome the errors from the time before it got its interfaces.
+    if let Some(ready_at) = sandbox_ready_at(&facts.pod) {
+        events.retain(|event| last_seen(event).is_none_or(|seen| seen >= ready_at));
+    }
     events.sort_by_key(|event| Reverse(last_seen(event)));
     // The pod has found a node since these warnings.
     let mut seen = BTreeSet::from(["FailedScheduling"]);
@@ -109,7 +119,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::{
-            commands::explain::pod::tests::{change_pod, facts, problem},
+            commands::explain::pod::tests::{attach, change_pod, facts, problem},
             snapshot::readable::Readable,
         },
         testing::object,
@@ -180,5 +190,25 @@ mod tests {
         );
         facts.events = Readable::Read(vec![warning("Failed", "lstat /dev/vfio/37: no such file")]);
         problem(&explain(&facts), &["/dev/vfio/37"]);
+    }
+
+    #[test]
+    fn earlier_errors_and_other_pods_are_no_problem_of_a_pod_that_has_its_vf() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
+        let mut event = warning("FailedCreatePodSandBox", "no address");
+        event.last_timestamp = object(json!("2027-01-15T07:00:00Z"));
+        facts.events = Readable::Read(vec![event]);
+        facts.neighbors = vec![Explanation::problem(
+            "keeps a VF",
+            Vec::new(),
+            String::new(),
+        )];
+        problem(&explain(&facts)[1..], &["keeps a VF"]);
+
+        attach(&mut facts, "0000:01:10.2", "2027-01-15T07:00:10Z");
+        let answers = explain(&facts);
+        assert!(answers.iter().all(|it| !it.is_problem), "{answers:?}");
+        assert!(answers[0].wait.is_some());
     }
 }

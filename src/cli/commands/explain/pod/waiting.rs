@@ -5,13 +5,14 @@ use k8s_openapi::api::core::v1::PodCondition;
 use super::facts::{OfferingNode, PodFacts, without_prefix};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
+    k8s::pod::node_of,
     rules::model::vf_use::requested_devices,
     rules::node::dra::CLASS_PREFIX,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let Some(condition) = unscheduled(facts) else {
-        return Vec::new();
+        return explain_unseen(facts).into_iter().collect();
     };
     let message = condition.message.as_deref().unwrap_or_default();
     let scheduler = Evidence::message(&facts.object(), "status.conditions[PodScheduled]", message);
@@ -31,6 +32,19 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         vec![scheduler],
         facts.kubectl(&format!("describe pod {}", facts.name)),
     )]
+}
+
+/// Explains a pod about which no scheduler has decided.
+fn explain_unseen(facts: &PodFacts) -> Option<Explanation> {
+    if facts.phase() != "Pending" || node_of(&facts.pod).is_some() {
+        return None;
+    }
+    let answer = Explanation::information(
+        "The pod has no node yet.",
+        vec![Evidence::new(&facts.object(), "spec.nodeName", "missing")],
+        facts.kubectl(&format!("describe pod {}", facts.name)),
+    );
+    Some(answer.with_wait("the pod waits for the scheduler"))
 }
 
 /// Returns the condition of a pod that waits for a node.
@@ -84,11 +98,7 @@ fn explain_resource(
     let usable: Vec<&OfferingNode> = usable.copied().collect();
     if usable.is_empty() {
         let evidence = offering.iter().map(|node| {
-            let reason = if node.is_cordoned {
-                "the node is cordoned"
-            } else {
-                "spec.nodeSelector of the pod excludes the node"
-            };
+            let reason = node.obstacle(&facts.pod).unwrap_or_default();
             show(node, format!("{}, but {reason}", node.offered[resource]))
         });
         return Some((
@@ -214,7 +224,10 @@ mod tests {
             commands::explain::pod::tests::{change_pod, facts, problem},
             snapshot::readable::Readable,
         },
-        rules::model::vf_use::DeviceCounts,
+        rules::model::{
+            allocation::{AllocationMode, DEVICE_ALLOCATION, DRA_DEVICES},
+            vf_use::DeviceCounts,
+        },
         testing::object,
     };
 
@@ -228,14 +241,13 @@ mod tests {
             let condition = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"});
             pod["status"] = json!({"phase": "Pending", "conditions": [condition]});
         });
-        let count = |count| DeviceCounts::from([(RESOURCE.to_owned(), count)]);
-        facts.nodes = Readable::Read(vec![OfferingNode {
-            name: "worker-1".to_owned(),
-            labels: [("rack".to_owned(), "a".to_owned())].into(),
-            is_cordoned: false,
-            offered: count(4),
-            used: Some(count(used)),
-        }]);
+        let node = json!({
+            "metadata": {"name": "worker-1", "labels": {"rack": "a"}},
+            "status": {"allocatable": {RESOURCE: "4"}},
+        });
+        let mut node = OfferingNode::new(object(node), &requested_devices(&facts.pod)).unwrap();
+        node.used = Some(DeviceCounts::from([(RESOURCE.to_owned(), used)]));
+        facts.nodes = Readable::Read(vec![node]);
         facts
     }
 
@@ -284,7 +296,7 @@ mod tests {
     fn a_wrong_prefix_is_named_and_unknown_nodes_do_not_hide_the_scheduler() {
         let mut facts = pending(0);
         let node = json!({"metadata": {"name": "a"}, "status": {"allocatable": {"example.com/fast": "4", "example.com/x": "1"}}});
-        let node = OfferingNode::new(&object(node), &requested_devices(&facts.pod));
+        let node = OfferingNode::new(object(node), &requested_devices(&facts.pod));
         facts.nodes = Readable::Read(node.into_iter().collect());
         problem(
             &explain(&facts),
@@ -304,5 +316,29 @@ mod tests {
         let answers = explain(&facts);
         problem(&answers, &["DeviceClass fast", "0/3 nodes"]);
         assert!(!format!("{answers:?}").contains("allocatable"));
+    }
+
+    #[test]
+    fn devices_that_a_node_reported_earlier_are_not_offered() {
+        let published = format!("{RESOURCE}=4");
+        for (mode, ready, said) in [
+            (AllocationMode::Dra, "True", "The scheduler says"),
+            (AllocationMode::DevicePlugin, "True", "No node offers"),
+            (
+                AllocationMode::Dra,
+                "Unknown",
+                "4, but the node is NotReady",
+            ),
+        ] {
+            let annotations = json!({DEVICE_ALLOCATION: mode.as_str(), DRA_DEVICES: published});
+            let node = json!({
+                "metadata": {"name": "a", "annotations": annotations},
+                "status": {"conditions": [{"type": "Ready", "status": ready}]},
+            });
+            let mut facts = pending(0);
+            let node = OfferingNode::new(object(node), &requested_devices(&facts.pod));
+            facts.nodes = Readable::Read(node.into_iter().collect());
+            problem(&explain(&facts), &[said]);
+        }
     }
 }

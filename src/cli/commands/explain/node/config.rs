@@ -1,0 +1,183 @@
+//! Shows the problems of the config, and decides which of them stop the node.
+
+use super::facts::NodeFacts;
+use crate::{
+    api::{
+        Condition,
+        condition::READY,
+        condition_reason::{UNSUPPORTED_CONFIGURATION, WAITING_FOR_CA_BUNDLE},
+    },
+    cli::commands::explain::explanation::{Evidence, Explanation},
+    controllers::{
+        Controller, dra::DraController, drain::DrainController, policies::PolicyController,
+    },
+    rules::{
+        model::allocation::AllocationMode,
+        rollout::status::{ConditionKind, DrainPhase},
+    },
+};
+
+const OBJECT: &str = "SriovOperatorConfig default";
+/// The beginning of a lasting error in a condition. The duties of the controllers follow.
+const LASTING_ERROR: &str = "the operator cannot ";
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let config = match facts.config.read() {
+        None => return Vec::new(),
+        Some(None) => return vec![explain_absence("missing")],
+        Some(Some(config)) => config,
+    };
+    if config.metadata.deletion_timestamp.is_some() {
+        return vec![explain_absence("being deleted")];
+    }
+    config
+        .status
+        .iter()
+        .flat_map(|status| &status.conditions)
+        .filter(|it| it.observed_generation == config.metadata.generation && is_problem(it))
+        .map(|condition| explain_condition(facts, condition))
+        .collect()
+}
+
+fn explain_absence(state: &str) -> Explanation {
+    Explanation::problem(
+        &format!("The node gets no change, because the {OBJECT} is {state}. Create it again."),
+        vec![Evidence::new(OBJECT, "metadata", state)],
+        "sriov-operator status".to_owned(),
+    )
+}
+
+fn is_problem(condition: &Condition) -> bool {
+    if condition.type_ == READY {
+        condition.status == "False" && condition.reason != WAITING_FOR_CA_BUNDLE
+    } else {
+        condition.type_ == ConditionKind::Degraded.name() && condition.status == "True"
+    }
+}
+
+fn explain_condition(facts: &NodeFacts, condition: &Condition) -> Explanation {
+    let stops_node = condition.reason == UNSUPPORTED_CONFIGURATION
+        || condition
+            .message
+            .split(LASTING_ERROR)
+            .skip(1)
+            .any(|error| affects_node(facts, error));
+    let text = if stops_node {
+        "A problem of the operator can keep changes from the node."
+    } else {
+        "The operator reports a problem, which may not affect this node."
+    };
+    let field = format!("status.conditions[{}]", condition.type_);
+    Explanation::new(
+        stops_node,
+        text,
+        vec![Evidence::message(OBJECT, &field, &condition.message)],
+        "sriov-operator status".to_owned(),
+    )
+}
+
+/// Returns true if a lasting error, such as `drain nodes: failed to write Node a: denied`, is about
+/// the node or about a controller that the node needs.
+fn affects_node(facts: &NodeFacts, error: &str) -> bool {
+    let Some((duties, cause)) = error.split_once(": ") else {
+        return false;
+    };
+    match failed_node(cause) {
+        Some(node) if node == facts.name => true,
+        // The condition quotes only the first failure, and counts the others.
+        Some(_) if !cause.contains(" more failure") => false,
+        _ => needed_duties(facts)
+            .iter()
+            .any(|duty| duties.contains(duty)),
+    }
+}
+
+/// Returns the node whose object a failed request names.
+fn failed_node(cause: &str) -> Option<&str> {
+    let (request, _) = cause.split_once(": ")?;
+    let (_, name) = request
+        .split_once(" Node ")
+        .or_else(|| request.split_once(" SriovNetworkNodeState "))?;
+    name.rsplit('/').next()
+}
+
+/// Returns the duties of the controllers on which the node depends now.
+fn needed_duties(facts: &NodeFacts) -> Vec<&'static str> {
+    let mut duties = vec![PolicyController::DUTY];
+    if let Some(judged) = facts.judged() {
+        if judged.verdict.drain != DrainPhase::Idle {
+            duties.push(DrainController::DUTY);
+        }
+        if judged.node.allocation().target() == AllocationMode::Dra {
+            duties.push(DraController::DUTY);
+        }
+    }
+    duties
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{change_state, condition, facts, problem},
+            snapshot::readable::Readable,
+        },
+        rules::drain::DESIRED_STATE,
+        testing::object,
+    };
+
+    fn degraded(message: &str, generation: i64) -> NodeFacts {
+        let conditions = [condition("Degraded", "True", "Warnings", message)];
+        let mut facts = facts();
+        facts.config = Readable::Read(object(json!({
+            "metadata": {"generation": generation}, "spec": {}, "status": {"conditions": conditions},
+        })));
+        facts
+    }
+
+    #[test]
+    fn a_lasting_error_is_a_problem_of_the_nodes_that_it_can_stop() {
+        for (error, is_problem) in [
+            ("write SriovNetworkNodeState worker-1: denied", true),
+            ("write SriovNetworkNodeState worker-10: denied", false),
+            ("write Node worker-0: denied, and 2 more failures", true),
+            ("write ConfigMap device-plugin-config: denied", true),
+        ] {
+            let duty = PolicyController::DUTY;
+            let message = format!("unknown gate; the operator cannot {duty}: failed to {error}");
+            let answers = explain(&degraded(&message, 1));
+            assert_eq!(answers[0].is_problem, is_problem, "{error}");
+            assert!(json!(answers).to_string().contains(error));
+            assert_eq!(
+                explain(&degraded(&message, 2)),
+                [],
+                "the config has changed"
+            );
+        }
+        assert!(!explain(&degraded("unknown gate", 1))[0].is_problem);
+    }
+
+    #[test]
+    fn an_error_of_drains_stops_only_a_node_that_needs_a_drain() {
+        let mut facts = degraded(
+            "the operator cannot drain nodes: failed to list pods: denied",
+            1,
+        );
+        assert!(!explain(&facts)[0].is_problem);
+        change_state(&mut facts, |state| {
+            state["metadata"]["annotations"][DESIRED_STATE] = json!("Drain_Required");
+        });
+        problem(&explain(&facts), &["failed to list pods"]);
+    }
+
+    #[test]
+    fn a_missing_config_stops_each_node() {
+        let mut facts = facts();
+        assert_eq!(explain(&facts), []);
+        facts.config = Readable::Read(None);
+        problem(&explain(&facts), &["default is missing"]);
+    }
+}

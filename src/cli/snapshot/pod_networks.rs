@@ -1,0 +1,32 @@
+//! The networks that a pod selects.
+
+use kube::api::ObjectMeta;
+
+use crate::{
+    base::field_error::join_errors,
+    rules::inject::{DEFAULT_NETWORK, NETWORKS, selection},
+};
+
+/// Returns the namespace and the name of each network that a pod selects, or the errors in its
+/// annotations.
+pub(crate) fn selected_networks(
+    pod: &ObjectMeta,
+    multus_namespace: &str,
+) -> Result<Vec<(String, String)>, String> {
+    let own = pod.namespace.as_deref().unwrap_or_default();
+    let mut selected = Vec::new();
+    for (key, default_namespace) in [(NETWORKS, own), (DEFAULT_NETWORK, multus_namespace)] {
+        let Some(annotation) = pod.annotations.as_ref().and_then(|all| all.get(key)) else {
+            continue;
+        };
+        let selections =
+            selection::parse(key, annotation).map_err(|errors| join_errors(&errors, 0))?;
+        for network in selections.networks {
+            let namespace = network
+                .namespace
+                .unwrap_or_else(|| default_namespace.to_owned());
+            selected.push((namespace, network.name));
+        }
+    }
+    Ok(selected)
+}
