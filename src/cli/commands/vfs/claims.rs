@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::report::HoldingPod;
+use super::report::{HoldingPod, PodVf};
 use crate::{
     api::SriovNetworkNodeState,
     cli::snapshot::{
@@ -66,6 +66,12 @@ fn count(vfs: &ClaimedVfs, resources: &VfResourceNames, prefix: &str, pods: &mut
                 else {
                     continue;
                 };
+                if !pod.vfs.iter().any(|it| it.pci_address == vf.pci_address) {
+                    pod.vfs.push(PodVf {
+                        pci_address: vf.pci_address.clone(),
+                        ..PodVf::default()
+                    });
+                }
                 let resource = format!("{prefix}{name}");
                 let is_requested = pod.claims.extended.as_ref() == Some(source)
                     && requested.contains_key(&resource);
@@ -124,6 +130,7 @@ mod tests {
         });
         let resources = serde_json::from_value(json!({"a": {"0": "fast", "1": "fast"}})).unwrap();
         count(&vfs.into(), &resources, "a.io/", &mut pods);
+        assert_eq!(pods[4].vfs[0].pci_address, "1");
         let counts = pods.map(|pod| pod.devices.get("a.io/fast").copied());
         assert_eq!(counts, [Some(0), Some(1), Some(0), None, Some(1)]);
     }

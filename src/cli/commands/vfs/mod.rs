@@ -3,7 +3,9 @@
 //! The command reads its lists at the same time, page by page, and keeps only the pods that have devices or claims.
 
 mod claims;
+mod pfs;
 mod report;
+mod screen;
 #[cfg(test)]
 mod tests;
 
@@ -17,7 +19,7 @@ use self::report::{VfReport, VfTally};
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cli::{
-        output::ReportArgs,
+        output::{ReportArgs, ReportFormat},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             node::NodeFilterArgs,
@@ -36,14 +38,14 @@ const POD_PAGE: u32 = 500;
 /// List the capacity and the use of VFs, and their pods, for each node and resource.
 ///
 /// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it has finished. The total of free VFs
-/// leaves out NotReady and cordoned nodes.
+/// leaves out NotReady and cordoned nodes. --output wide shows the VF and the PF of each pod.
 ///
 /// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a permission, and 2 if the command
 /// cannot read the nodes or the node states.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator vfs
-  sriov-operator vfs worker-0
+  sriov-operator vfs worker-0 --output wide
   sriov-operator vfs --resource fast --output json")]
 pub(crate) struct VfsCommand {
     #[command(flatten)]
@@ -77,14 +79,14 @@ impl VfsCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
             let cluster = self.cluster.connect_to_installation().await?;
-            Box::pin(self.query.read(&cluster)).await
+            Box::pin(self.query.read(&cluster, self.report.output)).await
         };
         self.report.run(report, |report| report.not_read.is_empty())
     }
 }
 
 impl VfQuery {
-    async fn read(&self, cluster: &ConnectedCluster) -> Result<VfReport> {
+    async fn read(&self, cluster: &ConnectedCluster, format: ReportFormat) -> Result<VfReport> {
         let (reader, filter) = (FactReader::new(cluster), &self.filter);
         let prefix = format!("{}/", self.prefix(&reader).await);
         let (mut nodes, mut wanted, mut pods) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
@@ -126,6 +128,10 @@ impl VfQuery {
         filter.check_names(|node| nodes.contains_key(node))?;
         pods.retain(|pod| nodes.contains_key(&pod.node));
         claims::add_claimed_vfs(&reader, &states, &prefix, &mut pods).await;
+        // The default text shows no PF, so it saves the second list of the node states.
+        if format != ReportFormat::Text {
+            pfs::add_pfs(&reader, &states, &prefix, &mut pods).await;
+        }
         let tally = VfTally {
             prefix,
             defined,

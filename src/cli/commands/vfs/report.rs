@@ -7,12 +7,12 @@ use serde::Serialize;
 
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    base::text::{ShortList, quote},
-    cli::output::Report,
+    base::text::{ShortList, non_empty, quote},
     rules::model::{
         NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_range::VfRange,
         vf_use::DeviceCounts,
     },
+    rules::node::multus::{Attachment, NETWORK_STATUS},
 };
 
 /// The parts of a cluster that the list needs.
@@ -35,54 +35,73 @@ pub(super) struct HoldingPod {
     name: String,
     pub(super) devices: DeviceCounts,
     pub(super) claims: PodClaims,
+    /// The devices whose addresses Multus or a claim names.
+    pub(super) vfs: Vec<PodVf>,
+}
+
+/// A VF of a pod. The node state provides its PF, its index and its resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct PodVf {
+    pub(super) pci_address: String,
+    /// The name of the interface in the pod.
+    pub(super) interface: Option<String>,
+    pub(super) pf: Option<String>,
+    #[serde(rename = "vfID")]
+    pub(super) vf_id: Option<i64>,
+    /// The resource with its prefix.
+    #[serde(skip)]
+    pub(super) resource: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct VfReport {
     /// The sums of the listed nodes.
-    resources: Vec<ResourceSum>,
+    pub(super) resources: Vec<ResourceSum>,
     /// One item for each node and resource.
-    nodes: Vec<NodeResource>,
+    pub(super) nodes: Vec<NodeResource>,
     /// The reason for each part that could not be read.
     pub(super) not_read: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
-struct ResourceSum {
-    resource: String,
-    nodes: usize,
+pub(super) struct ResourceSum {
+    pub(super) resource: String,
+    pub(super) nodes: usize,
     #[serde(flatten)]
-    counts: VfCounts,
+    pub(super) counts: VfCounts,
 }
 
 #[derive(Debug, Serialize)]
-struct NodeResource {
-    node: String,
-    resource: String,
+pub(super) struct NodeResource {
+    pub(super) node: String,
+    pub(super) resource: String,
     #[serde(flatten)]
-    counts: VfCounts,
+    pub(super) counts: VfCounts,
     /// The number of VFs in the spec of the node state.
-    wanted: i64,
-    ready: bool,
-    cordoned: bool,
-    pods: Vec<PodUse>,
+    pub(super) wanted: i64,
+    pub(super) ready: bool,
+    pub(super) cordoned: bool,
+    pub(super) pods: Vec<PodUse>,
 }
 
 /// The use is `None` if the pods cannot be read.
 #[derive(Clone, Copy, Debug, Serialize)]
-struct VfCounts {
+pub(super) struct VfCounts {
     /// The allocatable devices.
-    capacity: i64,
-    used: Option<i64>,
-    free: Option<i64>,
+    pub(super) capacity: i64,
+    pub(super) used: Option<i64>,
+    pub(super) free: Option<i64>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-struct PodUse {
-    namespace: String,
-    name: String,
-    vfs: i64,
+pub(super) struct PodUse {
+    pub(super) namespace: String,
+    pub(super) name: String,
+    pub(super) vfs: i64,
+    /// The VFs whose addresses are known.
+    pub(super) devices: Vec<PodVf>,
 }
 
 /// The numbers of one resource on one node.
@@ -106,8 +125,38 @@ impl HoldingPod {
             name: pod.metadata.name.clone(),
             devices: devices.unwrap_or_default(),
             claims,
+            vfs: attached_vfs(pod),
         })
     }
+
+    /// Returns the VFs that the pod has from a resource. A pod with a single resource got all its
+    /// VFs from it, even if they have moved to another resource since then.
+    fn vfs_of(&self, resource: &str) -> Vec<PodVf> {
+        self.vfs
+            .iter()
+            .filter(|vf| self.devices.len() == 1 || vf.resource.as_deref() == Some(resource))
+            .cloned()
+            .collect()
+    }
+}
+
+/// Returns the devices that Multus has added to a pod.
+fn attached_vfs(pod: &PodFields) -> Vec<PodVf> {
+    let annotation = pod
+        .metadata
+        .annotations
+        .as_ref()
+        .and_then(|all| all.get(NETWORK_STATUS));
+    Attachment::all(annotation.map_or("", String::as_str))
+        .iter()
+        .filter_map(|attachment| {
+            Some(PodVf {
+                pci_address: attachment.pci_address()?.to_owned(),
+                interface: non_empty(Some(&attachment.interface)).map(str::to_owned),
+                ..PodVf::default()
+            })
+        })
+        .collect()
 }
 
 /// Returns the number of VFs that a spec gives each resource, by its name without the prefix.
@@ -239,6 +288,7 @@ impl VfTally {
                             namespace: pod.namespace.clone(),
                             name: pod.name.clone(),
                             vfs: *count,
+                            devices: pod.vfs_of(resource),
                         });
                 }
             }
@@ -253,11 +303,5 @@ impl VfCounts {
         self.capacity += more.capacity;
         self.used = sum(self.used, more.used);
         self.free = sum(self.free, more.free);
-    }
-}
-
-impl Report for VfReport {
-    fn template(_: bool) -> &'static str {
-        include_str!("report.txt")
     }
 }

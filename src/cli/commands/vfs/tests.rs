@@ -4,7 +4,10 @@ use http::StatusCode;
 use serde_json::json;
 
 use super::*;
-use crate::{cli::output::Report, k8s::fake_api::FakeApi, testing::read_recording};
+use crate::{
+    cli::output::Report, k8s::fake_api::FakeApi, rules::node::multus::NETWORK_STATUS,
+    testing::read_recording,
+};
 
 const OWN: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov";
 
@@ -63,7 +66,9 @@ async fn list(api: &FakeApi, nodes: &[&str], resource: Option<&str>) -> Result<V
         resource: resource.map(str::to_owned),
         resource_prefix: Some("openshift.io".to_owned()),
     };
-    let text = Box::pin(query.read(&cluster)).await?.text(false)?;
+    let text = Box::pin(query.read(&cluster, ReportFormat::Text))
+        .await?
+        .text(false)?;
     let lines = text.lines().filter(|line| !line.is_empty());
     Ok(lines.map(crate::base::text::one_line).collect())
 }
@@ -78,12 +83,15 @@ async fn each_node_and_resource_has_its_numbers_and_pods() {
             "openshift.io/fast 1 0 2 0",
             "openshift.io/idle 0 0 0 0",
             "openshift.io/second 2 2 0 2",
-            "NODE RESOURCE CAPACITY USED FREE STATUS PODS",
-            "a openshift.io/example 2 1 1 Ready app/one",
-            "a openshift.io/fast 0 2 0 Ready app/old (2)",
-            "a openshift.io/second 2 0 2 Ready -",
-            "b openshift.io/example 0 1 0 NotReady, cordoned, 2 wanted app/kept",
-            "b openshift.io/second 0 0 0 NotReady, cordoned, 2 wanted -",
+            "NODE RESOURCE USED FREE STATUS",
+            "a example 1/2 1 Ready",
+            "app/one",
+            "a fast 2/0 0 Ready",
+            "app/old (2)",
+            "a second 0/2 2 Ready",
+            "b example 1/0 0 NotReady, cordoned, 2 wanted",
+            "app/kept",
+            "b second 0/0 0 NotReady, cordoned, 2 wanted",
             "A node does not offer the wanted number of VFs. If no rollout is running:",
             "-> kubectl sriov explain node/b",
         ]
@@ -95,7 +103,7 @@ async fn flags_limit_the_list_and_unknown_names_are_errors() {
     let api = cluster();
     for resource in ["example", "openshift.io/example"] {
         let lines = list(&api, &["a", "master"], Some(resource)).await.unwrap();
-        assert_eq!(lines.len(), 4, "{lines:?}");
+        assert_eq!(lines.len(), 5, "{lines:?}");
         assert_eq!(lines[1], "openshift.io/example 1 2 1 1");
     }
     let error = list(&api, &[], Some("gpu")).await.unwrap_err().to_string();
@@ -112,7 +120,7 @@ async fn without_the_pods_the_use_is_unknown() {
     let api = cluster();
     api.fail("/v1/pods", Some(StatusCode::FORBIDDEN));
     let lines = list(&api, &["a"], Some("example")).await.unwrap();
-    assert_eq!(lines[3], "a openshift.io/example 2 ? ? Ready ?");
+    assert_eq!(lines[3], "a example ?/2 ? Ready");
     assert!(lines[4].ends_with("to list pods"), "{lines:?}");
     api.fail("/v1/nodes", Some(StatusCode::FORBIDDEN));
     let error = list(&api, &[], None).await.unwrap_err().to_string();
@@ -124,7 +132,7 @@ async fn a_large_fleet_fits_one_screen_and_closed_nodes_have_no_free_vfs() {
     let api = cluster();
     for number in 0..40 {
         let status = json!({"allocatable": {"openshift.io/idle": "4"}});
-        let spec = json!({"unschedulable": number < 2});
+        let spec = json!({"unschedulable": number >= 38});
         api.put(
             "/api/v1/nodes",
             json!({"metadata": {"name": format!("n{number}")}, "spec": spec, "status": status}),
@@ -132,5 +140,61 @@ async fn a_large_fleet_fits_one_screen_and_closed_nodes_have_no_free_vfs() {
     }
     let lines = list(&api, &[], Some("idle")).await.unwrap();
     assert_eq!(lines[1], "openshift.io/idle 40 160 0 152");
+    assert!(
+        lines[3].starts_with("n38 idle 0/4 4 Ready, cordoned"),
+        "{lines:?}"
+    );
     assert_eq!(lines[13], "and 30 more rows, which --output wide shows");
+}
+
+#[tokio::test]
+async fn long_names_stay_whole_and_the_wide_output_has_the_vf_and_the_pf() {
+    let api = FakeApi::default();
+    let node = "gpu-r12-u00.rack-7.fra1.prod.example.com";
+    let recorded = read_recording("09-second-policy")["after"].take();
+    api.put(
+        "/api/v1/nodes",
+        json!({"metadata": {"name": node}, "status": {"allocatable": recorded["allocatable"]}}),
+    );
+    let mut state = recorded["nodeState"].clone();
+    state["metadata"] = json!({"name": node});
+    api.put(&format!("{OWN}/sriovnetworknodestates"), state);
+    let attached = json!([
+        {"interface": "eth0"},
+        {"interface": "net1", "device-info": {"pci": {"pci-address": "0000:01:10.2"}}},
+        {"interface": "net2", "device-info": {"pci": {"pci-address": "0000:01:10.6"}}},
+    ]);
+    let requests = json!({"openshift.io/example": "1", "openshift.io/second": "1"});
+    let pod = json!({
+        "metadata": {
+            "name": "upf-866f99b67f-vvt7w", "namespace": "default",
+            "annotations": {NETWORK_STATUS: attached.to_string()},
+        },
+        "spec": {"nodeName": node, "containers": [{"resources": {"requests": requests}}]},
+    });
+    api.put("/api/v1/pods", pod);
+    let query = VfQuery {
+        resource_prefix: Some("openshift.io".to_owned()),
+        ..VfQuery::default()
+    };
+    let cluster = ConnectedCluster::fake(&api);
+    let report = Box::pin(query.read(&cluster, ReportFormat::Wide))
+        .await
+        .unwrap();
+
+    let narrow = report.narrow_text().unwrap();
+    let row = format!("{node}  example   1/2   1     Ready\n    default/upf-866f99b67f-vvt7w\n");
+    assert!(narrow.contains(&row), "{narrow}");
+    let wide = report.wide_text(false).unwrap();
+    let rows = "\
+gpu-r12-u00.rack-7.fra1.prod.example.com  example   1/2   1     Ready
+    default/upf-866f99b67f-vvt7w: net1, VF 1 of enp1s0, 0000:01:10.2
+gpu-r12-u00.rack-7.fra1.prod.example.com  second    1/2   1     Ready
+    default/upf-866f99b67f-vvt7w: net2, VF 3 of enp1s0, 0000:01:10.6
+";
+    assert!(wide.ends_with(rows), "{wide}");
+    assert_eq!(
+        json!(report)["nodes"][0]["pods"][0]["devices"],
+        json!([{"pciAddress": "0000:01:10.2", "interface": "net1", "pf": "enp1s0", "vfID": 1}])
+    );
 }
