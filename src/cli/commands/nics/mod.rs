@@ -4,6 +4,7 @@
 
 mod models;
 mod report;
+mod screen;
 #[cfg(test)]
 mod tests;
 

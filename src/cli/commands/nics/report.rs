@@ -5,7 +5,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use minijinja::Environment;
 use serde::{Deserialize, Serialize};
 
 use super::models;
@@ -15,10 +14,7 @@ use crate::{
         node_state::{Interface, InterfaceStatus},
     },
     base::text::non_empty,
-    cli::{
-        output::Report,
-        snapshot::node::{ALLOW_NIC, LinkState, NicStatus, links},
-    },
+    cli::snapshot::node::{LinkState, NicStatus, links},
     rules::model::supported_nics::NicIds,
 };
 
@@ -35,56 +31,56 @@ pub(super) struct ListedState {
 #[serde(rename_all = "camelCase")]
 pub(super) struct NicReport {
     /// The largest group comes first.
-    groups: Vec<NodeGroup>,
+    pub(super) groups: Vec<NodeGroup>,
     /// The nodes whose config daemon has found no NIC.
-    nodes_without_nics: Vec<String>,
+    pub(super) nodes_without_nics: Vec<String>,
     /// The nodes whose config daemon has not reported yet.
-    nodes_without_report: Vec<String>,
+    pub(super) nodes_without_report: Vec<String>,
     /// The nodes without a node state, on which no config daemon runs.
-    nodes_without_daemon: Vec<String>,
+    pub(super) nodes_without_daemon: Vec<String>,
     /// The reason for each part that could not be read.
     pub(super) not_read: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
-struct NodeGroup {
-    nodes: Vec<String>,
-    nics: Vec<ListedNic>,
+pub(super) struct NodeGroup {
+    pub(super) nodes: Vec<String>,
+    pub(super) nics: Vec<ListedNic>,
 }
 
 /// A NIC without the properties that differ between equal nodes, such as the MAC address.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct ListedNic {
-    pci_address: String,
-    name: Option<String>,
-    model: Option<String>,
-    vendor: String,
+pub(super) struct ListedNic {
+    pub(super) pci_address: String,
+    pub(super) name: Option<String>,
+    pub(super) model: Option<String>,
+    pub(super) vendor: String,
     #[serde(rename = "deviceID")]
-    device_id: String,
-    driver: Option<String>,
-    link_type: Option<String>,
-    link: LinkState,
-    speed_mbps: Option<i32>,
-    mtu: Option<i64>,
-    e_switch_mode: Option<String>,
+    pub(super) device_id: String,
+    pub(super) driver: Option<String>,
+    pub(super) link_type: Option<String>,
+    pub(super) link: LinkState,
+    pub(super) speed_mbps: Option<i32>,
+    pub(super) mtu: Option<i64>,
+    pub(super) e_switch_mode: Option<String>,
     /// The network of the NIC of a virtual machine.
-    net_filter: Option<String>,
-    total_vfs: i64,
-    num_vfs: i64,
+    pub(super) net_filter: Option<String>,
+    pub(super) total_vfs: i64,
+    pub(super) num_vfs: i64,
     /// The number of VFs in the spec of the node state. `None` if no policy uses the NIC.
-    wanted_vfs: Option<i64>,
-    policies: Vec<PolicyUse>,
+    pub(super) wanted_vfs: Option<i64>,
+    pub(super) policies: Vec<PolicyUse>,
     /// `None` if the list of supported NICs cannot be read.
-    supported: Option<bool>,
+    pub(super) supported: Option<bool>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct PolicyUse {
-    name: Option<String>,
-    resource_name: Option<String>,
-    vf_range: Option<String>,
+pub(super) struct PolicyUse {
+    pub(super) name: Option<String>,
+    pub(super) resource_name: Option<String>,
+    pub(super) vf_range: Option<String>,
 }
 
 /// The content of a node state, as far as the list shows it.
@@ -209,19 +205,5 @@ impl NodeGroups {
         let order = |group: &NodeGroup| (Reverse(group.nodes.len()), group.nodes.first().cloned());
         report.groups.sort_by_cached_key(order);
         report
-    }
-}
-
-impl Report for NicReport {
-    fn template(_: bool) -> &'static str {
-        include_str!("report.txt")
-    }
-
-    fn prepare(&self, environment: &mut Environment<'static>) {
-        environment.add_global("allow", ALLOW_NIC);
-        environment.add_filter("speed", |mbps: i32| match mbps {
-            ..1000 => format!("{mbps} Mb/s"),
-            _ => format!("{} Gb/s", f64::from(mbps) / 1000.0),
-        });
     }
 }

@@ -205,3 +205,20 @@ For PCI addresses, and for help with a missing NIC, add --output wide.
 ";
     assert_eq!(report.narrow_text().unwrap(), expected);
 }
+
+#[tokio::test]
+async fn a_shortened_list_begins_with_the_node_that_has_lost_its_link() {
+    let mut nodes = ["a", "b", "c", "d", "e", "f"].map(|name| {
+        let mut state = recorded("09-second-policy");
+        state["status"]["interfaces"][1]["name"] = name.into();
+        (name, state)
+    });
+    nodes[5].1["status"]["interfaces"][0]["linkSpeed"] = "-1 Mb/s".into();
+    let text = list(&cluster(&nodes), &[])
+        .await
+        .unwrap()
+        .narrow_text()
+        .unwrap();
+    assert!(text.starts_with("1 node: f\n"), "{text}");
+    assert!(text.contains("and 1 more group, which"), "{text}");
+}
