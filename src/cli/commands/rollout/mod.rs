@@ -35,8 +35,8 @@ enum RolloutAction {
     ///
     /// The exit code is 0 if the rollout is paused, and 2 if the command cannot set the annotation.
     #[command(after_help = "Examples:
-  kubectl sriov rollout pause
-  kubectl sriov rollout pause --pool workers")]
+  sriov-operator rollout pause
+  sriov-operator rollout pause --pool workers")]
     Pause(PauseArgs),
     /// Resume a paused rollout.
     ///
@@ -45,8 +45,8 @@ enum RolloutAction {
     ///
     /// The exit code is 0 if the object has no such annotation now, and 2 if the command cannot remove it.
     #[command(after_help = "Examples:
-  kubectl sriov rollout resume
-  kubectl sriov rollout resume --pool workers")]
+  sriov-operator rollout resume
+  sriov-operator rollout resume --pool workers")]
     Resume(PauseArgs),
 }
 

@@ -16,7 +16,7 @@ use crate::{
     base::time,
     cli::{
         output::{ReportArgs, progress::ProgressLines},
-        reports::rollout::{ObjectProgress, RolloutPhase, RolloutReport, by_name},
+        reports::rollout::{RolloutPhase, RolloutReport, by_name},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
@@ -34,6 +34,8 @@ use crate::{
 const COMPLETE_FOR: Duration = Duration::from_secs(2);
 /// The time for which a rollout must stay failed. After an installation, a policy selects no node until the node states exist.
 const FAILED_FOR: Duration = Duration::from_secs(10);
+/// The time after which a step that is neither a drain nor a hold gets its whole message.
+const LONG_STEP: Duration = Duration::from_secs(60);
 /// Exit code if the rollout has not ended.
 const NOT_ENDED: u8 = 3;
 
@@ -46,9 +48,9 @@ const NOT_ENDED: u8 = 3;
 /// not ended in time.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  kubectl sriov rollout status
-  kubectl sriov rollout status fast --timeout 30m
-  kubectl sriov rollout status --watch=false --output json")]
+  sriov-operator rollout status
+  sriov-operator rollout status fast --timeout 30m
+  sriov-operator rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
     /// Policies to wait for. By default, the command waits for all policies, pools and nodes.
     #[arg(value_name = "POLICY", value_parser = policy_name)]
@@ -92,13 +94,25 @@ impl RolloutStatusCommand {
         let mut progress = ProgressLines::start();
         let (mut since, mut lasted) = (Instant::now(), Duration::ZERO);
         let mut failure: Option<String> = None;
+        let mut draining = NodesByName::new();
+        let mut step = Vec::new();
+        let mut step_began = Instant::now();
         loop {
-            let mut lines: Vec<String> = match report.state {
+            match report.state {
                 RolloutPhase::Complete if lasted >= COMPLETE_FOR => return Ok(report),
                 RolloutPhase::Failed if lasted >= FAILED_FOR => return Ok(report),
-                RolloutPhase::Complete => Vec::new(),
-                _ => report.without_repeats().map(waiting_line).collect(),
-            };
+                RolloutPhase::Waiting if failure.is_none() => {
+                    draining = read_draining(cluster).await;
+                }
+                _ => {}
+            }
+            let mut lines = report.step_lines(&draining);
+            if lines != step {
+                step.clone_from(&lines);
+                step_began = Instant::now();
+            } else if step_began.elapsed() >= LONG_STEP {
+                lines.extend(report.unexplained_wait(&draining));
+            }
             lines.extend(failure.take());
             progress.show_all(lines);
             if !polling.pause().await {
@@ -184,11 +198,18 @@ impl RolloutStatusCommand {
     }
 }
 
-fn waiting_line(object: &ObjectProgress) -> String {
-    match object.state {
-        RolloutPhase::Failed => format!("failing: {}", object.line()),
-        _ => format!("waiting for {}", object.line()),
-    }
+/// Returns the nodes that the operator has cordoned. They only add names to the lines of the steps,
+/// so an error is ignored.
+async fn read_draining(cluster: &ConnectedCluster) -> NodesByName {
+    let cordoned = Collection::of::<Node>(None).with_field("spec.unschedulable", "true");
+    let mut nodes = NodesByName::new();
+    let add = |NamedNode(name, node)| {
+        if node.is_cordoned_by_operator() {
+            nodes.insert(name, node);
+        }
+    };
+    FactReader::new(cluster).for_each(&cordoned, add).await;
+    nodes
 }
 
 fn is_temporary(error: &ReadError) -> bool {

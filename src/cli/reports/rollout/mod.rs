@@ -3,6 +3,8 @@
 //! The conditions of the config, the policies and the pools count only for their current generation. No condition covers a node that
 //! a policy has left, so the node states are the last step.
 
+mod screen;
+mod steps;
 #[cfg(test)]
 mod tests;
 
@@ -23,12 +25,9 @@ use crate::{
         node_policy::DEFAULT_POLICY_NAME,
     },
     base::text::{MAX_LINE, shorten},
-    cli::{
-        output::Report,
-        snapshot::{
-            installation::STOPPED,
-            judged_node::{NodeContext, ReadNode},
-        },
+    cli::snapshot::{
+        installation::STOPPED,
+        judged_node::{NodeContext, ReadNode},
     },
     rules::{
         model::{NodeSummary, pool::Pool},
@@ -62,6 +61,18 @@ pub(crate) struct ObjectProgress {
     /// The reason of the condition that decides, or `NotReconciled`.
     pub(crate) reason: String,
     pub(crate) message: String,
+    /// The nodes of a policy or a pool that the operator has reconciled.
+    #[serde(skip)]
+    nodes: Option<SelectionProgress>,
+}
+
+/// The progress of the nodes of a policy or a pool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct SelectionProgress {
+    ready: i64,
+    matched: i64,
+    /// The message of the condition `Progressing`.
+    message: String,
 }
 
 /// The state of a rollout, which is also the format of `rollout status --output json`.
@@ -78,15 +89,16 @@ pub(crate) struct RolloutReport {
     /// The pools that were added.
     #[serde(skip)]
     pools: Vec<Pool>,
-}
-
-impl Report for RolloutReport {
-    fn template(_: bool) -> &'static str {
-        include_str!("report.txt")
-    }
+    /// The node selectors of the policies that were added, by name.
+    #[serde(skip)]
+    selectors: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl ObjectProgress {
+    fn is_node(&self) -> bool {
+        self.object.starts_with("node/")
+    }
+
     pub(crate) fn line(&self) -> String {
         format!("{}: {}", self.object, self.message)
     }
@@ -114,7 +126,7 @@ impl RolloutReport {
     }
 
     /// Returns the objects of [`Self::deciding`], without the pools that wait for the same reason as a policy.
-    pub(crate) fn without_repeats(&self) -> impl Iterator<Item = &ObjectProgress> {
+    fn without_repeats(&self) -> impl Iterator<Item = &ObjectProgress> {
         self.deciding().filter(|it| {
             let is_same = |other: &ObjectProgress| {
                 other.object.starts_with("policy/") && other.reason == it.reason
@@ -140,6 +152,7 @@ impl RolloutReport {
             state,
             reason: reason.to_owned(),
             message: message.to_owned(),
+            nodes: None,
         });
     }
 
@@ -196,6 +209,9 @@ impl RolloutReport {
             self.add_selection(object, &policy.metadata, status, |ready, matched| {
                 is_empty && matched > 0 || ready.reason == WAITING_FOR_NODES
             });
+            if let Some(spec) = &policy.spec {
+                self.selectors.insert(name, spec.node_selector.clone());
+            }
         }
     }
 
@@ -241,6 +257,16 @@ impl RolloutReport {
         };
         let reason = reason.unwrap_or(&ready.reason);
         self.add(object, state, reason, &ready.message);
+        if let Some(added) = self.objects.last_mut() {
+            added.nodes = Some(SelectionProgress {
+                ready: status.ready_node_count.unwrap_or_default(),
+                matched,
+                message: conditions
+                    .get(ConditionKind::Progressing.name())
+                    .map(|it| it.message.clone())
+                    .unwrap_or_default(),
+            });
+        }
     }
 
     /// Adds a node that has not finished. `policies` has all policies by name.
@@ -259,15 +285,23 @@ impl RolloutReport {
         let Some((phase, reason, message)) = found else {
             return;
         };
-        // The first failure is always listed, because it decides the state.
-        if self.listed_nodes < MAX_NODES || phase > self.state {
+        if self.listed_nodes < MAX_NODES {
             self.listed_nodes += 1;
-            let object = format!("node/{}", state.name_any());
-            let message = shorten(&message, 4 * MAX_LINE);
-            self.add(object, phase, &shorten(&reason, MAX_LINE), &message);
         } else {
             self.unlisted_nodes += 1;
+            // A failed node takes the place of one that only waits.
+            let Some(index) = self
+                .objects
+                .iter()
+                .rposition(|it| it.is_node() && it.state < phase)
+            else {
+                return;
+            };
+            self.objects.remove(index);
         }
+        let object = format!("node/{}", state.name_any());
+        let message = shorten(&message, 4 * MAX_LINE);
+        self.add(object, phase, &shorten(&reason, MAX_LINE), &message);
     }
 
     /// Describes a node that lacks the mode of its pool. No condition shows this at once, because an annotation has no generation.

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::{RolloutPhase::*, *};
 use crate::{
+    cli::snapshot::node::NodesByName,
     rules::rollout::status::{DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes},
     testing::object,
 };
@@ -148,4 +149,64 @@ fn a_node_that_a_policy_has_left_is_awaited() {
     let deleted = judge(&[], "a", "Succeeded", 5000);
     assert!(deleted.objects[0].line().contains("policy fast yet"));
     assert_eq!((deleted.objects.len(), deleted.unlisted_nodes), (10, 4990));
+    assert_eq!(
+        deleted.step_lines(&NodesByName::new()),
+        ["nodes: 5000 unfinished"]
+    );
+
+    let mut mixed = deleted;
+    let failed =
+        object(json!({"metadata": {"name": "z"}, "spec": {}, "status": {"syncStatus": "Failed"}}));
+    for _ in 0..3 {
+        mixed.add_node(
+            &NodeSummary::default(),
+            &failed,
+            &by_name(&[]),
+            Timestamp::UNIX_EPOCH,
+        );
+    }
+    assert_eq!((mixed.deciding().count(), mixed.unlisted_nodes), (3, 4993));
+}
+
+#[test]
+fn each_step_has_one_short_line() {
+    let report_of = |nodes: &SelectedNodes| {
+        let mut report = RolloutReport::default();
+        report.add_policy(&policy(nodes, None));
+        report
+    };
+    let mut nodes = SelectedNodes::default();
+    for number in 0..10 {
+        let report = if number < 7 {
+            DaemonReport::Applied
+        } else {
+            DaemonReport::InProgress(None)
+        };
+        nodes.add("a", readiness(&report), None);
+    }
+    let in_rack = |rack: &str| object(json!({"metadata": {"labels": {"rack": rack}}}));
+    let draining = NodesByName::from([
+        ("other".to_owned(), in_rack("b")),
+        ("worker-8".to_owned(), in_rack("a")),
+    ]);
+    let running = report_of(&nodes);
+    assert_eq!(
+        running.step_lines(&draining),
+        ["fast: 7/10 ready, draining worker-8"]
+    );
+    assert_eq!(running.unexplained_wait(&draining), None);
+
+    let none = NodesByName::new();
+    assert_eq!(running.step_lines(&none), ["fast: 7/10 ready"]);
+    assert!(running.unexplained_wait(&none).unwrap().contains("3 nodes"));
+    let held = report_of(&one_node(&DaemonReport::Applied, Some(HoldReason::Paused)));
+    assert_eq!(
+        held.step_lines(&none),
+        ["fast: 0/1 ready, 1 node waits: the text of the hold"]
+    );
+    let failed = report_of(&one_node(&DaemonReport::Failed("x".into()), None));
+    assert_eq!(
+        failed.step_lines(&none),
+        ["fast: 0/1 ready, failing (SomeNodesFailed)"]
+    );
 }
