@@ -19,6 +19,7 @@ mod problems;
 mod replicas;
 mod report;
 mod screen;
+mod summary;
 #[cfg(test)]
 mod tests;
 mod verdict;

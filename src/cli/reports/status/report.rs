@@ -290,7 +290,7 @@ pub(crate) struct PolicyStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error: Option<String>,
     /// The status of the condition `Ready`. Empty if the operator has not reconciled this version of the policy.
-    ready: String,
+    pub(crate) ready: String,
     /// The message of the condition `Ready`.
     pub(crate) message: String,
     /// The policy is not ready, and neither the rollout nor the end of a hold changes this.

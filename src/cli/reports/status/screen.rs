@@ -1,12 +1,14 @@
 //! Prints the report: one screen with `summary.txt`, or everything with `screen.txt`.
 
-use std::collections::BTreeMap;
+use jiff::Timestamp;
+use minijinja::{Environment, Error, Value};
+use serde::Serialize;
 
-use jiff::{SignedDuration, Timestamp};
-use minijinja::{Environment, Error, Value, value::Serde};
-
-use super::{nodes::NodeStatus, problems::is_installed, report::StatusReport};
-use crate::{cli::output::Report, rules::rollout::status::NodePhase};
+use super::{
+    report::StatusReport,
+    summary::{StatusSummary, distance},
+};
+use crate::cli::output::Report;
 
 impl Report for StatusReport {
     fn template(is_wide: bool) -> &'static str {
@@ -25,19 +27,10 @@ impl Report for StatusReport {
         environment.add_filter("distance", move |at: String| distance(&at, now));
         environment.add_filter("left", move |until: String| left(&until, now));
         environment.add_filter("unsettled_first", unsettled_first);
-        environment.add_global("installed", is_installed(self));
-        let (mut phases, mut unfinished) =
-            (BTreeMap::<&str, usize>::new(), Vec::<&NodeStatus>::new());
-        for node in self.nodes.read().into_iter().flat_map(|it| &it.states) {
-            let phase = node.phase.as_ref().map_or("Unknown", |phase| phase.name);
-            *phases.entry(phase).or_default() += 1;
-            if phase != NodePhase::Ready.name() || node.drain.is_some() {
-                unfinished.push(node);
-            }
-        }
-        unfinished.sort_by_key(|node| (node.sync_status != "Failed", node.drain.is_none()));
-        environment.add_global("phases", Value::from(Serde(&phases)));
-        environment.add_global("unfinished", Value::from(Serde(&unfinished)));
+    }
+
+    fn screen(&self, _: bool) -> impl Serialize {
+        StatusSummary::new(self)
     }
 }
 
@@ -78,19 +71,5 @@ fn left(until: &str, now: Timestamp) -> String {
         format!("expired {distance} ago")
     } else {
         format!("{distance} left")
-    }
-}
-
-/// Returns the time between `at` and `now`, such as `90 s` or `5 h`.
-fn distance(at: &str, now: Timestamp) -> String {
-    let Ok(at) = at.parse::<Timestamp>() else {
-        return "-".to_owned();
-    };
-    let seconds = SignedDuration::abs(at.duration_since(now)).as_secs();
-    match seconds {
-        ..120 => format!("{seconds} s"),
-        120..7200 => format!("{} min", seconds / 60),
-        7200..172_800 => format!("{} h", seconds / 3600),
-        _ => format!("{} d", seconds / 86_400),
     }
 }

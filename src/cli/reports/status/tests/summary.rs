@@ -1,6 +1,7 @@
 //! Tests the default screen.
 
 use super::*;
+use crate::rules::drain::{CURRENT_STATE, DESIRED_STATE};
 
 /// Returns a healthy installation with nodes of three kinds: Intel, Mellanox, and without a NIC.
 fn fleet(count: usize) -> StatusObjects {
@@ -82,4 +83,25 @@ fn without_an_operator_the_screen_has_the_verdict_and_the_remedy() {
         StatusReport::new(&world).text(false).unwrap(),
         "Unhealthy: the operator is not installed in namespace sriov\n    -> install the Helm chart, or choose another cluster with --context\n"
     );
+}
+
+#[test]
+fn the_node_that_drains_comes_before_those_that_wait() {
+    let name = |number: usize| format!("gpu-r12-u{number:02}.rack-7.fra1.prod.example.com");
+    let state = |number| {
+        let current = if number == 9 { "Draining" } else { "Idle" };
+        let annotations = json!({DESIRED_STATE: "Drain_Required", CURRENT_STATE: current});
+        object(json!({
+            "metadata": {"name": name(number), "annotations": annotations},
+            "status": {"syncStatus": "InProgress"},
+        }))
+    };
+    let mut world = fleet(0);
+    world.node_states = Readable::Read((0..10).map(state).collect());
+    let screen = StatusReport::new(&world).narrow_text().unwrap();
+    assert!(
+        screen.contains(&format!("DRAIN\n{}  Draining", name(9))),
+        "{screen}"
+    );
+    assert!(screen.lines().all(|line| line.len() <= 80), "{screen}");
 }
