@@ -40,9 +40,17 @@ impl ClusterArgs {
         is_named || !self.paths().is_empty() || is_pod()
     }
 
+    /// Returns the value of `--namespace`, unless it comes from the variable.
+    pub(crate) fn namespace_flag(&self) -> Option<&str> {
+        if env::var("NAMESPACE").ok() == self.namespace {
+            return None;
+        }
+        self.namespace.as_deref()
+    }
+
     /// Returns the flag or the variable that names the namespace.
     pub(crate) fn namespace_source(&self) -> &'static str {
-        if env::var("NAMESPACE").ok() == self.namespace {
+        if self.namespace_flag().is_none() {
             "the variable NAMESPACE"
         } else {
             "--namespace"

@@ -13,3 +13,4 @@ mod reader;
 mod released_fields;
 mod situations;
 mod status;
+mod tenant;

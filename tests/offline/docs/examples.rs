@@ -19,12 +19,13 @@ const OUTPUT: &str = "\n# Output:\n";
 #[test]
 fn every_admission_rule_has_the_shown_output() -> Result<()> {
     let mut seen = settle_examples("docs/reference/admission.md", &CHECK)?;
+    let wide = [&CHECK[..], &["--output=wide"]].concat();
     for file in std::fs::read_dir(root().join("tests/data/admission"))? {
         let path = format!("tests/data/admission/{}", file?.file_name().display());
         let text = std::fs::read_to_string(root().join(&path))?;
         let objects = text.split(OUTPUT).next().unwrap_or_default();
         let mut wanted = format!("{objects}{OUTPUT}");
-        for line in output_for(objects, &CHECK)?.lines() {
+        for line in output_for(objects, &wide)?.lines() {
             writeln!(wanted, "# {line}")?;
         }
         generated::check(&path, &wanted)?;

@@ -9,7 +9,9 @@
 //! schema. The command changes nothing.
 
 mod node_states;
+mod read;
 mod report;
+mod screen;
 #[cfg(test)]
 mod tests;
 
@@ -23,12 +25,10 @@ use crate::{
         output::{self, ReportArgs},
         snapshot::{
             checker::Checker,
-            claims,
             cluster_state::ClusterState,
             directory::DirectoryArgs,
             input::Document,
-            kubectl_apply::{ApplyArgs, warn_about_namespace},
-            live,
+            kubectl_apply::ApplyArgs,
             source::{SourceArgs, check_dump_has_nodes, kinds},
         },
     },
@@ -78,10 +78,11 @@ impl CheckCommand {
 
     /// Prints the report. Returns whether all objects are valid.
     fn check(&self) -> Result<bool> {
-        let input = self
+        let mut input = self
             .directories
             .read(&[&*self.files, &self.filename].concat())?;
-        let mut checker = Checker::new(self.cluster_state(&input.documents)?).applying(&self.apply);
+        let state = self.cluster_state(&mut input.documents)?;
+        let mut checker = Checker::new(state).applying(&self.apply);
         let report = CheckReport::new(&mut checker, &input.documents).with_files(&input);
         checker.nic_list.print();
         let unusable = input.ignored.iter().find(|file| file.unusable);
@@ -97,7 +98,7 @@ impl CheckCommand {
         }
     }
 
-    fn cluster_state(&self, documents: &[Document]) -> Result<ClusterState> {
+    fn cluster_state(&self, documents: &mut [Document]) -> Result<ClusterState> {
         if let Some(mut state) = self.source.read_dump(documents)? {
             if kinds(documents).contains(ResourceKind::NodePolicy.as_str()) {
                 check_dump_has_nodes(&mut state)?;
@@ -109,19 +110,7 @@ impl CheckCommand {
             let settings = self.source.offline_settings(documents)?;
             return Ok(ClusterState::unknown(settings, documents));
         }
-        let read = async {
-            let cluster = cluster.connect_to_installation().await?;
-            warn_about_namespace(&cluster, documents);
-            let mut state = live::read(
-                &cluster,
-                &self.source.given_settings(),
-                &kinds(documents),
-                documents,
-            )
-            .await?;
-            state.claims = claims::read_for_documents(&cluster.client, documents).await;
-            anyhow::Ok(state)
-        };
+        let read = Box::pin(read::read_cluster(&self.source, documents));
         process::runtime()?.block_on(read).context(
             "failed to read the cluster. Use --offline to check without a cluster, or --cluster-state to check against a dump",
         )

@@ -26,13 +26,13 @@ use crate::{
 pub(crate) struct NodeStatePreview {
     pub(crate) node: String,
     /// The spec differs from the stored one. `None` if none is stored.
-    changes: Option<bool>,
+    pub(super) changes: Option<bool>,
     /// The spec of the `SriovNetworkNodeState`.
-    spec: SriovNetworkNodeStateSpec,
+    pub(super) spec: SriovNetworkNodeStateSpec,
     /// The configuration of the device plugin. `None` if the node has not reported its NICs.
     device_plugin: Option<Value>,
     /// The parts of the policies that do not apply to this node.
-    problems: Vec<String>,
+    pub(super) problems: Vec<String>,
 }
 
 /// Returns the states of the nodes that the valid objects affect, sorted by name.

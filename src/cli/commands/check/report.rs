@@ -3,13 +3,10 @@
 use serde::Serialize;
 
 use super::node_states::{NodeStatePreview, node_states};
-use crate::cli::{
-    output::Report,
-    snapshot::{
-        checker::{CheckedObject, Checker},
-        directory::{IgnoredFile, InputFiles},
-        input::Document,
-    },
+use crate::cli::snapshot::{
+    checker::{CheckedObject, Checker},
+    directory::{IgnoredFile, InputFiles},
+    input::Document,
 };
 
 /// The results for all files.
@@ -25,7 +22,7 @@ pub(crate) struct CheckReport {
     namespace: String,
     pub(crate) objects: Vec<CheckedObject>,
     /// The states of the nodes that the objects affect.
-    node_states: Vec<NodeStatePreview>,
+    pub(super) node_states: Vec<NodeStatePreview>,
     /// The number of objects in the files that admission does not review.
     #[serde(flatten, serialize_with = "crate::cli::output::former_names::skipped")]
     skipped: usize,
@@ -33,7 +30,7 @@ pub(crate) struct CheckReport {
     #[serde(flatten, serialize_with = "crate::cli::output::former_names::ignored")]
     ignored: Vec<String>,
     /// The files with a document that is no Kubernetes object.
-    ignored_files: Vec<IgnoredFile>,
+    pub(super) ignored_files: Vec<IgnoredFile>,
     has_kustomization: bool,
 }
 
@@ -61,11 +58,5 @@ impl CheckReport {
             has_kustomization: input.has_kustomization,
             ..self
         }
-    }
-}
-
-impl Report for CheckReport {
-    fn template(_: bool) -> &'static str {
-        include_str!("report.txt")
     }
 }

@@ -65,8 +65,15 @@ const NAMESPACE_HELP: &str =
 /// Test a network with two pods: addresses, packets in both directions, and the MTU.
 ///
 /// The pods use the image of the operator and one VF each. They run on two nodes if possible, and otherwise on one. The command
-/// explains a failure, and deletes the pods, also after Ctrl-C. You need the permissions to create, get and delete pods in the
-/// namespace of the network.
+/// explains a failure, and deletes the pods, also after Ctrl-C.
+///
+/// You need the permissions to create, get and delete pods in their namespace, and to get
+/// network-attachment-definitions. Without --image, you also need to list deployments in the
+/// namespace of the operator. A search for the operator or for the network lists
+/// sriovoperatorconfigs or network-attachment-definitions in all namespaces.
+///
+/// The report is more exact if you may list events and sriovnetworknodepolicies, get and list nodes,
+/// and get sriovnetworknodestates and sriovoperatorconfigs.
 ///
 /// The exit code is 0 if the test passes, 1 if it fails, 2 if the command cannot run the test, and 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]

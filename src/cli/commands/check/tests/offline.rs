@@ -83,7 +83,7 @@ fn a_guessed_namespace_causes_no_denial() {
         )
     };
     let vendor = network("vendor-network-operator");
-    for (documents, flags, allowed) in [
+    for (mut documents, flags, allowed) in [
         (vec![config.clone(), vendor.clone()], &[][..], true),
         (vec![vendor.clone()], &[], true),
         (vec![vendor.clone()], &["-n", NAMESPACE], false),
@@ -91,7 +91,7 @@ fn a_guessed_namespace_causes_no_denial() {
         (vec![config, network("team")], &[], false),
     ] {
         let command = command(&[&["check", "--offline", "-"], flags].concat());
-        let mut checker = Checker::new(command.cluster_state(&documents).unwrap());
+        let mut checker = Checker::new(command.cluster_state(&mut documents).unwrap());
         let report = CheckReport::new(&mut checker, &documents);
         assert_eq!(report.allowed, allowed, "{report:?}");
     }
@@ -108,19 +108,19 @@ fn a_dump_shows_the_namespace_of_the_operator() {
         "--cluster-state",
         dump.path().to_str().unwrap(),
     ]);
-    assert_eq!(command.cluster_state(&[]).unwrap().namespace, "vendor");
+    assert_eq!(command.cluster_state(&mut []).unwrap().namespace, "vendor");
 }
 
 #[test]
 fn policies_show_the_namespace_and_no_warning_is_about_an_invented_node() {
     let spec = json!({"rdmaMode": "exclusive", "nodeSelector": {}});
     let pool = custom_resource("SriovNetworkPoolConfig", "rdma", spec);
-    let documents =
+    let mut documents =
         [policy("a", "ens1f0#0-3"), policy("b", "ens1f0#3-7"), pool].map(|mut object| {
             object["metadata"]["namespace"] = "openshift-sriov-network-operator".into();
             document(&object)
         });
-    let state = command(&["check", "--offline", "-"]).cluster_state(&documents);
+    let state = command(&["check", "--offline", "-"]).cluster_state(&mut documents);
     let report = CheckReport::new(&mut Checker::new(state.unwrap()), &documents);
     let allowed: Vec<bool> = report.objects.iter().map(|it| it.allowed).collect();
     assert_eq!(allowed, [true, false, true]);

@@ -39,9 +39,9 @@ fn a_file_of_another_program_hides_no_verdict() {
 
 /// Returns the report about these documents with the seed as a dump.
 fn with_seed(objects: &[Value], flags: &[&str]) -> Result<CheckReport> {
-    let documents: Vec<Document> = objects.iter().map(document).collect();
+    let mut documents: Vec<Document> = objects.iter().map(document).collect();
     let seed = format!("--cluster-state={}", data_path("seed.yaml").display());
-    let state = command(&[&["check", "-", &seed], flags].concat()).cluster_state(&documents)?;
+    let state = command(&[&["check", "-", &seed], flags].concat()).cluster_state(&mut documents)?;
     Ok(CheckReport::new(&mut Checker::new(state), &documents))
 }
 

@@ -84,7 +84,12 @@ fn the_nad_of_a_network_is_shown() {
     denied["spec"]["ipam"] = "{".into();
     let report = report(&[network, denied]);
     assert!(report.objects[1].nad.is_none());
-    let table = printed(&report, ReportFormat::Text);
+    let short = printed(&report, ReportFormat::Text);
+    assert!(
+        short.contains("\n    { \"cniVersion\": \"1.0.0\", "),
+        "{short}"
+    );
+    let table = report.wide_text(false).unwrap();
     let head = "  NetworkAttachmentDefinition apps/net, resource example.com/fast\n    {\n        \"cniVersion\": \"1.0.0\",\n";
     assert!(table.contains(head), "{table}");
     let json = json(&report);
@@ -133,4 +138,35 @@ fn renamed_fields_also_have_their_former_names() {
     assert_eq!(object["faults"], object["errors"]);
     assert_eq!(json["setAside"], json["ignored"]);
     assert_eq!([&json["notJudged"], &json["skipped"]], [1, 1]);
+}
+
+#[test]
+fn the_one_node_that_changes_comes_before_those_that_stay() {
+    let policy = policy("fast", "ens1f0");
+    let applied = json(&report(std::slice::from_ref(&policy)))["nodeStates"][0]["spec"].take();
+    let mut objects = vec![policy];
+    for document in input::read(&[data_path("seed.yaml")], FileLimit::Dump).unwrap() {
+        if document.object["metadata"]["name"] != "worker-0" {
+            continue;
+        }
+        for number in 0..17 {
+            let mut copy = document.object.clone();
+            copy["metadata"]["name"] =
+                format!("gpu-r12-u{number:02}.rack-7.fra1.prod.example.com").into();
+            if copy["kind"] == "SriovNetworkNodeState" && number < 16 {
+                copy["spec"] = applied.clone();
+            }
+            objects.push(copy);
+        }
+    }
+    let text = report(&objects).narrow_text().unwrap();
+    // The two workers of the seed change too.
+    let expected = "\
+node states: 3 changed, 0 new, 16 unchanged, 0 with problems
+  NODE                                      NIC     VFS  GROUPS    STATE
+  gpu-r12-u16.rack-7.fra1.prod.example.com  ens1f0  8    fast 0-7  changes
+";
+    assert!(text.contains(expected), "{text}");
+    assert!(text.contains("and 14 more nodes"), "{text}");
+    assert!(text.lines().count() <= 20, "{text}");
 }
