@@ -94,6 +94,14 @@ impl<'a> NodeSelection<'a> {
         };
         self.nodes
             .add_with_text(node.name, readiness, node.hold, &text);
+        if let Some((_, verdict)) = node.judged
+            && matches!(
+                verdict.phase,
+                NodePhase::WaitingForDrain | NodePhase::WaitingWithoutVfs
+            )
+        {
+            self.nodes.mark_queued(readiness, node.hold);
+        }
     }
 
     /// Returns the readiness of a node for this policy or pool, and what the node lacks.

@@ -17,6 +17,8 @@ pub struct SelectedNodes {
     matched: usize,
     ready: usize,
     progressing: usize,
+    /// The progressing nodes that only wait for their drains.
+    queued: usize,
     degraded: usize,
     /// The first of the degraded nodes.
     listed: ShortList,
@@ -72,6 +74,13 @@ impl SelectedNodes {
                 .add(|| format!("{name}: the change waits ({})", hold.reason));
         } else if !readiness.is_ready() {
             self.lacking.add(|| format!("{name}: {text}"));
+        }
+    }
+
+    /// Records that a node that was added with these arguments waits for its drain.
+    pub(crate) fn mark_queued(&mut self, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
+        if readiness.is_progressing() && readiness.shown_hold(hold).is_none() {
+            self.queued += 1;
         }
     }
 
@@ -142,15 +151,22 @@ impl SelectedNodes {
     }
 
     fn progress_text(&self) -> String {
-        let progressing = (self.progressing > 0).then(|| match self.progressing {
-            1 => "1 node is being configured".to_owned(),
-            nodes => format!("{nodes} nodes are being configured"),
-        });
+        let mut texts = Vec::new();
+        match self.progressing - self.queued {
+            0 => {}
+            1 => texts.push("1 node is being configured".to_owned()),
+            nodes => texts.push(format!("{nodes} nodes are being configured")),
+        }
+        match self.queued {
+            0 => {}
+            1 => texts.push("1 node waits for its drain".to_owned()),
+            nodes => texts.push(format!("{nodes} nodes wait for their drains")),
+        }
         let held = self.held.values().map(|held| {
             let verb = if held.nodes == 1 { "waits" } else { "wait" };
             format!("{} {verb}: {}", node_count(held.nodes), held.text)
         });
-        let texts: Vec<String> = progressing.into_iter().chain(held).collect();
+        texts.extend(held);
         texts.join("; ")
     }
 
@@ -265,5 +281,18 @@ mod tests {
         let conditions = nodes("rr").conditions(Some("it has no spec"));
         assert!(!conditions[0].status);
         assert_eq!(conditions[0].message, "it has no spec");
+    }
+
+    #[test]
+    fn a_node_that_waits_for_its_drain_is_not_being_configured() {
+        let mut nodes = nodes("p");
+        for hold in [None, None, Some(PAUSED)] {
+            nodes.add("queued", NodeReadiness::UNCHECKED, hold);
+            nodes.mark_queued(NodeReadiness::UNCHECKED, hold);
+        }
+        assert_eq!(
+            nodes.progress_text(),
+            "1 node is being configured; 2 nodes wait for their drains; 1 node waits: pool a is paused"
+        );
     }
 }
