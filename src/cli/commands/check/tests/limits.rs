@@ -19,9 +19,9 @@ fn pod(namespace: &str) -> Value {
 }
 
 fn check_offline(objects: &[Value]) -> Vec<CheckedObject> {
-    let documents: Vec<Document> = objects.iter().map(document).collect();
+    let mut documents: Vec<Document> = objects.iter().map(document).collect();
     let state = command(&["check", "--offline", "-"])
-        .cluster_state(&documents)
+        .cluster_state(&mut documents)
         .unwrap();
     Checker::new(state).check_all(&documents)
 }
