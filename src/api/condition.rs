@@ -14,6 +14,12 @@ pub const READY: &str = "Ready";
 pub(crate) const DRAINING: &str = "Draining";
 /// The condition of the config that says if config daemons make no progress.
 pub(crate) const NODES_STALLED: &str = "NodesStalled";
+
+// The condition `Degraded` of the config names these duties of controllers with their lasting
+// errors. `explain node` looks for them.
+pub(crate) const POLICY_DUTY: &str = "configure nodes for policies";
+pub(crate) const DRAIN_DUTY: &str = "drain nodes";
+pub(crate) const DRA_DUTY: &str = "configure the DRA driver";
 /// The condition of the config that says if the API server fails to call a webhook.
 pub(crate) const WEBHOOK_UNREACHABLE: &str = "WebhookUnreachable";
 

@@ -22,7 +22,7 @@ mod calls;
 mod condition_metrics;
 pub mod config;
 mod controller;
-pub(crate) mod dra;
+mod dra;
 pub mod drain;
 mod drift;
 mod failures;

@@ -86,7 +86,7 @@ impl Controller for DraController {
     type Context = ControllerContext;
 
     const NAME: &'static str = "dra";
-    const DUTY: &'static str = "configure the DRA driver";
+    const DUTY: &'static str = crate::api::condition::DRA_DUTY;
     const WORKERS: usize = 8;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DraKey>) -> Self {

@@ -102,7 +102,7 @@ impl Controller for DrainController {
     type Key = DrainKey;
     type Context = ControllerContext;
     const NAME: &'static str = "drain";
-    const DUTY: &'static str = "drain nodes";
+    const DUTY: &'static str = crate::api::condition::DRAIN_DUTY;
     const WORKERS: usize = 32;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {

@@ -138,7 +138,7 @@ impl Controller for PolicyController {
     type Context = ControllerContext;
 
     const NAME: &'static str = "sriovnetworknodepolicy";
-    const DUTY: &'static str = "configure nodes for policies";
+    const DUTY: &'static str = crate::api::condition::POLICY_DUTY;
     // Nodes that wait for a write of the ConfigMap share the write.
     const WORKERS: usize = 256;
 

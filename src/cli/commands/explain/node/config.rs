@@ -4,13 +4,10 @@ use super::facts::NodeFacts;
 use crate::{
     api::{
         Condition,
-        condition::READY,
+        condition::{DRA_DUTY, DRAIN_DUTY, POLICY_DUTY, READY},
         condition_reason::{UNSUPPORTED_CONFIGURATION, WAITING_FOR_CA_BUNDLE},
     },
     cli::commands::explain::explanation::{Evidence, Explanation},
-    controllers::{
-        Controller, dra::DraController, drain::DrainController, policies::PolicyController,
-    },
     rules::{
         model::allocation::AllocationMode,
         rollout::status::{ConditionKind, DrainPhase},
@@ -103,13 +100,13 @@ fn failed_node(cause: &str) -> Option<&str> {
 
 /// Returns the duties of the controllers on which the node depends now.
 fn needed_duties(facts: &NodeFacts) -> Vec<&'static str> {
-    let mut duties = vec![PolicyController::DUTY];
+    let mut duties = vec![POLICY_DUTY];
     if let Some(judged) = facts.judged() {
         if judged.verdict.drain != DrainPhase::Idle {
-            duties.push(DrainController::DUTY);
+            duties.push(DRAIN_DUTY);
         }
         if judged.node.allocation().target() == AllocationMode::Dra {
-            duties.push(DraController::DUTY);
+            duties.push(DRA_DUTY);
         }
     }
     duties
@@ -146,8 +143,8 @@ mod tests {
             ("write Node worker-0: denied, and 2 more failures", true),
             ("write ConfigMap device-plugin-config: denied", true),
         ] {
-            let duty = PolicyController::DUTY;
-            let message = format!("unknown gate; the operator cannot {duty}: failed to {error}");
+            let message =
+                format!("unknown gate; the operator cannot {POLICY_DUTY}: failed to {error}");
             let answers = explain(&degraded(&message, 1));
             assert_eq!(answers[0].is_problem, is_problem, "{error}");
             assert!(json!(answers).to_string().contains(error));
