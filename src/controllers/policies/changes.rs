@@ -172,8 +172,9 @@ pub(super) fn on_first_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &
 
 pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
     let is_canary = change.concerns(|node| node.state.written.canary.is_some());
-    // A node that becomes ready can prove the settings of its pool.
-    if is_canary || change.has_changed(|verdict| (verdict.drain, verdict.readiness().is_ready())) {
+    // A node that becomes ready can prove the settings of its pool, and one that leaves the rollout
+    // is no longer held.
+    if is_canary || change.has_changed(|verdict| (verdict.drain, verdict.phase)) {
         queue.decide_soon();
     }
     // The verdict decides if the time of an incomplete report counts.
