@@ -64,8 +64,14 @@ impl DrainCaches {
             let budget = Arc::clone(&budget);
             move |change, queue| {
                 if change.has_changed(|pool| &pool.nodes) {
-                    let pools = pools.node_pools();
-                    add_nodes(queue, &budget.lock().set_pools(pools));
+                    let current = pools.node_pools();
+                    // During the first list, a pool that appears is no edit.
+                    let next = if pools.health().is_filled() {
+                        budget.lock().edit_pools(current)
+                    } else {
+                        budget.lock().set_pools(current)
+                    };
+                    add_nodes(queue, &next);
                     queue.add(DrainKey::Held);
                 }
                 if change.has_changed(|pool| &pool.drain_timeout) {
@@ -258,6 +264,12 @@ fn on_state(
         if change.has_changed(|state| (state.view().external, state.view().is_stale)) {
             queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
         }
+    }
+    if let Some(state) = change.after
+        && change.has_changed(|state| (state.view(), &state.origin))
+    {
+        let pools = &state.origin.selected_by.pools;
+        add_nodes(queue, &budget.lock().set_kept_pools(name, pools));
     }
     // Each change counts, because the conditions also show the decisions of the controller of policies.
     queue.add(DrainKey::Node(name.clone()));

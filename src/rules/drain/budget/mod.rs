@@ -103,8 +103,10 @@ struct DrainNode {
     labels: Option<LabelList>,
     /// The groups that the node belongs to.
     groups: Vec<usize>,
-    /// The name of the group that the node has left during its drain, by a change of its labels.
+    /// The name of the group that the node has left during its drain.
     left_pool: Option<SharedName>,
+    /// The pools that the spec of a draining node names. They outlast a missing label.
+    kept_pools: Box<[Box<str>]>,
     /// The node state says that the node is draining or drained.
     is_draining: bool,
     /// The node may drain, and its node state does not say so yet.
@@ -128,6 +130,37 @@ impl DrainBudget {
         }
         self.pools = pools;
         self.waiting.keys().cloned().collect()
+    }
+
+    /// Like [`Self::set_pools`], but a draining node still counts for the group that it leaves.
+    pub(crate) fn edit_pools(&mut self, pools: Vec<Pool>) -> Vec<SharedName> {
+        let draining: Vec<(SharedName, SharedName)> = self
+            .nodes
+            .iter()
+            .filter(|(_, node)| node.is_draining && node.groups.len() == 1)
+            .map(|(name, _)| (Arc::clone(name), self.pool_of(name).unwrap_or_default()))
+            .collect();
+        let mut next = self.set_pools(pools);
+        for (name, before) in draining {
+            if self.pool_of(&name).unwrap_or_default() != before {
+                self.set_left_pool(&name, &before);
+                next.push(name);
+            }
+        }
+        next
+    }
+
+    /// Records the pools that the spec of a draining node names. Returns the nodes to reconcile.
+    pub(crate) fn set_kept_pools(
+        &mut self,
+        name: &str,
+        pools: &BTreeSet<Box<str>>,
+    ) -> Vec<SharedName> {
+        let Some(node) = self.nodes.get_mut(name).filter(|node| node.is_draining) else {
+            return Vec::new();
+        };
+        node.kept_pools = pools.iter().cloned().collect();
+        self.next_nodes()
     }
 
     /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
@@ -167,7 +200,10 @@ impl DrainBudget {
         self.change(name, |node| {
             node.is_draining = is_draining;
             node.is_granted &= !is_draining;
-            node.left_pool.take_if(|_| !is_draining);
+            if !is_draining {
+                node.left_pool = None;
+                node.kept_pools = Box::default();
+            }
         });
         self.next_nodes()
     }
@@ -238,15 +274,28 @@ impl DrainBudget {
         }
     }
 
+    /// Returns the further groups in which a draining node counts. A label or a pool can change
+    /// while the node reboots, and the former pool then still lacks the node.
+    fn former_groups(&self, node: &DrainNode) -> BTreeSet<usize> {
+        if !node.is_draining || node.labels.is_none() {
+            return BTreeSet::new();
+        }
+        node.kept_pools
+            .iter()
+            .map(|name| &**name)
+            .chain(node.left_pool.as_deref())
+            .filter_map(|name| match name {
+                "" => Some(self.pools.len()),
+                _ => self.pools.iter().position(|pool| **pool.name() == *name),
+            })
+            .filter(|index| !node.groups.contains(index))
+            .collect()
+    }
+
     fn groups(&self) -> Vec<DrainGroup<'_>> {
         let mut groups = vec![DrainGroup::default(); self.pools.len() + 1];
         for (name, node) in &self.nodes {
-            // A label can change while the node reboots. Its pool then still lacks the node.
-            let former = node.left_pool.as_ref().and_then(|left| match &**left {
-                "" => Some(self.pools.len()),
-                _ => self.pools.iter().position(|pool| pool.name() == left),
-            });
-            let former = former.filter(|it| node.labels.is_some() && !node.groups.contains(it));
+            let former = self.former_groups(node);
             for index in node.groups.iter().chain(&former) {
                 if let Some(group) = groups.get_mut(*index) {
                     group.size += 1;

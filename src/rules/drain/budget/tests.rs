@@ -250,6 +250,29 @@ fn a_draining_node_also_counts_for_the_pool_that_it_has_left() {
 }
 
 #[test]
+fn a_new_pool_frees_no_place_among_the_nodes_without_a_pool() {
+    let mut budget = budget(&[], 1);
+    budget.set_draining("bm-0", true);
+    let changed = budget.edit_pools(pools(&[("p", of("bm", json!(1)))]));
+    assert_eq!(changed, ["bm-0".into()]);
+    assert!(budget.claim("vm-0", None).is_err());
+    assert_eq!(budget.set_draining("bm-0", false), ["vm-0".into()]);
+}
+
+#[test]
+fn a_draining_node_without_its_label_counts_for_the_pool_of_its_spec() {
+    let mut budget = budget(&[("p", of("bm", json!(1)))], 2);
+    budget.set_node("bm-0", Some(&LabelList::default()));
+    budget.set_draining("bm-0", true);
+    budget.set_kept_pools("bm-0", &BTreeSet::from(["p".into()]));
+    assert!(budget.claim("bm-1", None).is_err());
+    assert_eq!(
+        budget.set_kept_pools("bm-0", &BTreeSet::new()),
+        ["bm-1".into()]
+    );
+}
+
+#[test]
 fn a_node_that_was_given_up_waits_behind_the_other_nodes_of_its_pool() {
     let mut budget = budget(&[("p", of("bm", json!(1)))], 4);
     let at = |second| Timestamp::from_second(second).ok();
