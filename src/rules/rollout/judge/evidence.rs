@@ -69,6 +69,10 @@ impl Evidence {
             self.reboots = 0;
             self.skips_boot = before.may_reboot();
         }
+        // A config that is created again replaces the pods too, which is no failed attempt.
+        if seen.has_config() && !before.has_config() {
+            self.attempts = 0;
+        }
         self.count_reboots(before, seen, state);
         if seen.has_booted(before) {
             // A boot deletes all settings.

@@ -96,6 +96,10 @@ impl SeenNode {
         settings.is_some_and(|(before, after)| after.replaces_daemon(before))
     }
 
+    pub(super) fn has_config(&self) -> bool {
+        self.daemon.is_some()
+    }
+
     pub(super) fn has_booted(&self, before: &Self) -> bool {
         let boots = before.boot.zip(self.boot);
         boots.is_some_and(|(before, after)| before != after)
