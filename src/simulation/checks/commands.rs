@@ -6,7 +6,8 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{
-    GRACE, HOLD_REASONS, readiness::unmet_policies, specs::reported_nics, writes::is_healthy,
+    GRACE, HOLD_REASONS, readiness::unmet_policies, settled::can_have_failed_canary,
+    specs::reported_nics, writes::is_healthy,
 };
 use crate::{
     cli::testing::Commands,
@@ -108,7 +109,11 @@ fn is_all_well(world: &World) -> bool {
         // The operator reports an evicted pod that needs more than 90 seconds to stop.
         let waits_for_slow_pod =
             server.pace.has_slow_pods && world.state(server).annotation(CURRENT_STATE) == DRAINING;
+        // A trial whose canaries have left needs a person, although each server is healthy.
+        let has_lost_canary = world.state(server).reason("Progressing") == "CanaryFailed"
+            && can_have_failed_canary(world, server);
         server.truth().is_undisturbed()
+            && !has_lost_canary
             && !waits_for_slow_pod
             && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
             && is_healthy(world, server)

@@ -87,7 +87,9 @@ pub(in crate::simulation) fn check_nic_change(world: &World, server: &Server, ni
 pub(in crate::simulation) fn check_reboot(world: &World, server: &Server) {
     check_accident(world, server, "an accident reboots a node");
     let truth = server.truth();
-    if truth.work.skips_drain || truth.was_drained_alone {
+    // Config daemon 1.5 keeps waiting for a drain that it requested before drains were turned off.
+    let are_drains_off = truth.work.skips_drain || world.intent().disables_drain;
+    if are_drains_off || truth.was_drained_alone {
         return;
     }
     for pod in world.pods_on(&server.name) {

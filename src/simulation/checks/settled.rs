@@ -188,7 +188,7 @@ fn names_true_obstacle(world: &World, server: &Server) -> bool {
 }
 
 /// Returns true if the group of a node has canaries, and one of its servers has failed or left.
-fn can_have_failed_canary(world: &World, server: &Server) -> bool {
+pub(super) fn can_have_failed_canary(world: &World, server: &Server) -> bool {
     let intent = world.intent();
     let group = intent.group_of(&server.name);
     if group == NodeGroup::SeveralPools {
