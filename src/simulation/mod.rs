@@ -58,16 +58,17 @@ use crate::base::time;
 const FIXED_SEEDS: Range<u64> = 0..8;
 /// Seeds with a situation in which a fault of the operator harms pods or nodes. They lose it if the
 /// actors draw other random numbers.
-const HARM_SEEDS: [u64; 9] = [
-    16,  // A policy and the config are created again.
-    33,  // A canary needs longer to offer its resource than it must be ready.
-    46,  // A node reboots while a window holds its drain.
-    59,  // A node drains while it has the cordon of the administrator.
-    78,  // All Nodes lack a label for a short time, and the Node of a canary is deleted.
-    85,  // Two policies change for different nodes that share their canaries.
-    86,  // A held node gets a new device plugin, which cannot start before the drain.
-    619, // A pause holds the new spec of a failed node.
-    650, // A window closes while a drained node fails. Another one reboots, and reports no NIC.
+const HARM_SEEDS: [u64; 10] = [
+    16,    // A policy and the config are created again.
+    33,    // A canary needs longer to offer its resource than it must be ready.
+    46,    // A node reboots while a window holds its drain.
+    59,    // A node drains while it has the cordon of the administrator.
+    78,    // All Nodes lack a label for a short time, and the Node of a canary is deleted.
+    85,    // Two policies change for different nodes that share their canaries.
+    86,    // A held node gets a new device plugin, which cannot start before the drain.
+    619,   // A pause holds the new spec of a failed node.
+    650,   // A window closes while a drained node fails. Another one reboots, and reports no NIC.
+    40443, // A Node registers again while a pod has a VF of a renamed resource.
 ];
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
 const RARE_SEEDS: [u64; 8] = [

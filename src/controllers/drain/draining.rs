@@ -133,6 +133,7 @@ impl DrainController {
             .written
             .resources
             .with_former(node.former_resources())
+            .chain(state.origin.former_resources.split_terminator(','))
             .collect();
         self.cluster
             .read(|cluster| VfResources::of_node(&self.resource_prefix, cluster, name, &stored))

@@ -15,7 +15,7 @@ use crate::{
         node::config_daemon::{
             NodeEffect, ReportedNode, RolloutView, adds_reboot, predict_changes,
         },
-        node_state::{hash_spec, placement::SelectedNode},
+        node_state::{ResourceNames, hash_spec, placement::SelectedNode},
         rollout::{
             hold::{NodeWait, PendingChange, is_drain_needed},
             moves::{can_begin, is_unused},
@@ -163,6 +163,15 @@ impl ComparedNode<'_> {
         let mut origin = self.stored_origin();
         if self.has_new_spec() {
             origin.replace(self.spec, self.versions(), self.is_applied());
+            let next = ResourceNames::new(self.spec);
+            if let Some(stored) = self.stored
+                && let Some(former) = stored
+                    .written
+                    .resources
+                    .retire(&next, &origin.former_resources)
+            {
+                origin.former_resources = former;
+            }
         } else if is_complete && self.wait.is_none() {
             // Only trials need the version of an edit without an effect, so other nodes are spared
             // the write.

@@ -31,6 +31,10 @@ pub(crate) struct SpecOrigin {
     spec: Option<u32>,
     /// The hash of the last earlier spec that the node has applied.
     applied_before: Option<u32>,
+    /// The resources that have left the spec, as in the annotation `former-resources`. A Node that
+    /// registers again loses that annotation, and its pods keep their VFs.
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub(crate) former_resources: Box<str>,
 }
 
 /// The objects that select a node, and the labels by which they do it.
