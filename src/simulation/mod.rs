@@ -71,7 +71,13 @@ const HARM_SEEDS: [u64; 10] = [
     40443, // A Node registers again while a pod has a VF of a renamed resource.
 ];
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
-const RARE_SEEDS: [u64; 8] = [
+const RARE_SEEDS: [u64; 11] = [
+    // All objects are restored while a config daemon creates its first VFs.
+    40121,
+    // The last node of a pool offers its VFs, which proves the settings of the pool.
+    40205,
+    // The config gets canaries after an edit that has changed no spec.
+    40381,
     // A failing node waits for a drain with a report in which a NIC has another name.
     11534,
     // A node that keeps losing a setting reboots during a pause.

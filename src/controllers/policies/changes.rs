@@ -34,6 +34,10 @@ pub(super) fn on_config(change: &CacheChange<'_, SriovOperatorConfig>, queue: &P
         queue.add(PolicyKey::All);
         queue.decide_soon();
     }
+    // Only a node that can be held stores each version of its policies.
+    if change.has_changed(|config| rollout_settings(Some(config)).can_hold()) {
+        queue.add(PolicyKey::All);
+    }
     if change.has_changed(|config| rollout_settings(Some(config))) {
         queue.record(RolloutEvent::HoldsChanged);
         queue.add(PolicyKey::Rollout);
