@@ -87,7 +87,9 @@ impl Activity {
         }
         let has_changed = |field| before["status"][field] != after["status"][field];
         let is_step = old != new || has_changed("nodeInfo") || has_changed("interfaces");
-        if is_step && !server.truth().is_repeating() || before.generation() != after.generation() {
+        // Each attempt of a failing DRA node creates its ResourceSlice again.
+        let has_new_spec = kind != "resourceslices" && before.generation() != after.generation();
+        if is_step && !server.truth().is_repeating() || has_new_spec {
             world.stay_active_for(Duration::ZERO);
         }
     }
