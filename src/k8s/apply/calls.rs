@@ -47,7 +47,7 @@ impl ApplierCalls {
         self.patch("apply", object, &params, &patch).await
     }
 
-    /// Sends a patch that gives the fields of the upstream operator to this one.
+    /// Sends a patch that gives the fields of others to this operator, or removes them.
     pub(super) async fn adopt(
         &self,
         object: &ObjectRef,
