@@ -4,12 +4,14 @@
 //! The types decode every stored object, even if it is older than the current schema: fields can be missing, unknown fields are
 //! ignored, and enums are strings that only the schema limits.
 
+pub mod annotations;
 pub mod condition;
 pub(crate) mod condition_reason;
 pub mod crd;
 pub(crate) mod event_reason;
 pub mod features;
 pub mod ib_network;
+pub mod labels;
 pub mod network;
 pub mod node_policy;
 pub mod node_state;
@@ -19,8 +21,11 @@ pub mod pool_config;
 mod resource;
 pub(crate) mod webhook_test;
 
+pub use annotations::WAIT_FOR_CONFIG;
+pub(crate) use annotations::{DAEMON_AWAY_UNTIL, KEEP_STATE_UNTIL, RESERVED_CPUS, STARTED_EARLY};
 pub use condition::Condition;
 pub use ib_network::{SriovIBNetwork, SriovIBNetworkSpec};
+pub use labels::{DEVICE_PLUGIN_LABEL, MANAGED_BY_LABEL, OPERATOR_LABEL};
 pub use network::{SriovNetwork, SriovNetworkSpec};
 pub use node_policy::{SriovNetworkNodePolicy, SriovNetworkNodePolicySpec};
 pub use node_state::{
@@ -51,28 +56,14 @@ pub const RESERVED_VARIABLES: [&str; 5] = [
 pub const NETWORK_FINALIZER: &str = "netattdef.finalizers.sriovnetwork.openshift.io";
 /// The label `app` of the pods of the device plugin, by which the config daemon finds them.
 pub(crate) const DEVICE_PLUGIN_APP: &str = "sriov-device-plugin";
-/// The node label that the DaemonSet of the device plugin selects.
-pub const DEVICE_PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
-/// The annotation of a node state whose node does not run the config daemon.
-pub(crate) const KEEP_STATE_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
-/// The annotation of such a node state while the operator waits for the config daemon to return.
-pub(crate) const DAEMON_AWAY_UNTIL: &str = "sriovnetwork.openshift.io/config-daemon-away-until";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that starts the device plugin.
 pub const PLUGIN_ENABLED: &str = "Enabled";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that starts the DRA driver instead.
 pub(crate) const PLUGIN_DRA: &str = "DRA";
 /// The value of [`DEVICE_PLUGIN_LABEL`] that stops the device plugin.
 pub const PLUGIN_DISABLED: &str = "Disabled";
-/// The annotation with which the config daemon keeps a device plugin from starting.
-pub const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
-/// The annotation with which a pod asks for the CPUs that the workload partitioning of OpenShift reserves.
-pub(crate) const RESERVED_CPUS: &str = "target.workload.openshift.io/management";
-/// The annotation of a device plugin or a DRA driver that started before its node was configured.
-pub(crate) const STARTED_EARLY: &str = "sriovnetwork.openshift.io/started-before-config";
 /// The finalizer of a `SriovNetworkPoolConfig` with OVS hardware offload.
 pub const POOL_FINALIZER: &str = "poolconfig.finalizers.sriovnetwork.openshift.io";
-/// The label that the pods of this operator have, and those of the upstream operator lack.
-pub const OPERATOR_LABEL: &str = "app.kubernetes.io/name";
 /// The value of [`OPERATOR_LABEL`].
 pub const OPERATOR_NAME: &str = "sriov-operator";
 /// The name of the Secret with the CA.
@@ -81,8 +72,6 @@ pub const CA_SECRET: &str = "sriov-operator-ca";
 pub const UPSTREAM_FIELD_MANAGER: &str = "sriov-network-operator";
 /// The field manager of everything that the operator applies.
 pub const FIELD_MANAGER: &str = "sriov-operator";
-/// The label that names the manager of an object.
-pub const MANAGED_BY_LABEL: &str = "app.kubernetes.io/managed-by";
 /// The value of [`MANAGED_BY_LABEL`] of all rendered objects.
 pub const MANAGED_BY: &str = "sriov-operator";
 /// The API group of the MachineConfigs of OpenShift.

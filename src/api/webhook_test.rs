@@ -6,8 +6,8 @@
 
 use serde_json::Value;
 
-/// The label whose value selects the test entry of one webhook configuration.
-pub(crate) const LABEL: &str = "sriovnetwork.openshift.io/webhook-test";
+pub(crate) use super::labels::WEBHOOK_TEST_LABEL as LABEL;
+
 /// The beginning of the name of each test entry.
 pub(crate) const ENTRY_PREFIX: &str = "dry-run.";
 /// The warning with which a webhook answers. A dry run also succeeds if no webhook is called.

@@ -12,16 +12,13 @@ use kube::{Api, Client, ResourceExt};
 use tracing::info;
 
 use crate::{
+    api::annotations::BUNDLED_NICS,
     k8s::{
         apply::post_params,
         call::{CallError, call, found},
     },
     rules::model::supported_nics::CONFIG_MAP,
 };
-
-/// The annotation with the PCI ids of the last bundle. The operator adds each NIC only once, so
-/// that a NIC stays away after a user has removed it.
-const BUNDLED_NICS: &str = "sriovnetwork.openshift.io/bundled-nics";
 
 /// The number of further attempts after a conflict with another replica, or while the API server is
 /// unavailable.

@@ -9,7 +9,7 @@ use k8s_openapi::{
 use serde_json::{Value, json};
 
 use crate::{
-    api::{CA_SECRET, MANAGED_BY, MANAGED_BY_LABEL},
+    api::{CA_SECRET, MANAGED_BY, MANAGED_BY_LABEL, annotations::CERT_MANAGER_CERTIFICATE},
     certs::{
         SecretData,
         ca::CA_NAME,
@@ -34,8 +34,6 @@ const ORIGINATING_SERVICE: [&str; 2] = [
     "service.beta.openshift.io/originating-service-name",
     "service.alpha.openshift.io/originating-service-name",
 ];
-/// An annotation of the Secrets that cert-manager writes.
-const CERT_MANAGER_CERTIFICATE: &str = "cert-manager.io/certificate-name";
 
 /// Returns whether the operator manages a Secret: it has the label, `owner` is its controller, or the operator wrote its data last.
 /// One of them is enough, so that the operator still finds its Secret if somebody removes the label.

@@ -9,7 +9,9 @@ use tracing::info;
 
 use super::key::{BATCH_DELAY, DraKey};
 use crate::{
-    api::{FIELD_MANAGER, MANAGED_BY, MANAGED_BY_LABEL, SriovOperatorConfig},
+    api::{
+        FIELD_MANAGER, MANAGED_BY, MANAGED_BY_LABEL, SriovOperatorConfig, annotations::APPLIED_HASH,
+    },
     base::fingerprint::stable_hash,
     caches::Cache,
     controllers::{ControllerContext, ControllerInputs, Error, calls::undecodable},
@@ -20,9 +22,6 @@ use crate::{
     },
     rules::node::dra::DRIVER,
 };
-
-/// The annotation with the hash of the applied object. It shows that the operator has removed a field.
-const DIGEST: &str = "sriovnetwork.openshift.io/applied-hash";
 
 pub(super) const DEVICE_ATTRIBUTES: Kind = Kind {
     version: "v1alpha1",
@@ -162,7 +161,7 @@ impl DriverObjects {
         if self.kind.namespaced {
             object["metadata"]["ownerReferences"] = json!([config.controller_owner_ref(&())]);
         }
-        object["metadata"]["annotations"][DIGEST] =
+        object["metadata"]["annotations"][APPLIED_HASH] =
             format!("{:08x}", stable_hash(&object.to_string())).into();
         object
     }

@@ -45,11 +45,10 @@ pub use webhook_configuration::LiveWebhookConfiguration;
 use kube::api::{PatchParams, PostParams};
 
 pub use crate::api::FIELD_MANAGER;
+pub use crate::api::annotations::INSTALLATION_ANNOTATION;
 #[doc(hidden)]
 pub use crate::base::finalizers::{FinalizerChange, Finalizers};
 
-/// The annotation that names the operator's namespace on a cluster-scoped object without an owner.
-pub const INSTALLATION_ANNOTATION: &str = "sriovnetwork.openshift.io/operator-namespace";
 /// The field manager of objects that belong to the users after their creation.
 const INITIAL_FIELD_MANAGER: &str = "sriov-operator-defaults";
 

@@ -44,24 +44,11 @@ pub use protocol::{CordonAction, DrainRequest, DrainStep, NodeView, StateView, f
 pub use time_limit::TimeLimit;
 pub(crate) use vf_resources::VfResources;
 
-/// Annotation of a Node: the request of its config daemon. Annotation of a MachineConfigPool: whether the operator paused it.
-pub const STATE: &str = "sriovnetwork.openshift.io/state";
-/// Annotation of a node state: a copy of the request of the config daemon.
-pub const DESIRED_STATE: &str = "sriovnetwork.openshift.io/desired-state";
-/// Annotation of a node state: the progress of the operator.
-pub const CURRENT_STATE: &str = "sriovnetwork.openshift.io/current-state";
-/// Annotation of a node state: `true` if another controller drains the node.
-pub const EXTERNAL_DRAINER: &str = "sriovnetwork.openshift.io/use-external-drainer";
-/// Annotation of a Node: the operator cordoned it.
-pub const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
-/// Annotation of a node state: the time when the operator began to drain the node. Empty while the node waits for its MachineConfigPool.
-pub const DRAIN_STARTED: &str = "sriovnetwork.openshift.io/drain-started";
-/// Annotation of a node state: the time when the operator gave up the drain of the node.
-pub const DRAIN_GIVEN_UP: &str = "sriovnetwork.openshift.io/drain-given-up";
-/// Annotation of a node state: the pool that the node has left during its drain. Empty if the node had no pool.
-pub(crate) const DRAIN_LEFT_POOL: &str = "sriovnetwork.openshift.io/drain-left-pool";
-/// Annotation of a node state: the generation for which the operator has canceled a drain without a cause.
-pub(crate) const DRAIN_CANCELED: &str = "sriovnetwork.openshift.io/drain-canceled";
+pub use crate::api::annotations::{
+    CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER,
+    STATE,
+};
+pub(crate) use crate::api::annotations::{DRAIN_CANCELED, DRAIN_LEFT_POOL};
 
 /// There is no request, and no drain.
 pub const IDLE: &str = "Idle";

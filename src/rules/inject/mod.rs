@@ -50,9 +50,8 @@ use self::{
     resources::MissingDevices,
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
+pub use crate::api::annotations::RESOURCES_CONTAINER;
 
-/// The annotation of a pod that names the container for the devices of its networks.
-pub const RESOURCES_CONTAINER: &str = "sriovnetwork.openshift.io/network-resources-container";
 /// The number of containers that an error lists.
 const LISTED_CONTAINERS: usize = 10;
 /// The container runtime calls no CNI plugin for a pod in the network of its node.

@@ -2,10 +2,8 @@
 
 use std::{borrow::Cow, collections::HashMap, fmt, sync::Arc};
 
+pub use crate::api::annotations::NODE_SELECTOR;
 use crate::base::text::{escape_control, shorten};
-
-/// The annotation of a NAD with the labels of the nodes that have the network.
-pub const NODE_SELECTOR: &str = "k8s.v1.cni.cncf.io/nodeSelector";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NadKey {

@@ -9,14 +9,12 @@ use super::{
     patch::{Patch, PodPart},
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
+pub use crate::api::annotations::INJECTED_RESOURCES;
 use crate::base::{
     field_error::{FieldError, annotation_path, entry_path},
     names::MAX_ANNOTATIONS,
     quantity::ParsedQuantity,
 };
-
-/// The annotation that records the added devices if the feature `enableHonorExistingResources` is on: a JSON object of counts.
-pub const INJECTED_RESOURCES: &str = "sriovnetwork.openshift.io/injected-resources";
 
 /// The number of devices to add, by resource. Never zero.
 pub(super) type MissingDevices<'v> = BTreeMap<&'v str, u64>;

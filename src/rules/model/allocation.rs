@@ -3,19 +3,13 @@
 
 use std::fmt;
 
+pub(crate) use crate::api::annotations::{
+    ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION, DRA_DEVICES,
+};
 use crate::{
     api::{PLUGIN_DISABLED, PLUGIN_DRA, PLUGIN_ENABLED},
     base::field_error::{FieldError, annotation_path},
 };
-
-/// Annotation of a pool: the mode that its nodes should have. Annotation of a Node: the mode that it has.
-pub(crate) const DEVICE_ALLOCATION: &str = "sriovnetwork.openshift.io/device-allocation";
-/// Annotation of a Node: the step of its move.
-pub(crate) const ALLOCATION_MOVE: &str = "sriovnetwork.openshift.io/device-allocation-move";
-/// Annotation of a Node: why it does not get the mode of its pool.
-pub(crate) const ALLOCATION_PROBLEM: &str = "sriovnetwork.openshift.io/device-allocation-problem";
-/// Annotation of a Node: the number of devices in its slices, such as `openshift.io/fast=4,openshift.io/dpdk=2`.
-pub(crate) const DRA_DEVICES: &str = "sriovnetwork.openshift.io/dra-devices";
 
 /// The longest problem, in bytes.
 pub(crate) const MAX_PROBLEM: usize = 512;

@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::Nodes;
-
-/// The label that OpenShift and some installers set on workers.
-const WORKER: &str = "node-role.kubernetes.io/worker";
+use crate::api::labels::WORKER_LABEL;
 
 /// Returns the node selector of the upstream operator: Linux nodes with the worker label.
 pub fn linux_workers() -> BTreeMap<String, String> {
     let mut labels = linux_nodes();
-    labels.insert(WORKER.to_owned(), String::new());
+    labels.insert(WORKER_LABEL.to_owned(), String::new());
     labels
 }
 
@@ -32,7 +30,7 @@ pub fn default_daemon_nodes(
         return deployed.clone();
     }
     let [workers, all] = choices;
-    if nodes.is_empty() || nodes.has_label(WORKER, "") {
+    if nodes.is_empty() || nodes.has_label(WORKER_LABEL, "") {
         workers
     } else {
         all
@@ -77,7 +75,7 @@ mod tests {
         );
         nodes.insert(
             "b",
-            [("kubernetes.io/os", "linux"), (WORKER, "")]
+            [("kubernetes.io/os", "linux"), (WORKER_LABEL, "")]
                 .into_iter()
                 .collect(),
             "",

@@ -4,12 +4,8 @@
 use std::time::Duration;
 
 use super::annotation_reader::AnnotationReader;
+pub use crate::api::annotations::{DRAIN_TIMEOUT, DRAIN_TIMEOUT_ACTION};
 use crate::{base::field_error::FieldError, settings::duration};
-
-/// Annotation of a pool: the time limit for the drain of a node.
-pub const DRAIN_TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
-/// Annotation of a pool: what happens after the time limit.
-pub const DRAIN_TIMEOUT_ACTION: &str = "sriovnetwork.openshift.io/drain-timeout-action";
 
 /// The time limit for the drain of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

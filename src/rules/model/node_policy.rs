@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::nic_selector::NicQuery;
+pub(crate) use crate::api::annotations::WAIT_FOR_NODES;
 use crate::{
     api::{
         SriovNetworkNodePolicy, SriovNetworkNodePolicySpec,
@@ -17,10 +18,6 @@ use crate::{
 
 /// The text that follows the error of a stored policy in Events, conditions and `status`.
 pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual functions keep their settings until you correct or delete it";
-
-/// Annotation: `true` allows a policy that selects no node. Admission cannot compare such a policy with its nodes, so the operator does it
-/// when a node joins.
-pub(crate) const WAIT_FOR_NODES: &str = "sriovnetwork.openshift.io/wait-for-nodes";
 
 /// A policy whose selectors and ranges are parsed.
 #[derive(Clone, Debug, PartialEq)]

@@ -7,18 +7,10 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{annotation_reader::AnnotationReader, maintenance_window::MaintenanceWindow};
+pub use crate::api::annotations::{
+    CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO,
+};
 use crate::{base::field_error::FieldError, settings::duration};
-
-/// Annotation: `true` pauses the rollout.
-pub const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
-/// Annotation: the number of nodes that change first.
-pub const CANARY_NODES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
-/// Annotation: how long the canaries must be ready before the others change.
-pub const CANARY_READY_FOR: &str = "sriovnetwork.openshift.io/rollout-canary-ready-for";
-/// Annotation: when nodes may drain.
-pub const WINDOW: &str = "sriovnetwork.openshift.io/rollout-window";
-/// Annotation: which changes wait for the window.
-pub const WINDOW_APPLIES_TO: &str = "sriovnetwork.openshift.io/rollout-window-applies-to";
 
 /// The time for which the canaries must be ready if no annotation says it.
 const DEFAULT_READY_FOR: Duration = Duration::from_secs(600);

@@ -4,6 +4,9 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{NetworkKind, NetworkRef, NetworkSpec, PassedMetadata};
+pub use crate::api::annotations::{
+    LAST_NAMESPACE_ANNOTATION, OWNER_ANNOTATION, RESOURCE_ANNOTATION,
+};
 use crate::{
     api::{API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     base::{
@@ -14,14 +17,6 @@ use crate::{
     },
     settings::Settings,
 };
-
-/// Annotation of a `NetworkAttachmentDefinition`: the resource that a pod gets with the network.
-pub const RESOURCE_ANNOTATION: &str = "k8s.v1.cni.cncf.io/resourceName";
-/// Annotation of a `NetworkAttachmentDefinition`: the network that it was created for.
-pub const OWNER_ANNOTATION: &str = "sriovnetwork.openshift.io/owner-ref";
-/// Annotation of a network: the namespace of its `NetworkAttachmentDefinition`.
-pub const LAST_NAMESPACE_ANNOTATION: &str =
-    "operator.sriovnetwork.openshift.io/last-network-namespace";
 
 /// The settings that apply to all networks.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,14 +7,12 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::resources::resources_by_address;
+pub(crate) use crate::api::annotations::NETWORK_STATUS;
 use crate::{
     api::SriovNetworkNodeState,
     base::{text::non_empty, time::span},
     rules::model::vf_use::DeviceCounts,
 };
-
-/// The annotation in which Multus lists the interfaces of a pod.
-pub(crate) const NETWORK_STATUS: &str = "k8s.v1.cni.cncf.io/network-status";
 
 /// The time that can pass between the config daemon's look at the VFs and its report. It also covers
 /// a small difference between the clocks of the node and the API server.

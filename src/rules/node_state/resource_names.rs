@@ -1,10 +1,9 @@
 //! The names of the resources that a node has or had. A pod keeps its VFs after its policy is renamed or deleted, and the next drain
 //! has to find this pod.
 
+pub(crate) use crate::api::annotations::FORMER_RESOURCES;
 use crate::{api::SriovNetworkNodeStateSpec, base::names::check_resource_name};
 
-/// Annotation of a Node: the resources that have left the spec of its node state, separated by commas. The latest one comes first.
-pub(crate) const FORMER_RESOURCES: &str = "sriovnetwork.openshift.io/former-resources";
 /// The number of former resources that a Node keeps.
 const MAX_FORMER: usize = 64;
 

@@ -13,6 +13,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::catalog::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG};
+pub(crate) use crate::api::annotations::PLUGIN_CONFIG_EXTENDED as EXTENDED;
 
 /// The names of all ConfigMaps. If several have the key of a node, the kubelet uses the last one.
 pub(crate) const PLUGIN_MAPS: [&str; 16] = [
@@ -33,9 +34,6 @@ pub(crate) const PLUGIN_MAPS: [&str; 16] = [
     "device-plugin-config-14",
     "device-plugin-config-15",
 ];
-
-/// The annotation of the first ConfigMap which says that the cluster needs the further ones.
-pub(crate) const EXTENDED: &str = "sriovnetwork.openshift.io/device-plugin-config-extended";
 
 /// The ConfigMaps that a new pod of the device plugin mounts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

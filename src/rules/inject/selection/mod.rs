@@ -5,17 +5,13 @@
 use std::{borrow::Cow, net::IpAddr};
 
 use super::json_object::JsonObject;
+pub use crate::api::annotations::{DEFAULT_NETWORK, NETWORKS};
 use crate::base::{
     field_error::{FieldError, annotation_path},
     json_scan::{self, Scanner},
     names::{MAX_ANNOTATIONS, NameError, check_dns_label, check_dns_subdomain},
     text::{json_error, quote},
 };
-
-/// The annotation with the networks of a pod.
-pub const NETWORKS: &str = "k8s.v1.cni.cncf.io/networks";
-/// The annotation with the network that replaces the default network of the cluster.
-pub const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
 
 /// The most networks of a pod.
 const MAX_NETWORKS: usize = 256;

@@ -8,12 +8,9 @@ use super::{
     limits::ClassSettings,
     selector::{DRIVER, RESOURCE_ATTRIBUTE},
 };
-use crate::base::fingerprint::stable_hash;
+pub(crate) use crate::api::labels::HOSTNAME_LABEL;
+use crate::{api::labels::DRA_RESOURCE_LABEL, base::fingerprint::stable_hash};
 
-/// The label by which a `SriovResourcePolicy` selects its node. The driver ignores `matchFields`.
-pub(crate) const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
-/// The label by which a `SriovResourcePolicy` selects the `DeviceAttributes` of a resource.
-const RESOURCE_LABEL: &str = "sriovnetwork.openshift.io/dra-resource";
 /// The beginning of the name of each class of the operator. An admission policy of the chart allows no other names.
 pub(crate) const CLASS_PREFIX: &str = "sriov-operator-";
 /// The most characters of a resource in a name, which must also be a valid value of a label.
@@ -37,7 +34,7 @@ pub(crate) fn object_name(resource: &str) -> String {
 pub(crate) fn device_attributes(prefix: &str, resource: &str) -> Value {
     let name = object_name(resource);
     json!({
-        "metadata": { "name": name, "labels": { RESOURCE_LABEL: name } },
+        "metadata": { "name": name, "labels": { DRA_RESOURCE_LABEL: name } },
         "spec": { "attributes": { RESOURCE_ATTRIBUTE: { "string": format!("{prefix}/{resource}") } } },
     })
 }
@@ -78,7 +75,7 @@ pub(crate) fn resource_policy(
     }
     let configs = addresses.iter().map(|(resource, addresses)| {
         json!({
-            "deviceAttributesSelector": { "matchLabels": { RESOURCE_LABEL: object_name(resource) } },
+            "deviceAttributesSelector": { "matchLabels": { DRA_RESOURCE_LABEL: object_name(resource) } },
             "resourceFilters": [{ "pciAddresses": addresses }],
         })
     });

@@ -6,11 +6,9 @@
 use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::{Value, json};
 
-use crate::api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, RESERVED_CPUS};
+use crate::api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, RESERVED_CPUS, labels::DRA_DRIVER_LABEL};
 
 pub(crate) const DRIVER_DAEMON_SET: &str = "sriov-dra-driver";
-/// The label that tells the pods of the driver from those of the device plugin.
-const DRIVER_LABEL: &str = "sriovnetwork.openshift.io/dra-driver";
 
 /// The directories of the host that the driver uses if Multus attaches the VFs.
 const HOST_PATHS: [(&str, &str); 4] = [
@@ -57,7 +55,7 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
     });
     driver.as_object_mut()?.retain(|_, value| !value.is_null());
     let of_plugin = spec.template.metadata.as_ref()?;
-    let mut metadata = json!({ "labels": with(json!(of_plugin.labels), DRIVER_LABEL, "true") });
+    let mut metadata = json!({ "labels": with(json!(of_plugin.labels), DRA_DRIVER_LABEL, "true") });
     // Other annotations, such as that of `kubectl rollout restart`, are meant only for the device plugin.
     if let Some(cpus) = of_plugin
         .annotations
@@ -69,7 +67,7 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
     Some(json!({
         "metadata": { "name": DRIVER_DAEMON_SET },
         "spec": {
-            "selector": { "matchLabels": { DRIVER_LABEL: "true" } },
+            "selector": { "matchLabels": { DRA_DRIVER_LABEL: "true" } },
             "updateStrategy": spec.update_strategy,
             "template": { "metadata": metadata, "spec": driver },
         },

@@ -7,10 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 pub use crate::api::MACHINE_CONFIG_GROUP;
+pub use crate::api::labels::MACHINE_CONFIG_ROLE_LABEL as ROLE;
 use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, pool_config::CONTROL_PLANE_POOL};
 
-/// The label that assigns a MachineConfig to a MachineConfigPool.
-pub const ROLE: &str = "machineconfiguration.openshift.io/role";
 /// The drop-in of the systemd unit. The directive is the same as that of the upstream operator, because a change reboots the nodes.
 const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . other_config:hw-offload=true\n";
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::versions::Versions;
+pub(crate) use crate::api::annotations::SPEC_ORIGIN;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::fingerprint::stable_hash_of,
@@ -15,8 +16,6 @@ use crate::{
     },
 };
 
-/// Annotation of a node state: its [`SpecOrigin`] as JSON.
-pub(crate) const SPEC_ORIGIN: &str = "sriovnetwork.openshift.io/spec-origin";
 /// The longest annotation that is read, because a compromised node can write a longer one.
 const MAX_BYTES: usize = 64 * 1024;
 

@@ -2,10 +2,8 @@
 
 use jiff::{Timestamp, Unit};
 
-/// Annotation of a node state: when the node changed as a canary of its pool.
-pub const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
-/// Annotation of a node state: since when a canary is ready.
-pub const CANARY_READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
+pub use crate::api::annotations::{CANARY_READY_SINCE, CANARY_SINCE};
+
 /// The marks of a node that changed as a canary of its pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CanaryMark {

@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
+pub(super) use crate::api::annotations::PLUGIN_RESTARTS as RESTARTS;
 use crate::rules::render::plugin_volume::PLUGIN_MAPS;
-
-/// The annotation with the nodes whose device plugin has to restart, separated by commas.
-pub(super) const RESTARTS: &str = "sriovnetwork.openshift.io/device-plugin-restarts";
 
 /// All ConfigMaps, in the order of [`PLUGIN_MAPS`].
 #[derive(Clone, Copy, Debug, Default)]
