@@ -216,8 +216,9 @@ fn layers(file: &str) -> Result<Vec<String>> {
     let text = fs::read_to_string(root().join(file))?;
     let rows = text.lines().filter(|line| line.starts_with("//! |"));
     Ok(rows
-        .flat_map(|row| row.split("[`").skip(1))
-        .filter_map(|link| Some(link.split_once('`')?.0.to_owned()))
+        .filter_map(|row| row.split('|').nth(1))
+        .flat_map(|first_cell| first_cell.split('`').skip(1).step_by(2))
+        .map(str::to_owned)
         .collect())
 }
 
