@@ -45,7 +45,8 @@ async fn a_review_that_is_too_large_is_denied() {
 async fn a_review_of_seven_mebibytes_is_accepted() {
     let mut body = review_of("x");
     body["request"]["object"]["spec"] = json!("y".repeat(7 * 1024 * 1024 - 1024));
-    usual().ask("/mutate", &body).await.response();
+    let answer = usual().ask("/mutate", &body).await;
+    assert_eq!(answer.response()["allowed"], true);
 }
 
 #[tokio::test(start_paused = true)]

@@ -299,6 +299,59 @@ mod tests {
         }
     }
 
+    /// Returns the paths of the keywords that the API server enforces and this module ignores.
+    fn unsupported_keywords(schema: &Value, path: &str) -> Vec<String> {
+        let mut found = Vec::new();
+        for (keyword, value) in schema.as_object().unwrap() {
+            let path = child(path, keyword);
+            match keyword.as_str() {
+                "properties" => {
+                    for (name, field) in value.as_object().unwrap() {
+                        found.extend(unsupported_keywords(field, &child(&path, name)));
+                    }
+                }
+                "items" | "additionalProperties" => {
+                    found.extend(unsupported_keywords(value, &path))
+                }
+                _ if is_supported(schema, keyword) => {}
+                _ => found.push(path),
+            }
+        }
+        found
+    }
+
+    fn is_supported(schema: &Value, keyword: &str) -> bool {
+        match keyword {
+            "type"
+            | "description"
+            | "default"
+            | "required"
+            | "enum"
+            | "minimum"
+            | "maximum"
+            | "minLength"
+            | "maxLength"
+            | "x-kubernetes-int-or-string"
+            | "x-kubernetes-map-type" => true,
+            "anyOf" => schema["x-kubernetes-int-or-string"] == true,
+            // The other types of lists forbid duplicates.
+            "x-kubernetes-list-type" => schema[keyword] == "atomic",
+            _ => false,
+        }
+    }
+
+    #[test]
+    fn the_crds_use_only_supported_keywords() {
+        for (kind, schema) in &*SCHEMAS {
+            assert_eq!(unsupported_keywords(&schema.0, kind), Vec::<String>::new());
+        }
+        let with_pattern = json!({"properties": {"names": {"items": {"pattern": "^a"}}}});
+        assert_eq!(
+            unsupported_keywords(&with_pattern, ""),
+            ["properties.names.items.pattern"]
+        );
+    }
+
     #[test]
     fn a_valid_object_has_no_errors() {
         assert_eq!(
