@@ -61,7 +61,8 @@ impl ValidatingWebhook {
         Self { stores, settings }
     }
 
-    async fn validate(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
+    /// Decides with the caches, and lists the policies first if the caches are not enough.
+    async fn decide_or_list_policies(&self, request: &AdmissionRequest<'_>) -> DecisionResult {
         if request.operation == Operation::Delete {
             return Ok(Decision::allow_with(
                 None,
@@ -71,7 +72,7 @@ impl ValidatingWebhook {
         let unavailable = |error: StoreUnavailable| DecisionError::Unavailable(error.to_string());
         let mut is_listed = false;
         loop {
-            let decision = self.validate_now(request, is_listed);
+            let decision = self.decide_from_caches(request, is_listed);
             if let Some(decision) = decision.map_err(unavailable)? {
                 return Ok(decision);
             }
@@ -82,7 +83,10 @@ impl ValidatingWebhook {
 
     /// Returns the warnings about a deletion, or `None` if the request has no object that can be decoded.
     fn deletion_warnings(&self, request: &AdmissionRequest<'_>) -> Option<Vec<String>> {
-        let kind = ResourceKind::parse(&request.kind).filter(|_| request.group == api::GROUP)?;
+        if request.group != api::GROUP {
+            return None;
+        }
+        let kind = ResourceKind::parse(&request.kind)?;
         let stored = request.old_object?;
         let (metadata, old_spec) = (ResourceMetadata::of(&stored).ok()?, spec(&stored).ok()?);
         let subject = ValidationSubject {
@@ -101,7 +105,7 @@ impl ValidatingWebhook {
 
     /// Validates the object. Returns `None` if the decision needs a new list of the policies. A decoded object can take a hundred
     /// times the memory of its review, so the webhook drops it before the list.
-    fn validate_now(
+    fn decide_from_caches(
         &self,
         request: &AdmissionRequest<'_>,
         is_listed: bool,
@@ -125,7 +129,7 @@ impl AdmissionWebhook for ValidatingWebhook {
     }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult> {
-        self.validate(request).boxed()
+        self.decide_or_list_policies(request).boxed()
     }
 
     fn is_expensive(&self) -> bool {

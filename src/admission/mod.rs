@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Each webhook implements [`AdmissionWebhook`], and decides with the pure functions of [`validate`](crate::rules::validate) or
-//! [`inject`](crate::rules::inject). If a request has no uid or no decision, the response is an HTTP error ([`http_error`]).
+//! [`inject`](crate::rules::inject). If a request has no uid or no decision, the response is an HTTP error (see `http_error`).
 
 mod answer;
 mod body;
@@ -17,6 +17,7 @@ mod metrics;
 mod pods;
 mod request_head;
 mod review;
+mod review_class;
 mod router;
 mod turns;
 mod webhook;

@@ -60,16 +60,16 @@ impl PodWebhook {
         deadline: Option<Instant>,
     ) -> DecisionResult {
         // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
-        let mut injection = self.inject_with(request, None).await?;
+        let mut injection = self.inject_with_networks(request, None).await?;
         if injection == Injection::UnknownNetwork {
-            injection = Box::pin(self.inject_unknown(request, deadline)).await?;
+            injection = Box::pin(self.wait_for_unknown_network(request, deadline)).await?;
         }
         Decision::from_injection(injection)
     }
 
     /// Decides about a pod with a network that the watch has not shown. Only the leader knows which
     /// definitions it is about to create, so each missing one gets a moment to appear.
-    async fn inject_unknown(
+    async fn wait_for_unknown_network(
         &self,
         request: &AdmissionRequest<'_>,
         deadline: Option<Instant>,
@@ -93,7 +93,7 @@ impl PodWebhook {
             return Ok(listed);
         };
         loop {
-            let watched = self.inject_with(request, None).await?;
+            let watched = self.inject_with_networks(request, None).await?;
             if watched != Injection::UnknownNetwork {
                 return Ok(watched);
             }
@@ -103,8 +103,9 @@ impl PodWebhook {
         }
     }
 
-    /// Decides with a new list of the networks. Without a list, a working watch decides alone. A user can make the list fail, and the
-    /// API server would repeat a failed call for 10 seconds.
+    /// Decides with a new list of the networks. If the list fails while the watch works, the cache
+    /// decides. An error would be worse, because a user can make the list fail, and the API server
+    /// repeats a failed call for 10 seconds.
     async fn inject_after_list(
         &self,
         request: &AdmissionRequest<'_>,
@@ -112,10 +113,13 @@ impl PodWebhook {
     ) -> Result<Injection, DecisionError> {
         let listed = self.stores.list_unwatched(limit);
         let error = match listed.instrument(debug_span!("list networks")).await {
-            Ok(listed) => return self.inject_with(request, Some(&listed)).await,
+            Ok(listed) => return self.inject_with_networks(request, Some(&listed)).await,
             Err(error) => error,
         };
-        match self.inject_with(request, Some(&Nads::default())).await? {
+        match self
+            .inject_with_networks(request, Some(&Nads::default()))
+            .await?
+        {
             // The network may exist, and another replica may know it.
             Injection::Denied { .. } if !self.stores.is_watching() => {
                 Err(DecisionError::Unavailable(error.to_string()))
@@ -125,12 +129,12 @@ impl PodWebhook {
     }
 
     /// Decides about the pod, and reads its claims if the decision needs them.
-    async fn inject_with(
+    async fn inject_with_networks(
         &self,
         request: &AdmissionRequest<'_>,
         listed: Option<&Nads>,
     ) -> Result<Injection, DecisionError> {
-        match self.decide_with(request, listed, KnownClaims::Unread)? {
+        match self.decide_from_caches(request, listed, KnownClaims::Unread)? {
             Ok(injection) => Ok(injection),
             // Boxed, so that the future of each other review stays small.
             Err(needed) => Box::pin(self.inject_after_claims(request, listed, needed)).await,
@@ -146,12 +150,12 @@ impl PodWebhook {
     ) -> Result<Injection, DecisionError> {
         let claims = self.stores.read_claims(&needed);
         let claims = claims.instrument(debug_span!("read claims")).await;
-        let injection = self.decide_with(request, listed, KnownClaims::Read(&claims))?;
+        let injection = self.decide_from_caches(request, listed, KnownClaims::Read(&claims))?;
         Ok(injection.unwrap_or_else(Injection::from))
     }
 
     /// Decides with the networks that the watch has shown, and with the `listed` ones.
-    fn decide_with(
+    fn decide_from_caches(
         &self,
         request: &AdmissionRequest<'_>,
         listed: Option<&Nads>,

@@ -1,5 +1,8 @@
 //! The routes of the webhooks. A route checks and decodes the request, calls the webhook, and writes the response. It also
 //! handles deadlines, overload, shutdown and panics, and records each request in the log and the metrics.
+//!
+//! A review passes these stages: `read_body`, `wait_for_turn`, `decode_and_decide` and
+//! `call_webhook`. Its [`ReviewClass`] sets the limits.
 
 use std::{
     net::{IpAddr, Ipv4Addr},
@@ -34,6 +37,7 @@ use super::{
     metrics::WebhookMetrics,
     request_head::{check_head, time_limit},
     review::{self, AdmissionRequest, InvalidReview, Operation},
+    review_class::{LARGE_REVIEW, ReviewClass},
     turns::{ReviewTurns, TurnError},
     webhook::AdmissionWebhook,
     webhook_test,
@@ -49,13 +53,6 @@ use crate::{
 
 /// The longest reason of a denial in the log, in bytes. The response contains the whole reason.
 const MAX_LOGGED_REASON: usize = 1024;
-
-/// Reviews with more bytes run one at a time, so that they do not delay smaller reviews.
-const LARGE_REVIEW: usize = 256 * 1024;
-
-/// The largest usual review of a pod. A user can choose the size, and a flood delays a review by its size. Meanwhile, a worker of the
-/// controller that creates the pod waits. So a larger review has less time, and the API server does not repeat it.
-const USUAL_POD_REVIEW: usize = 64 * 1024;
 
 /// The limits for all webhooks of a process together.
 #[derive(Clone, Copy, Debug)]
@@ -105,6 +102,45 @@ impl RouterState {
     fn can_log_debug(&self) -> bool {
         enabled!(Level::DEBUG) && self.debug_lines.can_log()
     }
+
+    /// Returns the queue for a review of this size, or `None` if the review runs at once. The
+    /// received size counts, because a request does not have to declare its length.
+    fn queue(&self, class: ReviewClass, bytes: usize) -> Option<&ReviewTurns> {
+        if class == ReviewClass::CustomResource {
+            Some(&self.expensive_reviews)
+        } else if bytes > LARGE_REVIEW {
+            Some(&self.large_reviews)
+        } else {
+            None
+        }
+    }
+}
+
+/// The facts about a request that its stages share.
+#[derive(Clone, Copy)]
+struct ReviewContext {
+    class: ReviewClass,
+    client: IpAddr,
+    started: Instant,
+    /// The end of the wait for the body, for a turn, and for data that the webhook needs.
+    wait_until: Instant,
+    /// The time at which a request without a decision fails.
+    deadline: Instant,
+}
+
+impl ReviewContext {
+    fn new(webhook: &dyn AdmissionWebhook, request: &http::Request<Body>) -> Self {
+        let started = Instant::now();
+        let class = ReviewClass::of(webhook, request.body());
+        let limit = time_limit(request.uri().query());
+        Self {
+            class,
+            client: client(request),
+            started,
+            wait_until: started + class.longest_wait(limit),
+            deadline: started + limit,
+        }
+    }
 }
 
 #[derive(Clone)]
@@ -150,10 +186,18 @@ pub fn router(
 
 async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) -> Response {
     let webhook = route.webhook.path();
-    let started = Instant::now();
+    let context = ReviewContext::new(&*route.webhook, &request);
     let _in_flight = route.metrics.enter();
-    let client = client(&request);
-    let response = match route.respond(request, client, started).await {
+    let result = match route.run_stages(request, context).await {
+        Ok(text) => route
+            .shared
+            .responses
+            .respond(context.client, text)
+            .map_err(|_| context.class.response_overload()),
+        Err(HttpError::Overloaded) => Err(context.class.request_overload()),
+        Err(error) => Err(error),
+    };
+    let response = match result {
         Ok(bytes) => {
             let mut response = Response::new(Body::from(bytes));
             response
@@ -175,95 +219,69 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
     };
     route
         .metrics
-        .record_response(response.status().as_u16(), started.elapsed());
+        .record_response(response.status().as_u16(), context.started.elapsed());
     response
 }
 
 impl WebhookRoute {
-    /// Returns the body of the response.
-    async fn respond(
+    /// Returns the JSON text of the response, unless an overload, the shutdown or the deadline ends
+    /// the review first.
+    async fn run_stages(
         &self,
         request: http::Request<Body>,
-        client: IpAddr,
-        started: Instant,
-    ) -> Result<Bytes, HttpError> {
-        let wait = self.large_pod_wait(request.body());
-        let without_retry = |error| match error {
-            HttpError::Overloaded if !self.webhook.is_expensive() => HttpError::TooManyLarge,
-            error => error,
-        };
-        match self.answer(request, client, started, wait).await {
-            Ok(text) => self
-                .shared
-                .responses
-                .respond(client, text)
-                .map_err(without_retry),
-            Err(error) if wait.is_some() => Err(without_retry(error)),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Returns the time for the body and the turns of a review of a pod, or `None` if the review has a usual size or is of no pod.
-    fn large_pod_wait(&self, body: &Body) -> Option<Duration> {
-        let bytes = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
-        if self.webhook.is_expensive() || bytes <= USUAL_POD_REVIEW {
-            return None;
-        }
-        // Real pods are rarely above `LARGE_REVIEW`. With one second, smaller ones would lose their devices during a flood.
-        Some(Duration::from_secs(if bytes > LARGE_REVIEW {
-            1
-        } else {
-            3
-        }))
-    }
-
-    /// Returns the JSON text of the response. `wait` limits the time for the body and the turns.
-    async fn answer(
-        &self,
-        request: http::Request<Body>,
-        client: IpAddr,
-        started: Instant,
-        wait: Option<Duration>,
+        context: ReviewContext,
     ) -> Result<Vec<u8>, HttpError> {
+        let body = Arc::new(self.read_body(request, context).await?);
+        tokio::select! {
+            biased;
+            answer = self.wait_for_turn(&body, context) => answer,
+            () = body.evicted() => Err(HttpError::Overloaded),
+            () = self.shared.stop.cancelled() => Err(HttpError::Stopping),
+            () = sleep_until(context.deadline) => Err(HttpError::Deadline),
+        }
+    }
+
+    /// Checks the head of the request, and reads its body within the limits.
+    async fn read_body(
+        &self,
+        request: http::Request<Body>,
+        context: ReviewContext,
+    ) -> Result<ReceivedBody, HttpError> {
         let (parts, body) = request.into_parts();
         check_head(&parts, body.is_end_stream())?;
         if self.shared.stop.is_cancelled() {
             return Err(HttpError::Stopping);
         }
-        let deadline = started + time_limit(parts.uri.query());
         let limits = self.shared.limits;
-        let wait_until = wait.map_or(deadline, |wait| deadline.min(started + wait));
-        let in_time = wait_until.min(started + limits.body_time);
-        let limit = limits.review_bytes;
-        let body = body::read(body, limit, &self.shared.budget, client, in_time).await?;
-        let (body, shared) = (Arc::new(body), &self.shared);
-        tokio::select! {
-            biased;
-            answer = self.answer_in_turn(&body, client, started, wait_until) => answer,
-            () = body.evicted() => Err(HttpError::Overloaded),
-            () = shared.stop.cancelled() => Err(HttpError::Stopping),
-            () = sleep_until(deadline) => Err(HttpError::Deadline),
-        }
+        let read_until = context.wait_until.min(context.started + limits.body_time);
+        body::read(
+            body,
+            limits.review_bytes,
+            &self.shared.budget,
+            context.client,
+            read_until,
+        )
+        .await
     }
 
-    /// Answers a small review of a pod at once. The other reviews can need much time and memory, so they wait for each other.
-    async fn answer_in_turn(
+    /// Runs [`Self::decode_and_decide`] when the review has its turn. A small review of a pod runs
+    /// at once. The other reviews can need much time and memory, so they wait for each other.
+    async fn wait_for_turn(
         &self,
         body: &Arc<ReceivedBody>,
-        client: IpAddr,
-        started: Instant,
-        last_turn: Instant,
+        context: ReviewContext,
     ) -> Result<Vec<u8>, HttpError> {
-        let turns = if self.webhook.is_expensive() {
-            self.shared.expensive_reviews.clone()
-        } else if body.bytes.len() > LARGE_REVIEW {
-            self.shared.large_reviews.clone()
-        } else {
-            return self.answer_review(body, started, last_turn).await;
+        let bytes = body.bytes.len();
+        let Some(queue) = self.shared.queue(context.class, bytes) else {
+            return self.decode_and_decide(body, context).await;
         };
-        let (route, bytes, body) = (self.clone(), body.bytes.len(), Arc::clone(body));
-        let answer = async move { route.answer_review(&body, started, last_turn).await };
-        match turns.run(client, bytes, last_turn, answer).await {
+        let route = self.clone();
+        let body = Arc::clone(body);
+        let work = async move { route.decode_and_decide(&body, context).await };
+        match queue
+            .run(context.client, bytes, context.wait_until, work)
+            .await
+        {
             Ok(answer) => answer,
             Err(TurnError::Late) => Err(HttpError::Deadline),
             Err(TurnError::Panicked) => Err(HttpError::Internal("the review panicked".to_owned())),
@@ -271,11 +289,10 @@ impl WebhookRoute {
     }
 
     /// Decodes a review, and returns the JSON text of the response.
-    async fn answer_review(
+    async fn decode_and_decide(
         &self,
         body: &ReceivedBody,
-        started: Instant,
-        deadline: Instant,
+        context: ReviewContext,
     ) -> Result<Vec<u8>, HttpError> {
         let limit = self.shared.limits.review_bytes;
         let review = review::decode(&body.bytes);
@@ -295,8 +312,8 @@ impl WebhookRoute {
                 if let Some(decision) = webhook_test::answer(&request) {
                     return encode(&request.uid, &decision);
                 }
-                let decision = self.decide(&request, deadline).await?;
-                self.record(&request, &decision, started);
+                let decision = self.call_webhook(&request, context).await?;
+                self.record(&request, &decision, context.started);
                 encode(&request.uid, &decision)
             }
             Err(InvalidReview { uid, reason }) => match uid {
@@ -307,13 +324,13 @@ impl WebhookRoute {
     }
 
     /// Returns the decision of the webhook.
-    async fn decide(
+    async fn call_webhook(
         &self,
         request: &AdmissionRequest<'_>,
-        deadline: Instant,
+        context: ReviewContext,
     ) -> Result<Decision, HttpError> {
         // Reviews of SR-IOV resources that wait for a list must not use the permits for reviews of pods.
-        let _permit = if self.webhook.is_expensive() {
+        let _permit = if context.class == ReviewClass::CustomResource {
             None
         } else {
             let permit = self.shared.reviews.try_acquire();
@@ -329,7 +346,11 @@ impl WebhookRoute {
             operation = request.operation.as_str(),
         );
         // A webhook can do its work before it returns the future. The `async` block lets `catch_unwind` cover that work too.
-        let decision = async { self.webhook.decide_before(request, deadline).await };
+        let decision = async {
+            self.webhook
+                .decide_before(request, context.wait_until)
+                .await
+        };
         let decision = AssertUnwindSafe(decision.instrument(span)).catch_unwind();
         match decision.await {
             Ok(Ok(decision)) => Ok(decision),

@@ -116,7 +116,8 @@ impl ReviewTurns {
         let (number, was_running) = {
             let mut waiting = self.0.lock();
             let number = waiting.add(client, bytes, step);
-            (number, mem::replace(&mut waiting.is_running, true))
+            let was_running = mem::replace(&mut waiting.is_running, true);
+            (number, was_running)
         };
         if !was_running {
             let turns = self.clone();
