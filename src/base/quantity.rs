@@ -62,8 +62,10 @@ impl ParsedQuantity {
 
     /// Returns the amount as a number of devices, or `None` for a fraction.
     pub fn count(self) -> Option<u64> {
-        let count = u64::try_from(self.billionths / ONE).ok();
-        count.filter(|_| self.billionths.is_multiple_of(ONE))
+        if !self.billionths.is_multiple_of(ONE) {
+            return None;
+        }
+        u64::try_from(self.billionths / ONE).ok()
     }
 
     /// Returns the text that the API server stores. It has the largest unit that needs no fraction, such as `500m` for `0.5`.

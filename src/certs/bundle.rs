@@ -111,7 +111,7 @@ impl Bundle {
     /// The certificates that have not expired at `now`.
     #[must_use]
     pub fn unexpired(&self, now: Timestamp) -> Self {
-        let valid = (self.0.iter()).filter(|one| now <= one.validity().not_after);
+        let valid = self.0.iter().filter(|one| now <= one.validity().not_after);
         Self(valid.cloned().collect())
     }
 
@@ -156,6 +156,7 @@ impl Extend<Certificate> for Bundle {
 /// The text between two blocks without a newline.
 const JOINED: &[u8] = b"----------BEGIN ";
 
+/// Inserts the missing newline after the five dashes that end a block.
 fn separate_blocks(pem: &[u8]) -> Vec<u8> {
     let mut text = Vec::with_capacity(pem.len());
     let mut rest = pem;

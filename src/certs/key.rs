@@ -52,7 +52,7 @@ pub struct CertificateWithKey {
 impl CertificateWithKey {
     /// Reads a certificate chain and its private key, both PEM.
     pub fn load(certificate: &[u8], key: &PrivateKey) -> Result<Self, UnusableCertificate> {
-        Self::parse([TLS_CRT, TLS_KEY], certificate, key)
+        Self::parse(TLS_CRT, TLS_KEY, certificate, key)
     }
 
     /// Reads the serving certificate in a Secret.
@@ -67,11 +67,19 @@ impl CertificateWithKey {
             let value = data.get(name);
             value.map(|value| value.0.as_slice()).unwrap_or_default()
         });
-        Self::parse(names, certificate, &PrivateKey::new(key))
+        let [certificate_name, key_name] = names;
+        Self::parse(
+            certificate_name,
+            key_name,
+            certificate,
+            &PrivateKey::new(key),
+        )
     }
 
+    /// Parses both PEM texts. `crt` and `key` are their keys in the Secret, for the errors.
     fn parse(
-        [crt, key]: [&'static str; 2],
+        crt: &'static str,
+        key: &'static str,
         certificate: &[u8],
         private_key: &PrivateKey,
     ) -> Result<Self, UnusableCertificate> {

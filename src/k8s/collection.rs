@@ -133,7 +133,8 @@ impl Collection {
     /// Lists only about the first `count` objects, in pages of `page_size`. Do not use this for a cache.
     #[must_use]
     pub fn only_first(mut self, count: usize, page_size: u32) -> Self {
-        (self.enough, self.page_size) = (count, page_size);
+        self.enough = count;
+        self.page_size = page_size;
         self
     }
 

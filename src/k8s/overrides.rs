@@ -63,29 +63,37 @@ impl Overrides {
         }
         let path = self.certificate_authority.as_deref();
         if let Some(authorities) = read_authorities("--certificate-authority", None, path)? {
-            (config.root_cert, config.root_cert_file) = (Some(authorities), None);
+            config.root_cert = Some(authorities);
+            config.root_cert_file = None;
             config.accept_invalid_certs = false;
         }
         config.accept_invalid_certs |= self.insecure_skip_tls_verify == Some(true);
         if let Some(limit) = self.request_timeout.filter(|limit| !limit.is_zero()) {
-            (config.connect_timeout, config.read_timeout) = (Some(limit), Some(limit));
+            config.connect_timeout = Some(limit);
+            config.read_timeout = Some(limit);
         }
 
         let user = &mut config.auth_info;
         if let Some(path) = &self.client_certificate {
-            (user.client_certificate, user.client_certificate_data) = (Some(path.clone()), None);
+            user.client_certificate = Some(path.clone());
+            user.client_certificate_data = None;
         }
         if let Some(path) = &self.client_key {
-            (user.client_key, user.client_key_data) = (Some(path.clone()), None);
+            user.client_key = Some(path.clone());
+            user.client_key_data = None;
         }
         if let Some(token) = &self.token {
             user.token = Some(token.as_str().into());
-            (user.auth_provider, user.password) = (None, None);
+            user.auth_provider = None;
+            user.password = None;
         }
         if self.server.as_ref().and_then(Uri::scheme_str) == Some("http") {
             // Like kubectl, sends no credentials in clear text.
-            (user.token, user.token_file, user.password) = (None, None, None);
-            (user.exec, user.auth_provider) = (None, None);
+            user.token = None;
+            user.token_file = None;
+            user.password = None;
+            user.exec = None;
+            user.auth_provider = None;
         }
         if let Some(name) = &self.as_user {
             user.impersonate = Some(name.clone());

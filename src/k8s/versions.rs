@@ -325,7 +325,8 @@ mod tests {
                 Step::List(writes) => self.list(*writes),
                 Step::Restore => {
                     let (stored, version) = self.backup.take().unwrap_or_default();
-                    (self.stored, self.version) = (stored, version);
+                    self.stored = stored;
+                    self.version = version;
                     // Connections break, so that no answer from before arrives later.
                     self.answers.clear();
                     self.newest.clear();

@@ -44,7 +44,8 @@ impl WatchBackoff {
             self.reset();
         }
         let pause = FIRST_PAUSE * (1 << self.attempts.min(5));
-        (self.attempts, self.last) = (self.attempts.saturating_add(1), Some(Instant::now()));
+        self.attempts = self.attempts.saturating_add(1);
+        self.last = Some(Instant::now());
         // The jitter comes from the clock, so that a test in virtual time can repeat it.
         let jitter = f64::from(time::now().subsec_microsecond() % 997) / 997.0;
         limit_pause(pause.mul_f64(1.0 + jitter))

@@ -230,7 +230,10 @@ impl ConnectionPermit {
         connections.served.insert(self.address, order, eviction);
         let is_first = before == 0
             && connections.logged_addresses.len() < MAX_LOGGED_ADDRESSES
-            && connections.logged_addresses.insert(self.address);
+            && !connections.logged_addresses.contains(&self.address);
+        if is_first {
+            connections.logged_addresses.insert(self.address);
+        }
         drop(connections);
         if is_first {
             let (listener, address) = (self.shared.listener, self.address);

@@ -171,9 +171,11 @@ impl Lifetimes {
         }
         if self.settle_time >= self.certificate / 3 {
             return Err(SettingsError::too_long(
-                ("--rotation-settle-time", self.settle_time),
+                "--rotation-settle-time",
+                self.settle_time,
                 "a third of ",
-                ("--certificate-lifetime", self.certificate),
+                "--certificate-lifetime",
+                self.certificate,
             ));
         }
         Ok(())

@@ -60,11 +60,14 @@ impl SettingsError {
 
     /// Returns the error for a duration that is not shorter than another setting, or than a part of it such as "a third of ".
     pub(super) fn too_long(
-        (name, duration): (&str, Duration),
+        name: &str,
+        duration: Duration,
         part: &str,
-        (limit_name, limit): (&str, Duration),
+        limit_name: &str,
+        limit: Duration,
     ) -> Self {
-        let [duration, limit] = [duration, limit].map(format_duration);
+        let duration = format_duration(duration);
+        let limit = format_duration(limit);
         Self(format!(
             "{name} is {duration}, but must be shorter than {part}{limit_name}, which is {limit}"
         ))

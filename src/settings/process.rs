@@ -93,16 +93,20 @@ impl LeaderElection {
         }
         if self.renew_deadline >= self.lease_duration {
             return Err(SettingsError::too_long(
-                ("--leader-elect-renew-deadline", self.renew_deadline),
+                "--leader-elect-renew-deadline",
+                self.renew_deadline,
                 "",
-                ("--leader-elect-lease-duration", self.lease_duration),
+                "--leader-elect-lease-duration",
+                self.lease_duration,
             ));
         }
         if self.retry_period.mul_f64(1.2) >= self.renew_deadline {
             return Err(SettingsError::too_long(
-                ("--leader-elect-retry-period", self.retry_period),
+                "--leader-elect-retry-period",
+                self.retry_period,
                 "1/1.2 of ",
-                ("--leader-elect-renew-deadline", self.renew_deadline),
+                "--leader-elect-renew-deadline",
+                self.renew_deadline,
             ));
         }
         Ok(())

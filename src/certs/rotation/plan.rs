@@ -260,14 +260,23 @@ fn check_at(
     live: &[Bundle],
 ) -> Timestamp {
     let is_outdated = !live.iter().all(|live| live.has_all(bundle));
-    let settled = (state.next.as_ref())
+    let settled = state
+        .next
+        .as_ref()
         .and_then(|next| next.published)
         .map(|since| after(since, lifetimes.settle_time));
-    let renewal = (state.current.as_ref()).map(|ca| ca.certificate().validity().renew_at());
+    let renewal = state
+        .current
+        .as_ref()
+        .map(|ca| ca.certificate().validity().renew_at());
     // A certificate is valid until the end of its last second.
-    let expiry = (state.retired.certificates().iter())
+    let expiry = state
+        .retired
+        .certificates()
+        .iter()
         .map(|ca| after(ca.validity().not_after, Duration::from_secs(1)));
-    let certificates = (secrets.iter())
+    let certificates = secrets
+        .iter()
         .filter_map(|secret| secret.check(None, now).ok())
         .flat_map(|certificate| {
             let validity = certificate.validity();

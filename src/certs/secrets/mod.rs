@@ -148,7 +148,7 @@ impl SecretReconciler {
                 Err(error) => errors.push(error),
             }
         }
-        let secrets: Vec<ServingSecret> = managed.iter().map(|one| one.planned()).collect();
+        let secrets: Vec<ServingSecret> = managed.iter().map(|one| one.rotation_input()).collect();
         let planned = plan(RotationInput {
             now,
             lifetimes: self.lifetimes,
@@ -371,7 +371,7 @@ impl ServingView<'_> {
     }
 
     /// Returns the Secret as an input for the rotation plan.
-    fn planned(&self) -> ServingSecret {
+    fn rotation_input(&self) -> ServingSecret {
         let secret = self.secret.as_deref();
         let data = secret.map(|secret| object::data(Some(secret)));
         ServingSecret::new(self.endpoint.service.clone(), data.as_ref())

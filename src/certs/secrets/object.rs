@@ -129,22 +129,22 @@ pub(super) fn ca_patch(live: &Secret, wanted: &Secret) -> Value {
 /// Returns whether `live` has the type, the labels and the owners of `wanted`, and the same data under `keys`. Others can add more.
 pub(super) fn is_as_wanted(live: &Secret, wanted: &Secret, keys: &[&str]) -> bool {
     let (have, want) = (&live.metadata, &wanted.metadata);
-    let labels = want.labels.iter().flatten().all(|(key, value)| {
+    let has_labels = want.labels.iter().flatten().all(|(key, value)| {
         have.labels
             .as_ref()
             .is_some_and(|labels| labels.get(key) == Some(value))
     });
-    let owned = want.owner_references.iter().flatten().all(|owner| {
+    let has_owners = want.owner_references.iter().flatten().all(|owner| {
         have.owner_references
             .iter()
             .flatten()
             .any(|one| one == owner)
     });
     let value = |secret: &Secret, key: &str| secret.data.as_ref()?.get(key).cloned();
-    let data = keys
+    let has_data = keys
         .iter()
         .all(|key| value(live, key) == value(wanted, key));
-    labels && owned && data && !must_be_recreated(live, wanted)
+    has_labels && has_owners && has_data && !must_be_recreated(live, wanted)
 }
 
 /// Returns whether Kubernetes does not allow the change from `live` to `wanted`.

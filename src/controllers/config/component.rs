@@ -76,8 +76,10 @@ impl ComponentDeployer {
         if component.is_enabled(&config.spec) {
             self.webhooks.test(component, &webhook);
         }
-        // The condition `Ready` says if a component is not finished.
-        if let Some((is_enabled, has_changed)) = deployed.filter(|_| report.is_ready()) {
+        // An unfinished component gets no Event, because the condition `Ready` reports it.
+        if let Some((is_enabled, has_changed)) = deployed
+            && report.is_ready()
+        {
             self.events
                 .record_component(config, component, is_enabled, has_changed);
         }
@@ -153,7 +155,7 @@ impl ComponentDeployer {
         }
     }
 
-    /// Applies the objects of an enabled component, and deletes those that it no longer has. Only a created object counts as a change.
+    /// Applies the objects of an enabled component, and deletes those that it no longer has. Returns true if it has created an object.
     async fn apply_all(
         &self,
         config: &SriovOperatorConfig,
@@ -188,7 +190,8 @@ impl ComponentDeployer {
                 }
             };
             if webhook.can_apply(&reference) {
-                // The pause can end after the applier has decided to wait, and the repair must not be forgotten.
+                // The applier pauses its repairs during a conflict. That pause can end during the
+                // apply, so read the conflict first, or nothing would requeue the skipped repair.
                 let earlier = self.applier.harmless_conflict(&reference);
                 let applied = if once {
                     self.applier.create_once(&object).await
@@ -245,13 +248,14 @@ impl ComponentDeployer {
             Err(error) => match error {
                 Error::Conflict { retry_in, .. } => report.add_conflict(component, error, retry_in),
                 Error::Call(_) => report.add_error(component, error),
-                // The operator watches objects of others that have the names of its own objects.
+                // A retry cannot help. If an object of others has the name, a watch shows when it
+                // is deleted.
                 _ => report.add_lasting_error(component, error),
             },
         }
     }
 
-    /// Deletes the objects of a component that are not in `kept`.
+    /// Deletes the objects of a component that are not in `kept`. Returns true if there was one.
     async fn delete_unrendered(
         &self,
         component: Component,

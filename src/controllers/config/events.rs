@@ -35,7 +35,8 @@ impl ConfigEvents {
         self.events.publish(&config.object_ref(&()), reason, note);
     }
 
-    /// Records those notes that the last call with this reason did not have. `notes` are all that hold now.
+    /// Records an Event for each note that is new since the last call with this reason. Pass all
+    /// notes that are true now.
     pub(crate) fn publish_current(
         &self,
         config: &SriovOperatorConfig,

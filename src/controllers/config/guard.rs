@@ -79,7 +79,8 @@ impl InstallationGuard {
         loop {
             let cause = self.cause();
             if cause.config_uid != config_uid {
-                // A new config is a decision, so it does not wait for a deleted installation.
+                // A user who creates a config wants this installation to run. So do not wait for
+                // `MIN_ABSENCE` after the other installation was last seen.
                 last_seen = None;
                 config_uid.clone_from(&cause.config_uid);
                 has_had_config = true;
@@ -135,7 +136,8 @@ impl InstallationGuard {
     /// Stores a verdict. Returns true if it is new.
     fn record(&self, config_uid: Option<String>, verdict: &InstallationVerdict) -> bool {
         let entry = (config_uid, verdict.clone());
-        if self.verdict.lock().replace(entry.clone()) == Some(entry) {
+        let before = self.verdict.lock().replace(entry.clone());
+        if before == Some(entry) {
             return false;
         }
         match verdict {

@@ -142,44 +142,45 @@ impl ComponentPods {
             .find_names(|node| node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED));
         let rebooting: BTreeSet<Box<str>> = rebooting.into_iter().collect();
         // The conditions of the node state show if a reboot or the start of a device plugin takes too long.
-        let is_excused = |pod: &ComponentPod, health: &PodHealth| {
+        let is_ignored = |pod: &ComponentPod, health: &PodHealth| {
             pod.node.as_ref().is_some_and(|node| {
                 health.is_starting() && rebooting.contains(node)
                     || health.is_slow() && pod.plugin_since.is_some() && self.is_changing(node)
             })
         };
-        let has_excused = Cell::new(false);
+        let has_ignored = Cell::new(false);
         let (failing, changes_at) = self.cache.read(|pods| {
             let pods = pods.iter().filter_map(|(key, pod)| {
                 let health = pod.health.as_ref()?;
-                let is_excused = is_excused(pod, health);
-                has_excused.set(has_excused.get() || is_excused);
-                (!is_excused).then_some((&*key.name, health))
+                let is_ignored = is_ignored(pod, health);
+                has_ignored.set(has_ignored.get() || is_ignored);
+                (!is_ignored).then_some((&*key.name, health))
             });
             find_failing(&pods, was_ready, now)
         });
         let before = std::mem::take(&mut *self.causes.lock());
         let mut findings = PodFindings::default();
         let mut causes = BTreeMap::new();
-        // The end of an excuse changes no pod that stays not ready.
-        let mut is_unexplained = has_excused.into_inner();
+        // Starting pods are ignored while their node reboots or changes. No pod event marks the
+        // end of that time, so check again later.
+        let mut must_check_again = has_ignored.into_inner();
         for mut pods in failing {
             pods.keep_message(before.get(&pods.component));
             if pods.cause.message.is_empty() {
                 if let Some(warning) = self.last_warning("Pod", &pods.name).await {
                     pods.cause.message = warning;
                 } else {
-                    is_unexplained = true;
+                    must_check_again = true;
                 }
             }
             findings.failing.push((pods.component, pods.text()));
             causes.insert(pods.component, pods.cause);
         }
         *self.causes.lock() = causes;
-        is_unexplained |= !self
+        must_check_again |= !self
             .explain_missing_pods(was_ready, now, &mut findings)
             .await;
-        let again = is_unexplained.then(|| after(now, EXPLAIN_AGAIN));
+        let again = must_check_again.then(|| after(now, EXPLAIN_AGAIN));
         let changes_at = changes_at.into_iter().chain(again).min();
         findings.changes_in = changes_at.map(|at| at.duration_since(now).unsigned_abs());
         findings

@@ -35,8 +35,10 @@ pub(crate) struct ConfigProgress {
     reports: BTreeMap<ConfigKey, (ConfigGeneration, KeyReport)>,
     /// The keys that have deleted everything since they last deployed something.
     deleted: BTreeSet<ConfigKey>,
-    /// The generation that the status was last computed for, and since when.
-    observed: (ConfigGeneration, Instant),
+    /// The generation that the status was last computed for.
+    observed_generation: ConfigGeneration,
+    /// The time of the first status for that generation.
+    observed_since: Instant,
 }
 
 impl ConfigProgress {
@@ -50,7 +52,8 @@ impl ConfigProgress {
             issued: None,
             reports: BTreeMap::new(),
             deleted: BTreeSet::new(),
-            observed: (ConfigGeneration::default(), now),
+            observed_generation: ConfigGeneration::default(),
+            observed_since: now,
         }
     }
 
@@ -86,7 +89,7 @@ impl ConfigProgress {
         keys.all(|key| self.deleted.contains(&key))
     }
 
-    /// Records the report of a key, and compares it with the last one.
+    /// Records the report of a key. Returns true if it differs from the last one.
     pub(crate) fn record_report(
         &mut self,
         key: ConfigKey,
@@ -107,8 +110,9 @@ impl ConfigProgress {
         config: &SriovOperatorConfig,
     ) -> (KeyReport, Vec<ConfigKey>, Duration) {
         let generation = generation(config);
-        if self.observed.0 != generation {
-            self.observed = (generation.clone(), Instant::now());
+        if self.observed_generation != generation {
+            self.observed_generation.clone_from(&generation);
+            self.observed_since = Instant::now();
         }
         let (mut summary, mut missing) = (KeyReport::default(), Vec::new());
         for key in ConfigKey::reporting() {
@@ -120,6 +124,6 @@ impl ConfigProgress {
                 break;
             }
         }
-        (summary, missing, self.observed.1.elapsed())
+        (summary, missing, self.observed_since.elapsed())
     }
 }

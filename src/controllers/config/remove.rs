@@ -66,9 +66,8 @@ impl ConfigController {
                     &mut ConfigKey::components().chain([ConfigKey::Certificates]),
                 ) =>
             {
-                if self.release_nodes(config, &mut report).await
-                    && let Some(config) = config
-                {
+                let is_released = self.release_nodes(config, &mut report).await;
+                if is_released && let Some(config) = config {
                     self.remove_finalizer(config).await?;
                 }
                 return Ok(Some(report));
@@ -77,8 +76,11 @@ impl ConfigController {
                 return Ok(None);
             }
         };
-        if report.is_ready() && self.progress.lock().record_deletion(key) {
-            self.queue.add(next);
+        if report.is_ready() {
+            let is_new = self.progress.lock().record_deletion(key);
+            if is_new {
+                self.queue.add(next);
+            }
         }
         Ok(Some(report))
     }
@@ -92,7 +94,8 @@ impl ConfigController {
         let release =
             NodeRelease::new(&self.context.client, self.context.caches.namespace(), false);
         let outcome = if let Some(config) = config {
-            // The permission to remove the finalizer ends in a few seconds, so the nodes come later.
+            // A terminating namespace loses its roles within seconds, and the operator could then
+            // not remove the finalizer. So remove it now, and release the nodes afterwards.
             if self
                 .caches
                 .namespace()

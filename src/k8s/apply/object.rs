@@ -44,7 +44,11 @@ impl ObjectRef {
             text.unwrap_or_default()
         };
         let [api_version, kind, name] = ["/apiVersion", "/kind", "/metadata/name"].map(text);
-        let found = Self::find(api_version, kind, name).filter(|_| !name.is_empty());
+        let found = if name.is_empty() {
+            None
+        } else {
+            Self::find(api_version, kind, name)
+        };
         found.ok_or_else(|| UnmanagedKind {
             kind: format!("{api_version} {kind}"),
             name: name.to_owned(),

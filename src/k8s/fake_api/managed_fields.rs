@@ -140,7 +140,8 @@ fn set(object: &mut Value, path: &str, value: Option<&Value>) {
 
 /// Returns `managedFields` after a write. `applied` has the fields of an apply.
 pub(super) fn record(
-    (before, after): (&Value, &Value),
+    before: &Value,
+    after: &Value,
     manager: FieldManager<'_>,
     applied: Option<&Fields<'_>>,
     now: &str,

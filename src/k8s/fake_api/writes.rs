@@ -136,7 +136,7 @@ impl ServerState {
         let now = time_in(Duration::ZERO);
         let operation = if applied.is_some() { "Apply" } else { "Update" };
         let manager = manager(request, operation);
-        let managed = managed_fields::record((live, &object), manager, applied, &now);
+        let managed = managed_fields::record(live, &object, manager, applied, &now);
         let generation = next_generation(&request.path, live, &object);
         let metadata = &mut object["metadata"];
         metadata["managedFields"] = managed;

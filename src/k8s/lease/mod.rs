@@ -170,7 +170,9 @@ impl LeaseCandidate {
             leadership.send_if_modified(|before| std::mem::replace(before, role) != role);
         }
         leadership.send_replace(Leadership::Following);
-        if let Some(end) = release_by.filter(|_| self.has_written) {
+        if let Some(end) = release_by
+            && self.has_written
+        {
             match timeout_at(end, self.release()).await {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => warn!(%error, "failed to release the Lease, so it expires later"),
@@ -230,10 +232,11 @@ impl LeaseCandidate {
     /// Makes this replica the holder, or renews the Lease.
     async fn write(&mut self, step: ElectionStep, asked: Instant) -> Result<(), CallError> {
         self.has_written = true;
-        let known = self
-            .election
-            .lease()
-            .filter(|_| step != ElectionStep::Create);
+        let known = if step == ElectionStep::Create {
+            None
+        } else {
+            self.election.lease()
+        };
         let mut lease = known.cloned().unwrap_or_default();
         lease.spec = Some(self.election.claim(time::now()));
         if let Some(account) = &self.account {

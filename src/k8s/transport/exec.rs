@@ -45,9 +45,12 @@ impl ExecLogin {
             || user.password.is_some()
             || user.token.is_some()
             || user.token_file.is_some();
-        let Some(plugin) = user.exec.take().filter(|_| !has_login) else {
+        let Some(plugin) = user.exec.take() else {
             return Ok(None);
         };
+        if has_login {
+            return Ok(None);
+        }
         let credential = run(&plugin)?;
         if let Some(certificate) = &credential.client_certificate_data
             && let Some(key) = &credential.client_key_data

@@ -28,9 +28,12 @@ fn choose(
         _ => "HTTPS_PROXY",
     };
     let exceptions = variable("NO_PROXY").unwrap_or_default();
-    let url = variable(name).filter(|_| !is_direct(server, &exceptions));
-    let proxy = url.map(|url| parse(&url).with_context(|| format!("invalid {name}")));
-    proxy.transpose()
+    if is_direct(server, &exceptions) {
+        return Ok(None);
+    }
+    variable(name)
+        .map(|url| parse(&url).with_context(|| format!("invalid {name}")))
+        .transpose()
 }
 
 /// Parses the URL of a proxy. An error does not quote the URL, because it can contain a password.
@@ -90,7 +93,10 @@ fn is_direct(server: &Uri, exceptions: &str) -> bool {
 fn is_in_domain(host: &str, entry: &str) -> bool {
     let subdomains = entry.strip_prefix("*.").or(entry.strip_prefix('.'));
     let domain = subdomains.unwrap_or(entry);
-    match host.strip_suffix(domain).filter(|_| !domain.is_empty()) {
+    if domain.is_empty() {
+        return false;
+    }
+    match host.strip_suffix(domain) {
         Some("") => subdomains.is_none(),
         Some(before) => before.ends_with('.'),
         None => false,

@@ -137,7 +137,8 @@ fn is_ready(daemon_set: &DaemonSet) -> bool {
 
 /// Returns whether all pods have the template of this operator.
 fn is_replaced(daemon_set: &DaemonSet) -> bool {
-    let is_own = || {
+    // Only the template of this operator gives the port a name.
+    let port_name = || {
         let pod = daemon_set.spec.as_ref()?.template.spec.as_ref()?;
         pod.containers
             .first()?
@@ -147,7 +148,7 @@ fn is_replaced(daemon_set: &DaemonSet) -> bool {
             .name
             .as_ref()
     };
-    is_own().is_some()
+    port_name().is_some()
         && daemon_set.status.as_ref().is_some_and(|status| {
             status.observed_generation >= daemon_set.metadata.generation
                 && status.updated_number_scheduled.unwrap_or_default()

@@ -32,24 +32,26 @@ impl WebhookPlanner {
         plan: &mut WebhookPlan,
     ) {
         let missing = webhook.missing();
-        let mut registered = webhook.registered();
-        let needs_policy = !webhook.ca_bundle.is_own()
+        // With another issuer, the failure policy stays `Ignore` until a call has succeeded.
+        let needs_first_call = !webhook.ca_bundle.is_own()
             && certificate_check.is_ok()
             && !state.is_reachable
-            && registered.any(|(_, live)| live.ignores_failures);
-        if missing.is_empty() && !needs_policy {
+            && webhook.registered().any(|(_, live)| live.ignores_failures);
+        if missing.is_empty() && !needs_first_call {
             state.unreachable_since = None;
             return;
         }
-        let lacks = if matches!(plan.step, BackendStep::Blocked | BackendStep::Preparing) {
+        let waiting_for = if matches!(plan.step, BackendStep::Blocked | BackendStep::Preparing) {
             Some("the new backend".to_owned())
         } else {
             self.probe_webhook(webhook, service, certificate_check, state, plan)
                 .await
         };
-        if let Some(lacks) = lacks.filter(|_| !missing.is_empty()) {
+        if let Some(waiting_for) = waiting_for
+            && !missing.is_empty()
+        {
             plan.unregistered = missing;
-            plan.wait_for(lacks);
+            plan.wait_for(waiting_for);
         }
     }
 

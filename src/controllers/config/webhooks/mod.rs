@@ -211,7 +211,9 @@ impl WebhookPlanner {
             // Other replicas can still serve a certificate of the earlier issuer.
             let rest = settles_in.map(|rest| rest.max(remaining(settle_time)));
             let mut old_backend_ends_in = remaining(self.context.settings.process.shutdown_delay);
-            if let Some(rest) = rest.filter(|_| !inherited.is_empty()) {
+            if let Some(rest) = rest
+                && !inherited.is_empty()
+            {
                 if !rest.is_zero() {
                     plan.requeue_within(rest);
                 } else if let Err(error) = self.remove_cas(webhook, &inherited).await {
@@ -241,7 +243,9 @@ impl WebhookPlanner {
             let live = self.context.published.get(*configuration);
             let registration = webhook.registration(live.as_deref(), &inherited, is_working);
             let is_copy = registration.ca_bundle.is_some() && !webhook.ca_bundle.is_own();
-            if let Some(live) = live.filter(|_| is_copy) {
+            if let Some(live) = live
+                && is_copy
+            {
                 plan.copied_versions
                     .insert(*configuration, live.version.clone());
             }

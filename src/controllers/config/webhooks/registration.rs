@@ -79,9 +79,12 @@ impl<'a> DeployedWebhook<'a> {
                 .all(|(_, live)| self.is_verified_by(Some(&live.bundle().without(inherited)))),
         };
         let secret = &self.endpoint.secret;
-        is_valid.then_some(()).ok_or_else(|| {
-            format!("a serving certificate in Secret {secret} that its CA bundle verifies")
-        })
+        if is_valid {
+            return Ok(());
+        }
+        Err(format!(
+            "a serving certificate in Secret {secret} that its CA bundle verifies"
+        ))
     }
 
     /// Returns whether the API server accepts the certificate with every live configuration.

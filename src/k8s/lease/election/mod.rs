@@ -221,7 +221,10 @@ impl Election {
 
     /// Returns the Lease without a holder. `None` if this replica does not hold it.
     pub(super) fn release(&self, now: Timestamp) -> Option<Lease> {
-        let mut lease = self.lease().filter(|_| self.is_holder())?.clone();
+        if !self.is_holder() {
+            return None;
+        }
+        let mut lease = self.lease()?.clone();
         let spec = lease.spec.get_or_insert_default();
         spec.holder_identity = Some(String::new());
         spec.renew_time = Some(MicroTime(now));

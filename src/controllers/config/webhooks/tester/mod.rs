@@ -115,8 +115,11 @@ impl WebhookTester {
                 let age = attempts.record(test.result);
                 pause = pause_after(test.result, age);
                 let counts = test.result == TestResult::Passed || age >= LASTING_AFTER;
-                if counts && self.store(configuration, &test) {
-                    on_change();
+                if counts {
+                    let is_new = self.store(configuration, &test);
+                    if is_new {
+                        on_change();
+                    }
                 }
             } else {
                 attempts = Attempts::default();
