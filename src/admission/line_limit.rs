@@ -23,7 +23,7 @@ impl LineLimit {
         }
     }
 
-    /// Returns true if the log can have another line now.
+    /// Counts a line, and returns true if the log has room for it in this minute.
     pub(crate) fn can_log(&self) -> bool {
         let now = self.started.elapsed().as_secs() / 60;
         let count = {

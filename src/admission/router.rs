@@ -100,7 +100,10 @@ struct RouterState {
 
 impl RouterState {
     fn can_log_debug(&self) -> bool {
-        enabled!(Level::DEBUG) && self.debug_lines.can_log()
+        if !enabled!(Level::DEBUG) {
+            return false;
+        }
+        self.debug_lines.can_log()
     }
 
     /// Returns the queue for a review of this size, or `None` if the review runs at once. The
@@ -209,9 +212,11 @@ async fn serve(State(route): State<WebhookRoute>, request: http::Request<Body>) 
             let code = error.code().as_u16();
             let is_warning =
                 error.code().is_server_error() || error.code() == StatusCode::TOO_MANY_REQUESTS;
-            if is_warning && route.shared.lines.can_log() {
-                warn!(webhook, code, %error, "failed to answer a request");
-            } else if !is_warning && route.shared.can_log_debug() {
+            if is_warning {
+                if route.shared.lines.can_log() {
+                    warn!(webhook, code, %error, "failed to answer a request");
+                }
+            } else if route.shared.can_log_debug() {
                 debug!(webhook, code, %error, "failed to answer a request");
             }
             error.into_response()
