@@ -164,7 +164,8 @@ impl NodeTable {
             }),
             table.follow(&component_pods(caches), |table, change| {
                 let is_new = change.before.is_none_or(|before| before.node.is_none());
-                if let Some(pod) = change.after.filter(|_| is_new)
+                if is_new
+                    && let Some(pod) = change.after
                     && let (Some(node), Some(created)) = (&pod.node, pod.plugin_since)
                 {
                     table.change_history(node, |history| history.record_plugin_pod(created));

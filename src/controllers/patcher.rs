@@ -28,7 +28,8 @@ pub(super) struct Patcher<T> {
 impl<T: Send + Sync + 'static> Patcher<T> {
     /// `namespace` is empty for a kind without namespaces.
     pub(super) fn new(
-        (client, slots): (&Client, &CallSlots),
+        client: &Client,
+        slots: &CallSlots,
         kind: Kind,
         namespace: &str,
         cache: &Cache<T>,

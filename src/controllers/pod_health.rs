@@ -74,11 +74,11 @@ impl From<Pod> for ComponentPod {
                 && pod.annotations().contains_key(STARTED_EARLY)
                 && pod.metadata.deletion_timestamp.is_none(),
             node: pod.spec.and_then(|spec| spec.node_name).map(Box::from),
-            plugin_since: pod
-                .metadata
-                .creation_timestamp
-                .filter(|_| is_plugin)
-                .map(|time| time.0),
+            plugin_since: if is_plugin {
+                pod.metadata.creation_timestamp.map(|time| time.0)
+            } else {
+                None
+            },
         }
     }
 }
@@ -378,7 +378,8 @@ mod tests {
         let mut status = crashing(true, "");
         assert!(text(&[status.clone()], true, 1).contains("CrashLoopBackOff"));
         let last = &mut status["containerStatuses"][0]["lastState"]["terminated"];
-        (last["exitCode"], last["reason"]) = (255.into(), "Unknown".into());
+        last["exitCode"] = 255.into();
+        last["reason"] = "Unknown".into();
         assert_eq!(text(&[status], true, 1), "");
     }
 

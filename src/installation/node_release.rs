@@ -181,9 +181,12 @@ impl<'a> NodeRelease<'a> {
         node: &ListedNode,
         reset: Option<Value>,
     ) -> Result<(), CallError> {
-        if !self.dry_run && !self.stop_daemon(name).await? {
-            self.outcome.lock().stopping.push(name.to_owned());
-            return Ok(());
+        if !self.dry_run {
+            let has_stopped = self.stop_daemon(name).await?;
+            if !has_stopped {
+                self.outcome.lock().stopping.push(name.to_owned());
+                return Ok(());
+            }
         }
         if let Some(reset) = reset {
             self.patch(Kind::NODE_STATE, name, reset, "reset drain")

@@ -170,7 +170,7 @@ impl Controller for DraController {
             events: context.events.clone(),
             cluster: Arc::clone(&context.cluster),
             queue: inputs.queue().clone(),
-            patcher: Patcher::new((&context.client, &slots), Kind::NODE, "", &nodes),
+            patcher: Patcher::new(&context.client, &slots, Kind::NODE, "", &nodes),
             config,
             nodes,
             states,

@@ -17,33 +17,32 @@ impl DraController {
         let nodes = self.dra_nodes();
         let mut resources: BTreeMap<String, Box<str>> = BTreeMap::new();
         let mut is_complete = true;
-        for node in nodes.iter().filter(|_| config.is_some()) {
-            let state = self.states.get(&self.namespace, node);
-            // A node whose node state is deleted keeps its VFs.
-            is_complete &= state.is_some();
-            let names = state
-                .iter()
-                .flat_map(|state| &state.vfs)
-                .map(|(name, _)| name);
-            resources.extend(names.map(|name| (object_name(name), name.clone())));
-        }
         let mut result = Ok(());
         if let Some(config) = config {
+            for node in &nodes {
+                let state = self.states.get(&self.namespace, node);
+                // A node whose node state is deleted keeps its VFs.
+                is_complete &= state.is_some();
+                let names = state
+                    .iter()
+                    .flat_map(|state| &state.vfs)
+                    .map(|(name, _)| name);
+                resources.extend(names.map(|name| (object_name(name), name.clone())));
+            }
             for resource in resources.values() {
                 // One resource must not delay the others.
                 result = result.and(self.apply_resource(resource, config).await);
             }
         }
-        for objects in [&self.classes, &self.attributes]
-            .into_iter()
-            .filter(|_| is_complete)
-        {
-            for name in objects
-                .names()
-                .iter()
-                .filter(|name| !resources.contains_key(&***name))
-            {
-                objects.delete(name).await?;
+        if is_complete {
+            for objects in [&self.classes, &self.attributes] {
+                for name in objects
+                    .names()
+                    .iter()
+                    .filter(|name| !resources.contains_key(&***name))
+                {
+                    objects.delete(name).await?;
+                }
             }
         }
         // A node offers only the resources that have a class.

@@ -81,9 +81,14 @@ impl DrainController {
             self.writer.cordon(name, node).await?;
         }
         let left = limit.as_ref().map(|limit| limit.remaining(time::now()));
-        let exceeded = limit.filter(|_| left == Some(Duration::ZERO));
+        let exceeded = if left == Some(Duration::ZERO) {
+            limit
+        } else {
+            None
+        };
         let mut evictions = self.take_evictions(name, node, state);
-        if evictions.widen(request) == DrainRequest::Reboot && evictions.has_replica() {
+        let widened = evictions.widen(request);
+        if widened == DrainRequest::Reboot && evictions.has_replica() {
             let is_late = exceeded.is_some() || evictions.is_slow();
             evictions.replicas = self.plan_replicas(name, is_late).await;
         }

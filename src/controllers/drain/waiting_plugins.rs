@@ -51,12 +51,13 @@ impl DrainController {
                 continue;
             }
             let versions = fingerprint((pod.version, state.map(|state| state.version)));
-            if earlier.get(&pod.uid) != Some(&versions)
-                && let Err(failed) = self.start_plugin(node, &key.name, &pod.uid).await
-            {
-                // One node must not delay the others.
-                error = Some(failed);
-                continue;
+            if earlier.get(&pod.uid) != Some(&versions) {
+                let started = self.start_plugin(node, &key.name, &pod.uid).await;
+                if let Err(failed) = started {
+                    // One node must not delay the others.
+                    error = Some(failed);
+                    continue;
+                }
             }
             decided.insert(pod.uid.clone(), versions);
         }

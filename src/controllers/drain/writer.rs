@@ -59,13 +59,21 @@ impl DrainWriter {
         slots: &CallSlots,
         caches: &Arc<DrainCaches>,
     ) -> Self {
-        let (calls, namespace) = ((&context.client, slots), context.caches.namespace());
+        let client = &context.client;
+        let namespace = context.caches.namespace();
         let openshift = caches.openshift.as_ref();
         Self {
-            nodes: Patcher::new(calls, Kind::NODE, "", &caches.nodes),
-            states: Patcher::new(calls, NODE_STATE, namespace, &caches.states),
-            machine_pools: openshift
-                .map(|it| Patcher::new(calls, Kind::MACHINE_CONFIG_POOL, "", &it.machine_pools)),
+            nodes: Patcher::new(client, slots, Kind::NODE, "", &caches.nodes),
+            states: Patcher::new(client, slots, NODE_STATE, namespace, &caches.states),
+            machine_pools: openshift.map(|it| {
+                Patcher::new(
+                    client,
+                    slots,
+                    Kind::MACHINE_CONFIG_POOL,
+                    "",
+                    &it.machine_pools,
+                )
+            }),
             client: context.client.clone(),
             slots: slots.clone(),
             caches: Arc::clone(caches),

@@ -214,7 +214,9 @@ impl NetworkController {
                     return Ok(ReconcileOutcome::Retry);
                 }
             }
-        } else if let Some(wanted) = plan.wanted.filter(|_| ready.status) {
+        } else if ready.status
+            && let Some(wanted) = plan.wanted
+        {
             self.drift.record_unchanged(network, fingerprint(&wanted));
         }
         let last_namespace = match &plan.last_namespace {

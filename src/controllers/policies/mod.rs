@@ -194,7 +194,7 @@ impl Controller for PolicyController {
             cluster: Arc::clone(&context.cluster),
             new_leader: NewLeader::new(context),
             config,
-            patcher: Patcher::new((client, &slots), Kind::NODE, "", &nodes),
+            patcher: Patcher::new(client, &slots, Kind::NODE, "", &nodes),
             nodes,
             states,
             table,

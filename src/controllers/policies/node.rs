@@ -67,9 +67,11 @@ impl PolicyController {
         self.record_problems(name, state, &plan, selected.rdma_note.as_deref());
         let spec_hash = hash_spec(&plan.spec);
         let has_spec = state.is_some_and(|state| state.written.spec_hash == spec_hash);
-        let cause = (!has_spec)
-            .then(|| self.find_write_cause(name, state, spec_hash))
-            .transpose();
+        let cause = if has_spec {
+            Ok(None)
+        } else {
+            self.find_write_cause(name, state, spec_hash).map(Some)
+        };
         self.record_conflict(name, cause.is_err());
 
         let plugin_config = self.plugin.get(name);

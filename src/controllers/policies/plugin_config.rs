@@ -184,10 +184,14 @@ impl PluginConfig {
             writes = PluginWrites::new(&maps, &edits, PluginVolume::Fixed);
         }
         let written = self.send_all(&writes, owner).await;
-        let mut no_room = NodeWriteError::NoRoom;
-        if must_extend && let Err(error) = self.extend(owner).await {
-            no_room = error.into();
-        }
+        let no_room = if must_extend {
+            match self.extend(owner).await {
+                Ok(()) => NodeWriteError::NoRoom,
+                Err(error) => NodeWriteError::Call(error),
+            }
+        } else {
+            NodeWriteError::NoRoom
+        };
         for (edit, answer) in edits.iter().zip(answers) {
             let result = match &written {
                 Err(error) => Err(error.clone().into()),

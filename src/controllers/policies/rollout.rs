@@ -261,9 +261,10 @@ impl PolicyController {
         state: &NodeStateSummary,
     ) -> Option<(SriovNetworkNodeStateSpec, u64)> {
         let selected = self.snapshot(node, Some(state)).ok()?.selected;
-        let spec = self
-            .is_report_complete(node, state)
-            .then(|| selected.plan(None).spec)?;
+        if !self.is_report_complete(node, state) {
+            return None;
+        }
+        let spec = selected.plan(None).spec;
         let spec_hash = hash_spec(&spec);
         Some((spec, spec_hash))
     }

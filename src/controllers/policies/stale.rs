@@ -78,11 +78,10 @@ fn step_by_time(
             left => StaleStep::Wait(left),
         };
     }
-    let Some(keep_until) = keep_until.filter(|_| !stale_after.is_zero() || away_until.is_some())
-    else {
-        if stale_after.is_zero() {
-            return StaleStep::Delete;
-        }
+    if stale_after.is_zero() && (keep_until.is_none() || away_until.is_none()) {
+        return StaleStep::Delete;
+    }
+    let Some(keep_until) = keep_until else {
         let away_until = node.map(|_| after(now, stale_after.min(MAX_AWAY)));
         return StaleStep::Keep(after(now, stale_after), away_until);
     };

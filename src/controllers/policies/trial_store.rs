@@ -41,7 +41,7 @@ impl TrialStore {
         let slots = CallSlots::default();
         Self {
             api: Api::namespaced(client.clone(), namespace),
-            patcher: Patcher::new((client, &slots), Kind::CONFIG_MAP, namespace, &cache),
+            patcher: Patcher::new(client, &slots, Kind::CONFIG_MAP, namespace, &cache),
             cache,
         }
     }

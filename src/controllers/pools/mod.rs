@@ -298,7 +298,7 @@ impl PoolController {
                 Some(known) => known.is_current,
                 None => self.writer.is_current(&name).await?,
             };
-            if let Some(machine_pool) = machine_pool_of(&name).filter(|_| is_current) {
+            if is_current && let Some(machine_pool) = machine_pool_of(&name) {
                 self.drift.record_unchanged(&machine_pool.to_owned(), ());
             }
             let checked = CheckedConfig {

@@ -207,7 +207,7 @@ impl RolloutStatusController {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         let (hold, blocked) = (delay.shown_hold(), delay.blocked_drain.as_deref());
-        let conditions = verdict.conditions_of((name, &state), hold, blocked, time::now());
+        let conditions = verdict.conditions_of(name, &state, hold, blocked, time::now());
         if state.conditions.is_equal_to(&conditions) {
             return Ok(done);
         }
@@ -238,7 +238,10 @@ impl RolloutStatusController {
             return Some(BACKLOG_CHECK);
         }
         // In a large rollout, one write follows the answer of the config daemon. Until then, the conditions have the old generation.
-        answer_in.filter(|_| self.delays.read(|tracker| tracker.had_backlog(now)))
+        if self.delays.read(|tracker| tracker.had_backlog(now)) {
+            return answer_in;
+        }
+        None
     }
 
     /// Counts the reboots of a node that happened before this replica became the leader.
@@ -254,9 +257,10 @@ impl RolloutStatusController {
 
     /// Returns how long an object keeps its conditions, because this replica is a new leader.
     fn settles_in(&self, stored: &StoredConditions) -> Option<Duration> {
-        self.new_leader
-            .settles_in(SETTLE_MARGIN)
-            .filter(|_| !stored.is_empty())
+        if stored.is_empty() {
+            return None;
+        }
+        self.new_leader.settles_in(SETTLE_MARGIN)
     }
 
     fn object(&self, name: &str) -> ObjectKey {

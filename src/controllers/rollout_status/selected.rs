@@ -57,8 +57,12 @@ impl RolloutStatusController {
         name: &str,
     ) -> Result<ReconcileOutcome, Error> {
         let policies = &self.selecting.policies;
-        let policy = policies.get(&self.namespace, name);
-        let Some(policy) = policy.filter(|_| name != DEFAULT_POLICY_NAME) else {
+        let policy = if name == DEFAULT_POLICY_NAME {
+            None
+        } else {
+            policies.get(&self.namespace, name)
+        };
+        let Some(policy) = policy else {
             self.pending_since.lock().remove(key);
             return Ok(ReconcileOutcome::Done);
         };

@@ -82,7 +82,10 @@ impl DrainedPod {
             .flatten()
             .chain(&status.extended_resource_claim_status);
         // A finished pod has released its claims, and another pod can have them now.
-        let mut claims = claim_names(entries.filter(|_| !is_finished));
+        let mut claims = claim_names(entries);
+        if is_finished {
+            claims.clear();
+        }
         let init_containers = spec.init_containers.into_iter().flatten();
         let containers = spec.containers.into_iter().chain(init_containers);
         let mut requests = containers

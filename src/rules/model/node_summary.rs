@@ -185,10 +185,11 @@ impl From<NodeBody> for NodeSummary {
 impl From<&AnnotationFields> for AllocationAnnotations {
     fn from(fields: &AnnotationFields) -> Self {
         let state = NodeAllocation::read(fields.mode.as_deref(), fields.step.as_deref());
-        let published = fields
-            .dra_devices
-            .as_deref()
-            .filter(|_| state.mode == AllocationMode::Dra);
+        let published = if state.mode == AllocationMode::Dra {
+            fields.dra_devices.as_deref()
+        } else {
+            None
+        };
         let published = dra_devices(published.unwrap_or_default())
             .filter(|(name, _)| name.len() <= MAX_RESOURCE_NAME);
         Self {

@@ -153,7 +153,9 @@ mod tests {
         let expected = totals(&[("a.io/dpdk", 1), ("a.io/fast", 5), ("a.io/idle", 0)]);
         assert_eq!(held.totals(expected.keys()), expected);
 
-        assert!(held.remove("x", "p") && !held.remove("x", "p") && !held.remove("z", "p"));
+        assert!(held.remove("x", "p"));
+        assert!(!held.remove("x", "p"));
+        assert!(!held.remove("z", "p"));
         let expected = totals(&[("a.io/dpdk", 0), ("a.io/fast", 3)]);
         assert_eq!(held.totals(expected.keys()), expected);
     }

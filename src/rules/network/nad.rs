@@ -109,9 +109,11 @@ impl WantedNad {
             namespace: namespace.to_owned(),
             resource: resource.map(|name| format!("{}/{name}", settings.resource_prefix)),
             config,
-            owner_uid: uid
-                .filter(|_| namespace == network.namespace)
-                .map(str::to_owned),
+            owner_uid: if namespace == network.namespace {
+                uid.map(str::to_owned)
+            } else {
+                None
+            },
             metadata: PassedMetadata::default(),
         })
     }

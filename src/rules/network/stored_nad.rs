@@ -144,7 +144,11 @@ impl StoredNad {
             nad: Nad::new(resource_keys, annotation),
             is_terminating: metadata.deletion_timestamp.is_some(),
             marked: marked.map(|owner| {
-                let network = NetworkRef::parse(owner).filter(|_| owner.len() <= MAX_TEXT_BYTES);
+                let network = if owner.len() <= MAX_TEXT_BYTES {
+                    NetworkRef::parse(owner)
+                } else {
+                    None
+                };
                 Box::new(network.map_or_else(|| OwnerMark::Other(short(owner)), OwnerMark::Network))
             }),
             resource: match annotation(RESOURCE_ANNOTATION) {

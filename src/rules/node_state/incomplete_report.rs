@@ -95,11 +95,10 @@ pub(super) struct IncompleteReport<'a> {
 impl<'a> IncompleteReport<'a> {
     /// Returns `None` if the report is complete or empty, or if the view has no stored spec.
     pub(super) fn find(view: &NodeView<'a>) -> Option<Self> {
-        let has_gaps = |stored: &&_| ConfiguredNics::new(stored).has_gaps(view.nics);
-        let stored = view
-            .stored
-            .filter(|_| !view.nics.is_empty())
-            .filter(has_gaps)?;
+        let stored = view.stored?;
+        if view.nics.is_empty() || !ConfiguredNics::new(stored).has_gaps(view.nics) {
+            return None;
+        }
         let (mut nics, mut kept) = (view.nics.to_vec(), Vec::new());
         for interface in selected_interfaces(Some(stored), view.policies) {
             let is_same = |nic: &Nic| *nic.pci_address == *interface.pci_address;
@@ -160,11 +159,11 @@ impl<'a> IncompleteReport<'a> {
 
 /// Returns the number of VFs that another tool has to create.
 fn external_vfs(interface: &Interface) -> i64 {
-    let is_external = interface.externally_managed == Some(true);
-    interface
-        .num_vfs
-        .filter(|_| is_external)
-        .unwrap_or_default()
+    if interface.externally_managed == Some(true) {
+        interface.num_vfs.unwrap_or_default()
+    } else {
+        0
+    }
 }
 
 /// Returns true if the report shows the name of a NIC at another address.

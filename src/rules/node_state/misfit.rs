@@ -105,8 +105,8 @@ fn resource_conflict(
             );
             FieldError::invalid("spec.excludeTopology", is_excluded, detail)
         })
-    });
-    error.filter(|_| have_vfs([policy, other], nics))
+    })?;
+    have_vfs([policy, other], nics).then_some(error)
 }
 
 /// Returns the field of `policy` and the cause if the resource would lose the VFs of one of the two policies.

@@ -35,9 +35,11 @@ fn stored_parts(
     bridges: bool,
 ) -> (Vec<Interface>, Bridges) {
     let interfaces = selected_interfaces(stored, policies);
+    if !bridges || interfaces.is_empty() {
+        return (interfaces, Bridges::default());
+    }
     let kept = stored
         .and_then(|spec| spec.bridges.clone())
-        .filter(|_| bridges && !interfaces.is_empty())
         .unwrap_or_default();
     (interfaces, kept)
 }

@@ -51,7 +51,10 @@ impl AffectedNodes {
         let is_worse = self.reason.as_ref().is_none_or(|(known, _)| rank > *known);
         let reason = changes.iter().find(|it| (it.effect, it.is_certain) == rank);
         let needs_reason = worst > NodeEffect::Drain || possible == Some(NodeEffect::Drain);
-        if let Some(reason) = reason.filter(|_| is_worse && needs_reason) {
+        if is_worse
+            && needs_reason
+            && let Some(reason) = reason
+        {
             self.reason = Some((rank, reason.text.clone()));
         }
     }
@@ -68,7 +71,10 @@ impl AffectedNodes {
 
     /// Returns how many of the nodes drain at the same time, as the end of a sentence.
     fn pace(&self) -> String {
-        match self.limit.filter(|_| self.drained > 1 && !self.is_partial) {
+        if self.drained <= 1 || self.is_partial {
+            return String::new();
+        }
+        match self.limit {
             None => String::new(),
             Some(1) => " one at a time".to_owned(),
             Some(limit) if limit >= self.drained => " at the same time".to_owned(),

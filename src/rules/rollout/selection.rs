@@ -132,7 +132,10 @@ impl<'a> NodeSelection<'a> {
 
     /// Returns why the policy lacks its VFs, although no node fails. `nodes` has the selected nodes with their NICs.
     pub(crate) fn missing_vfs(&self, nodes: &[(&str, &[Nic])]) -> Option<String> {
-        let policy = self.policy.filter(|_| !nodes.is_empty())?;
+        let policy = self.policy?;
+        if nodes.is_empty() {
+            return None;
+        }
         let names = || {
             nodes
                 .iter()
@@ -154,9 +157,11 @@ impl<'a> NodeSelection<'a> {
         }
         // The node states do not contain these NICs, so that the nodes are ready without them.
         let mut waiting = ShortList::default().with_noun("node");
-        for (name, nics) in nodes.iter().filter(|_| policy.is_externally_managed()) {
-            if let Some(nic) = waiting_nics(nics, &[policy]).first() {
-                waiting.add(|| format!("node {name}: {nic}"));
+        if policy.is_externally_managed() {
+            for (name, nics) in nodes {
+                if let Some(nic) = waiting_nics(nics, &[policy]).first() {
+                    waiting.add(|| format!("node {name}: {nic}"));
+                }
             }
         }
         if !waiting.is_empty() {

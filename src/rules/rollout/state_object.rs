@@ -66,7 +66,11 @@ pub(crate) fn state_patch(
     let annotate = annotations.as_object().is_some_and(|a| !a.is_empty());
     let owner = after.allowed_owner();
     let adopt = before.owner != owner;
-    let spec = spec.filter(|_| before.spec_hash != after.spec_hash);
+    let spec = if before.spec_hash == after.spec_hash {
+        None
+    } else {
+        spec
+    };
     if !annotate && !adopt && spec.is_none() {
         return None;
     }

@@ -110,7 +110,7 @@ pub(crate) fn deletion_warnings(
 ) -> Vec<String> {
     let mut validation = Validation::default();
     let has_effect = subject.namespace == settings.namespace;
-    if let Some(subject) = size::limit(subject).ok().filter(|_| has_effect) {
+    if has_effect && let Ok(subject) = size::limit(subject) {
         match subject.kind {
             ResourceKind::NodePolicy => {
                 node_policy::warn_about_deletion(&subject, view, &mut validation);

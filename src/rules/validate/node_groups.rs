@@ -37,7 +37,11 @@ impl<'a> NodeGroups<'a> {
     pub(super) fn new(name: &'a str, view: ClusterView<'a>, nodes: &[&'a Node]) -> Self {
         let (selections, policies) = index_policies(name, view, nodes);
         let can_give_way = view.waiting_except(name).next().is_some();
-        let stored = view.cluster.policy(name).filter(|_| can_give_way);
+        let stored = if can_give_way {
+            view.cluster.policy(name)
+        } else {
+            None
+        };
         let mut lists = NicLists::default();
         // The key has the numbers of the selections, that of the list of NICs, and 1 if `stored` selects the node.
         let mut positions: BTreeMap<Vec<usize>, usize> = BTreeMap::new();
@@ -90,8 +94,9 @@ fn index_policies<'a>(
     let all = view.cluster.nodes();
     let (mut selections, mut policies) = (SelectionIndex::default(), Vec::new());
     for policy in view.candidates_except(name, nodes) {
-        let selection = all.selection(policy.node_selector());
-        if let Some(selection) = selection.filter(|_| policy.name() != DEFAULT_POLICY_NAME) {
+        if policy.name() != DEFAULT_POLICY_NAME
+            && let Some(selection) = all.selection(policy.node_selector())
+        {
             let number = selections.add(selection, all);
             policies.resize_with(policies.len().max(number + 1), Vec::new);
             policies[number].push(policy);

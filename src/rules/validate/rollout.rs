@@ -101,7 +101,9 @@ impl<'a> Rollout<'a> {
 
     /// Adds a group of nodes that the new policy selects.
     pub(super) fn add_selected(&mut self, mut group: NodeGroup<'a>) {
-        if let Some(old) = self.old.filter(|_| !self.has_same_selector()) {
+        if let Some(old) = self.old
+            && !self.has_same_selector()
+        {
             let is_added = |node: &mut &Node| !node.has_labels(old.node_selector());
             let added = NodeGroup {
                 nics: group.nics,

@@ -134,7 +134,10 @@ impl Validation {
 
     /// Returns the policy if it is allowed. Later policies are compared with it, although the caches do not show it yet.
     pub fn admitted(&self) -> Option<&Arc<ParsedPolicy>> {
-        self.admitted.as_ref().filter(|_| self.is_allowed())
+        if !self.is_allowed() {
+            return None;
+        }
+        self.admitted.as_ref()
     }
 
     /// Returns `status.message` of a denial: at most 20 errors on one line, and the number of the rest.

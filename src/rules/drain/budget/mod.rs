@@ -234,7 +234,8 @@ impl DrainBudget {
     /// Records that the node does not need to drain now. Returns the nodes to reconcile.
     pub fn release_slot(&mut self, name: &str) -> Vec<SharedName> {
         let is_granted = self.nodes.get(name).is_some_and(|node| node.is_granted);
-        if self.waiting.remove(name).is_none() && !is_granted {
+        let was_waiting = self.waiting.remove(name).is_some();
+        if !was_waiting && !is_granted {
             return Vec::new();
         }
         self.change(name, |node| node.is_granted = false);

@@ -135,7 +135,11 @@ impl NicQuery {
         let pf_names = group(pfs);
 
         // With PF names, the addresses only filter the NICs. Without them, an address claims the whole NIC.
-        let by_address = all_vfs.filter(|_| !is_set(&selector.pf_names));
+        let by_address = if is_set(&selector.pf_names) {
+            None
+        } else {
+            all_vfs
+        };
         let root_devices = selector.root_devices.iter().flatten().enumerate();
         let root_devices = group(
             root_devices

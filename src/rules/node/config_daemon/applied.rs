@@ -69,16 +69,20 @@ fn nic_difference(pf: &ReportedPf, settings: &Interface) -> Option<String> {
         // The NIC can have more virtual functions than the policies use.
         return (pf.num_vfs < num_vfs).then(|| format!("numVfs: {} -> {num_vfs}", pf.num_vfs));
     }
-    let link_type = non_empty(settings.link_type.as_ref());
-    let link_type = link_type.filter(|_| !pf.link_type.is_empty());
-    if let Some(new) = link_type.filter(|new| !new.eq_ignore_ascii_case(&pf.link_type)) {
+    if let Some(new) = non_empty(settings.link_type.as_ref())
+        && !pf.link_type.is_empty()
+        && !new.eq_ignore_ascii_case(&pf.link_type)
+    {
         return Some(format!("linkType: {} -> {new}", pf.link_type));
     }
     differences(pf, settings).into_iter().next()
 }
 
 fn rdma_difference(reported: &ReportedNode, spec: &SriovNetworkNodeStateSpec) -> Option<String> {
-    let new = spec.rdma_mode().filter(|_| !reported.is_virtual())?;
+    let new = spec.rdma_mode()?;
+    if reported.is_virtual() {
+        return None;
+    }
     let old = reported.rdma_mode.as_deref()?;
     (old != new).then(|| format!("rdmaMode: {old} -> {new}"))
 }

@@ -87,7 +87,8 @@ pub(crate) fn ended_reboots(
 ) -> u32 {
     let (mut count, mut last) = (0_u32, None);
     for (at, times) in events.into_iter().filter(|(at, _)| *at >= since) {
-        (count, last) = (count.saturating_add(times), last.max(at));
+        count = count.saturating_add(times);
+        last = last.max(at);
     }
     count.saturating_sub(u32::from(up_since <= last))
 }

@@ -58,7 +58,9 @@ impl LastAttempt {
                 is_current = generation
                     .zip(read)
                     .is_none_or(|(wanted, read)| read >= wanted);
-                failed = failed.filter(|_| is_current && was_current);
+                if !is_current || !was_current {
+                    failed = None;
+                }
                 errors.clear();
             } else if !line.is_error && line.starts_with_any(&SUCCESSES) {
                 failed = None;

@@ -114,7 +114,10 @@ fn possible_difference(
     before: Option<&Interface>,
     group: &VfGroup,
 ) -> Option<String> {
-    let range = VfRange::of_group(group).filter(|_| is_netdevice(group))?;
+    if !is_netdevice(group) {
+        return None;
+    }
+    let range = VfRange::of_group(group)?;
     let was_set = |has_setting: &dyn Fn(&VfGroup) -> bool| {
         let groups = before.into_iter().flat_map(Interface::groups);
         let groups = groups.filter(|it| has_setting(it));

@@ -94,8 +94,11 @@ impl ClaimObjects {
         }
         let mut counted = BTreeSet::new();
         for source in sources {
-            if matches!(source, ClaimSource::Claim(_)) && !counted.insert(source) {
-                continue;
+            if matches!(source, ClaimSource::Claim(_)) {
+                let is_first_use = counted.insert(source);
+                if !is_first_use {
+                    continue;
+                }
             }
             let gap = match self.claim(namespace, source) {
                 Ok(claim) => self.add_requests(claim, &mut devices),

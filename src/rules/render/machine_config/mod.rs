@@ -58,7 +58,11 @@ pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
     let mut plan = MachineConfigPlan::default();
     let mut wanted = BTreeSet::new();
     for pool in &view.pools {
-        let offload = pool.offload.filter(|_| !pool.is_terminating);
+        let offload = if pool.is_terminating {
+            None
+        } else {
+            pool.offload
+        };
         match (offload, pool.has_finalizer) {
             // Without an installed operator, nothing would remove the finalizer.
             (Some(_), false) if view.is_installed => plan.add_finalizer.push(pool.name.to_owned()),

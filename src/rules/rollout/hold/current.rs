@@ -60,8 +60,10 @@ impl<'a> CurrentHolds<'a> {
             });
         let holds = config.into_iter().chain(of_pools).chain(unselecting);
         let holds = holds.filter_map(|current| {
-            let hold = current.hold.as_ref();
-            let hold = hold.filter(|_| needs_drain || !current.is_for_drains)?;
+            if current.is_for_drains && !needs_drain {
+                return None;
+            }
+            let hold = current.hold.as_ref()?;
             Some((hold, current.pool.as_ref()))
         });
         // A window must not hide a pause, which holds more and does not end by itself.
@@ -78,8 +80,9 @@ impl CurrentHold {
     /// The nodes of a pool with an invalid selector count as nodes without a pool. They must not lose its pause, window or canaries.
     fn of_pool(pool: &Pool, now: Timestamp) -> Self {
         let settings = pool.rollout();
-        let Some(error) = pool.selector_error().filter(|_| pool.can_hold()) else {
-            return Self::new(settings, now);
+        let error = match pool.selector_error() {
+            Some(error) if pool.can_hold() => error,
+            _ => return Self::new(settings, now),
         };
         let owner = settings.owner();
         let text = format!("the rollout waits until you correct the selector of {owner}: {error}");

@@ -20,7 +20,8 @@ impl NodeVerdict {
     /// Returns all conditions to apply to the node state. `blocked` says why the node cannot drain.
     pub(crate) fn conditions_of(
         &self,
-        (name, state): (&str, &NodeStateSummary),
+        name: &str,
+        state: &NodeStateSummary,
         hold: Option<NodeHold<'_>>,
         blocked: Option<&str>,
         now: Timestamp,

@@ -57,7 +57,8 @@ impl Evidence {
     /// Records a version of the node. `report` is about the current spec.
     pub(super) fn record(
         &mut self,
-        (before, seen): (&SeenNode, &SeenNode),
+        before: &SeenNode,
+        seen: &SeenNode,
         state: &NodeStateSummary,
         report: &DaemonReport,
     ) {
@@ -80,14 +81,16 @@ impl Evidence {
         }
         let begins_drain = seen.has_request && seen.drain.has_begun() && !before.drain.has_begun();
         let begins_repair = seen.is_in_progress && state.details.differences.is_some();
-        if (begins_drain || begins_repair) && std::mem::take(&mut self.has_succeeded) {
+        if (begins_drain || begins_repair) && self.has_succeeded {
+            self.has_succeeded = false;
             self.relapses = self.relapses.saturating_add(1);
             self.lost_settings.clone_from(&state.details.differences);
         }
         if matches!(report, DaemonReport::Applied | DaemonReport::Differing(_)) {
             // A success with other settings is for an earlier spec, or lacks a NIC.
             self.has_succeeded |= before.is_in_progress && *report == DaemonReport::Applied;
-            (self.has_failed, self.attempts) = (false, 0);
+            self.has_failed = false;
+            self.attempts = 0;
         }
         self.has_failed |= report.error().is_some() || self.attempts >= FAILED_ATTEMPTS;
     }
@@ -103,8 +106,12 @@ impl Evidence {
             self.reboots = 0;
         }
         self.skips_boot &= seen.may_reboot();
-        if seen.has_booted(before) && seen.may_reboot() && !std::mem::take(&mut self.skips_boot) {
-            self.reboots = self.reboots.saturating_add(1);
+        if seen.has_booted(before) && seen.may_reboot() {
+            if self.skips_boot {
+                self.skips_boot = false;
+            } else {
+                self.reboots = self.reboots.saturating_add(1);
+            }
         }
     }
 
@@ -123,7 +130,8 @@ impl Evidence {
 
     /// Records that the node has kept its settings for a long time.
     pub(super) fn record_calm(&mut self) {
-        (self.relapses, self.lost_settings) = (0, None);
+        self.relapses = 0;
+        self.lost_settings = None;
     }
 
     pub(super) fn has_relapses(&self) -> bool {

@@ -147,7 +147,11 @@ impl NodeHistory {
         state: &NodeStateSummary,
     ) {
         if self.seen.may_reboot() {
-            let up_since = node.ready_changed_at.filter(|_| !node.is_down);
+            let up_since = if node.is_down {
+                None
+            } else {
+                node.ready_changed_at
+            };
             let ended = ended_reboots(events, state.times.operator, up_since);
             self.evidence.record_reboots(ended);
         }
@@ -165,7 +169,7 @@ impl NodeHistory {
         let before = std::mem::replace(&mut self.seen, seen);
         self.answer.record(&before, &seen, now);
         let report = self.answer.report(state, now);
-        self.evidence.record((&before, &seen), state, &report);
+        self.evidence.record(&before, &seen, state, &report);
 
         let short = short_resources(node, state, settings.prefix);
         let has_lost_vfs = self.lost_vfs.record(&before, &seen, node, state);
@@ -210,9 +214,10 @@ impl NodeHistory {
 
     /// Returns the time that the config daemon still has to answer a new spec.
     pub(crate) fn answer_in(&self, state: &NodeStateSummary, now: Timestamp) -> Option<Duration> {
-        self.answer
-            .left(now)
-            .filter(|_| self.answer.is_missing(state))
+        if !self.answer.is_missing(state) {
+            return None;
+        }
+        self.answer.left(now)
     }
 
     /// Returns the delay until the verdict can change, even if no object changes.

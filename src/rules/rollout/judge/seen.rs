@@ -107,7 +107,8 @@ impl SeenNode {
 
     /// Returns true if the node has advanced. A report with other details, such as the names of VFs, is no step.
     pub(super) fn has_step(&self, before: &Self) -> bool {
-        (self.drain, self.allocation) != (before.drain, before.allocation)
+        self.drain != before.drain
+            || self.allocation != before.allocation
             || self.is_held_without_offer != before.is_held_without_offer
             || self.has_booted(before)
     }

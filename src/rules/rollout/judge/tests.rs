@@ -150,7 +150,7 @@ impl Followed {
     /// Writes the conditions, and replaces the leader. The config daemon has written last at `reported`.
     fn change_leader(&mut self, seconds: i64, reported: i64) {
         let (verdict, (_, state)) = (self.verdict(seconds), summaries(&self.node, &self.state));
-        let conditions = verdict.conditions_of(("a", &state), self.hold, None, at(seconds));
+        let conditions = verdict.conditions_of("a", &state, self.hold, None, at(seconds));
         self.state["status"]["conditions"] = json!(conditions);
         self.state["metadata"]["managedFields"] = json!([
             {"manager": "sriov-operator", "time": at(0)},

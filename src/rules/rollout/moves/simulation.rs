@@ -101,7 +101,8 @@ impl World {
         match action {
             Action::Want(mode) => self.wanted = mode,
             Action::Delay(works, is_late) => {
-                (self.is_daemon_working, self.is_late) = (works, is_late);
+                self.is_daemon_working = works;
+                self.is_late = is_late;
             }
             Action::ChooseMode => {
                 let next = redirect(self.node, self.wanted);
@@ -161,8 +162,9 @@ impl World {
             Action::Publish => self.offering.clone_from(&self.programs),
             Action::Allocate(mode) => {
                 let free = (0..VFS).find(|vf| !self.pods.contains(&(*vf, mode)));
-                let free = free.filter(|_| self.programs.contains(&mode));
-                self.pods.extend(free.map(|vf| (vf, mode)));
+                if self.programs.contains(&mode) {
+                    self.pods.extend(free.map(|vf| (vf, mode)));
+                }
             }
         }
     }

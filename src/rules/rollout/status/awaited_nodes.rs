@@ -81,12 +81,12 @@ impl AwaitedNodes {
         });
         // Another program can still create the VFs of an externally managed NIC.
         let is_final = !(has_nic && policy.is_externally_managed());
-        match findings.missing_vfs.filter(|_| is_final) {
-            Some(missing) => {
-                let cause = without_nic.filter(|_| !has_nic);
+        match findings.missing_vfs {
+            Some(missing) if is_final => {
+                let cause = if has_nic { None } else { without_nic };
                 Some(Self::Unfit(cause.unwrap_or_else(|| missing.to_owned())))
             }
-            None => without_nic.map(Self::Note),
+            _ => without_nic.map(Self::Note),
         }
     }
 
@@ -149,9 +149,11 @@ mod tests {
 
     /// Returns the conditions as text. Each node has a name, and the status of its node state if it has one.
     fn conditions(
-        (annotation, is_external): (Option<&str>, bool),
+        annotation: Option<&str>,
+        is_external: bool,
         nodes: &[(&str, Option<Value>)],
-        (fault, missing_vfs): (Option<&str>, Option<&str>),
+        fault: Option<&str>,
+        missing_vfs: Option<&str>,
     ) -> Vec<String> {
         let spec = policy_spec("ens1", &json!({"externallyManaged": is_external}));
         let (policy, _) = ParsedPolicy::parse("fast", &serde_json::from_value(spec).unwrap());
@@ -183,7 +185,7 @@ mod tests {
         texts.collect()
     }
 
-    const WAITS: (Option<&str>, bool) = (Some("true"), false);
+    const WAITS: Option<&str> = Some("true");
     const NOT_DEGRADED: &str = "false NotDegraded: ";
 
     fn with_nic<'a>(node: &'a str, nic: &str) -> (&'a str, Option<Value>) {
@@ -197,7 +199,7 @@ mod tests {
             (vec![], "with the labels of spec.nodeSelector"),
             (vec![("new", None)], "if it does not start on new, check"),
         ] {
-            let found = conditions(WAITS, &nodes, (None, None));
+            let found = conditions(WAITS, false, &nodes, None, None);
             let waits = "false WaitingForNodes: the policy waits for nodes";
             assert!(
                 found[0].starts_with(waits) && found[0].contains(said),
@@ -209,30 +211,30 @@ mod tests {
 
     #[test]
     fn only_a_valid_policy_with_the_annotation_waits() {
-        let plain = conditions((None, false), &[], (None, None));
+        let plain = conditions(None, false, &[], None, None);
         assert!(plain[0].starts_with("false NoMatchingNodes"), "{plain:?}");
-        assert_eq!(conditions((Some("false"), false), &[], (None, None)), plain);
-        let invalid = conditions((Some("yes"), false), &[], (None, None));
+        assert_eq!(conditions(Some("false"), false, &[], None, None), plain);
+        let invalid = conditions(Some("yes"), false, &[], None, None);
         let error = format!("[{WAIT_FOR_NODES}]: Invalid value: \"yes\"");
         assert!(
             invalid[0].starts_with(&plain[0]) && invalid[0].contains(&error),
             "{invalid:?}"
         );
-        let found = conditions(WAITS, &[], (Some("bad name"), None));
+        let found = conditions(WAITS, false, &[], Some("bad name"), None);
         assert_eq!(found[0], "false PolicyNotReady: bad name");
     }
 
     #[test]
     fn a_node_without_a_report_changes_no_condition() {
         let nodes = [("new", Some(json!({})))];
-        let plain = conditions((None, false), &nodes, (None, None));
-        assert_eq!(conditions(WAITS, &nodes, (None, None)), plain);
+        let plain = conditions(None, false, &nodes, None, None);
+        assert_eq!(conditions(WAITS, false, &nodes, None, None), plain);
     }
 
     #[test]
     fn a_node_that_does_not_fit_degrades_the_policy() {
         let no_nic = ("a", Some(json!({"syncStatus": "Succeeded"})));
-        for (node, findings, said) in [
+        for (node, (fault, missing_vfs), said) in [
             (with_nic("a", "ens1"), (Some("too many"), None), "too many"),
             (with_nic("a", "ens1"), (None, Some("taken")), "taken"),
             (
@@ -246,7 +248,7 @@ mod tests {
                 "spec.nicSelector selects no NIC of node a, which reports no supported NIC",
             ),
         ] {
-            let found = conditions(WAITS, &[node], findings);
+            let found = conditions(WAITS, false, &[node], fault, missing_vfs);
             assert_eq!(found[0], format!("false PolicyDoesNotFit: {said}"));
             assert_eq!(found[2], format!("true PolicyDoesNotFit: {said}"));
         }
@@ -255,13 +257,13 @@ mod tests {
     #[test]
     fn cases_that_admission_allows_do_not_degrade_the_policy() {
         let nodes = [with_nic("a", "ens1"), with_nic("b", "eth0")];
-        let mixed = conditions(WAITS, &nodes, (None, None));
+        let mixed = conditions(WAITS, false, &nodes, None, None);
         assert!(
             mixed[0].ends_with("no NIC of node b, which has eth0 (8086 158b)"),
             "{mixed:?}"
         );
         assert_eq!(mixed[2], NOT_DEGRADED);
-        let external = conditions((Some("true"), true), &nodes[..1], (None, Some("0 of 4")));
+        let external = conditions(Some("true"), true, &nodes[..1], None, Some("0 of 4"));
         assert_eq!(external[0], "false PolicyNotReady: 0 of 4");
         assert_eq!(external[2], NOT_DEGRADED);
     }

@@ -133,9 +133,10 @@ impl StoredConditions {
         let mut transitions = Vec::new();
         let mut verdict = StoredVerdict::default();
         for kind in ConditionKind::ALL {
-            let mut conditions = conditions.iter();
-            let condition = conditions.find(|condition| condition.type_ == kind.name());
-            let Some(condition) = condition.filter(|_| !others.contains(&kind)) else {
+            if others.contains(&kind) {
+                continue;
+            }
+            let Some(condition) = conditions.iter().find(|it| it.type_ == kind.name()) else {
                 continue;
             };
             verdict.add(condition);
@@ -153,7 +154,9 @@ impl StoredConditions {
             }
         }
         let phase = conditions.iter().find(|it| it.type_ == PHASE);
-        let phase = phase.inspect(|phase| verdict.add(phase));
+        if let Some(phase) = phase {
+            verdict.add(phase);
+        }
         let phase = phase.map(|it| (&it.reason, &it.message, verdict.since));
         Self {
             content: fingerprint((content, phase)),

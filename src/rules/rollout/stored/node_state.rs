@@ -293,7 +293,11 @@ impl NodeStateSummary {
         Ok(Self {
             origin: Arc::new(origin),
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
-            unfinished_since: metadata.last_change().filter(|_| is_unfinished),
+            unfinished_since: if is_unfinished {
+                metadata.last_change()
+            } else {
+                None
+            },
             error: status.error(metadata.has_own_degraded()),
             changed_at: metadata.last_change(),
             times: metadata.write_times(),

@@ -56,7 +56,11 @@ impl ReportedStatus {
     /// Returns the error that the config daemon reports. Newer config daemons report it in the condition `Degraded`, which
     /// otherwise belongs to the operator.
     pub(super) fn error(&self, is_degraded_own: bool) -> Option<Box<str>> {
-        let degraded = find_degraded(&self.conditions).filter(|_| !is_degraded_own);
+        let degraded = if is_degraded_own {
+            None
+        } else {
+            find_degraded(&self.conditions)
+        };
         let errors = [Some(&self.last_sync_error), degraded.map(|it| &it.message)];
         let error = errors
             .into_iter()

@@ -216,8 +216,10 @@ impl Moment {
             metadata,
             &json!({"generation": 1, "creationTimestamp": now}),
         );
-        (self.state["spec"], self.state["status"]) = (json!({}), json!({}));
-        (self.is_installed, self.is_applied) = (true, false);
+        self.state["spec"] = json!({});
+        self.state["status"] = json!({});
+        self.is_installed = true;
+        self.is_applied = false;
         self.touch(0);
         NodeHistory::recover(&decode(&self.node), &self.summary(), Some(self.now))
     }
@@ -330,7 +332,7 @@ impl Moment {
 
     fn write_conditions(&mut self, history: &mut NodeHistory) {
         let (state, verdict) = (self.summary(), self.judge(history));
-        let conditions = verdict.conditions_of((NODE, &state), None, None, self.now);
+        let conditions = verdict.conditions_of(NODE, &state, None, None, self.now);
         if !state.conditions.is_equal_to(&conditions) {
             self.state["status"]["conditions"] = json!(conditions);
             self.touch(2);

@@ -59,7 +59,8 @@ impl RolloutTracker {
         match event {
             RolloutEvent::LeadershipBegan => self.reconciles = Some(Reconciles::new()),
             RolloutEvent::LeadershipLost => {
-                (self.reconciles, self.unchecked) = (None, None);
+                self.reconciles = None;
+                self.unchecked = None;
                 self.update_all(&mut next, TrackedNode::forget_decisions);
             }
             RolloutEvent::DrainsRestarted => {
@@ -72,7 +73,9 @@ impl RolloutTracker {
             RolloutEvent::Reconcile { node, step } => {
                 if let Some(reconciles) = &mut self.reconciles {
                     reconciles.record(node, step);
-                    self.backlog_at = reconciles.has_backlog().then_some(now).or(self.backlog_at);
+                    if reconciles.has_backlog() {
+                        self.backlog_at = Some(now);
+                    }
                 }
             }
             RolloutEvent::ChangeFound {

@@ -147,8 +147,12 @@ impl TrackedNode {
             Some(HoldDecision::Release { is_canary: false }) => (None, Some(ChangeRelease::Normal)),
             Some(HoldDecision::Release { is_canary: true }) => (None, Some(ChangeRelease::Canary)),
         };
-        (self.hold, self.is_undecided) = (hold, false);
-        let Some(waiting) = self.waiting.as_mut().filter(|_| decision.is_some()) else {
+        self.hold = hold;
+        self.is_undecided = false;
+        if decision.is_none() {
+            return false;
+        }
+        let Some(waiting) = &mut self.waiting else {
             return false;
         };
         waiting.release = release;
