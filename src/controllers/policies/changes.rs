@@ -182,7 +182,7 @@ pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
         queue.decide_soon();
     }
     // The verdict decides if the time of an incomplete report counts.
-    if change.concerns(|node| node.state.written.nics.has_gaps(&node.state.nics)) {
+    if change.concerns(|node| node.state.has_report_gaps()) {
         queue.add(PolicyKey::Node(change.name.into()));
     }
 }

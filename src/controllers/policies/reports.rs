@@ -57,6 +57,6 @@ impl PolicyController {
         let has_lost_names = reports
             .get(name)
             .is_some_and(|it| it.has_lost_names(&state.nics));
-        !state.nics.is_empty() && !has_lost_names && !state.written.nics.has_gaps(&state.nics)
+        !state.nics.is_empty() && !has_lost_names && !state.has_report_gaps()
     }
 }

@@ -74,8 +74,7 @@ fn count_vfs(state: &NodeStateSummary) -> i64 {
 
 /// Returns true if the report lacks a NIC, and the spec will follow it. It follows neither an empty report nor that of a canary.
 fn needs_other_spec(state: &NodeStateSummary) -> bool {
-    let written = &state.written;
-    !state.nics.is_empty() && written.canary.is_none() && written.nics.has_gaps(&state.nics)
+    !state.nics.is_empty() && state.written.canary.is_none() && state.has_report_gaps()
 }
 
 impl NodeHistory {

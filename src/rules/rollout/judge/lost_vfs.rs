@@ -54,7 +54,7 @@ impl LostVfs {
         state: &NodeStateSummary,
     ) -> bool {
         // A NIC that the report lacks can still have its VFs.
-        if state.nics.is_empty() || state.written.nics.has_gaps(&state.nics) {
+        if state.nics.is_empty() || state.has_report_gaps() {
             return false;
         }
         let nics = count_nics_with_vfs(state);

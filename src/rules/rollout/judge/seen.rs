@@ -37,8 +37,7 @@ pub(super) struct SeenNode {
 /// Returns true if a node has VFs, or can have some, and offers none. A new pod of the device plugin
 /// can wait for the drain.
 fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    let may_have_vfs =
-        state.vfs.iter().any(|(_, count)| *count > 0) || state.written.nics.has_gaps(&state.nics);
+    let may_have_vfs = state.vfs.iter().any(|(_, count)| *count > 0) || state.has_report_gaps();
     let mut resources = state.written.resources.with_former(node.former_resources());
     may_have_vfs && resources.all(|resource| node.offered(None, resource) == Some(0))
 }

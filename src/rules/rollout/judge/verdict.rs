@@ -77,7 +77,7 @@ pub(crate) fn short_resources(
 fn is_canary_without_nic(state: &NodeStateSummary, report: &DaemonReport) -> bool {
     matches!(report, DaemonReport::Differing(_))
         && state.written.canary.is_some()
-        && state.written.nics.has_gaps(&state.nics)
+        && state.has_report_gaps()
 }
 
 /// A phase with an unknown beginning counts as old.

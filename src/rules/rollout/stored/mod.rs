@@ -1,5 +1,6 @@
 //! Node states, policies and pools as they are stored in the cluster, cut down to the fields that the rules use.
 
+mod drain_annotations;
 mod node_state;
 mod policy;
 mod pool;

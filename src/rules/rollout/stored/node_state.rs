@@ -8,17 +8,17 @@ use kube::core::ObjectMeta;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    drain_annotations::DrainAnnotations,
     reported_status::{NodeDetails, ReportedStatus},
     write_times::WriteTimes,
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
-    base::{json_scan, names::MAX_SUBDOMAIN, text::shorten},
+    base::json_scan,
     rules::{
         drain::{
-            CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_REQUIRED,
-            DRAIN_STARTED, EXTERNAL_DRAINER, IDLE, REBOOT_REQUIRED, StateView,
-            protocol::is_draining_or_drained,
+            DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED, StateView, protocol::is_draining_or_drained,
+            reboots::is_partial_drain,
         },
         model::{
             NodeSummary,
@@ -43,9 +43,6 @@ pub const KEEP_UNTIL: &str = crate::api::KEEP_STATE_UNTIL;
 /// The annotation with the time until which the operator waits for a config daemon that has left its node, in RFC 3339. The operator
 /// removes it at this time, so that its readers need no clock.
 pub(crate) const AWAY_UNTIL: &str = crate::api::DAEMON_AWAY_UNTIL;
-
-/// The longest request that is kept. A compromised node can write a megabyte.
-const MAX_REQUEST_BYTES: usize = 64;
 
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,19 +101,6 @@ pub struct WrittenState {
     pub away_until: Option<Box<str>>,
     /// The marks of a node that changed as a canary of its pool.
     pub canary: Option<CanaryMark>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct DrainAnnotations {
-    current: Option<Box<str>>,
-    /// The copy of the request on the Node, unless it is `Idle`.
-    request: Option<Box<str>>,
-    has_desired: bool,
-    external: bool,
-    started: bool,
-    started_at: Option<Timestamp>,
-    given_up_at: Option<Timestamp>,
-    left_pool: Option<Box<str>>,
 }
 
 #[derive(Deserialize)]
@@ -234,24 +218,6 @@ impl NodeStateMetadata {
         let entries = self.managed_fields.iter();
         let applied = entries.filter(|entry| &*entry.operation == "Apply");
         applied.map(|entry| (&*entry.manager, &entry.fields_v1))
-    }
-}
-
-impl DrainAnnotations {
-    fn read<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
-        let time = |key| annotation(key)?.parse().ok();
-        Self {
-            current: annotation(CURRENT_STATE).map(Box::from),
-            request: annotation(DESIRED_STATE)
-                .filter(|request| *request != IDLE)
-                .map(|request| shorten(request, MAX_REQUEST_BYTES).into()),
-            has_desired: annotation(DESIRED_STATE).is_some(),
-            external: annotation(EXTERNAL_DRAINER) == Some("true"),
-            started: annotation(DRAIN_STARTED).is_some(),
-            started_at: time(DRAIN_STARTED),
-            given_up_at: time(DRAIN_GIVEN_UP),
-            left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_SUBDOMAIN).into()),
-        }
     }
 }
 
@@ -440,7 +406,12 @@ impl NodeStateSummary {
     /// Returns true if a drain has begun that evicts only the pods with VFs.
     pub(crate) fn has_partial_drain(&self) -> bool {
         is_draining_or_drained(self.drain_progress())
-            && self.drain_request(None) != Some(REBOOT_REQUIRED)
+            && is_partial_drain(self.drain_request(None), self.drain_progress())
+    }
+
+    /// Returns true if the report lacks a NIC of the spec, its name or its externally managed VFs.
+    pub(crate) fn has_report_gaps(&self) -> bool {
+        self.written.nics.has_gaps(&self.nics)
     }
 
     /// Returns true if the node reports a VF.
@@ -480,6 +451,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::rules::drain::CURRENT_STATE;
 
     fn state(metadata: &Value) -> NodeStateSummary {
         let text = json!({ "metadata": metadata }).to_string();
