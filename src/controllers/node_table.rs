@@ -292,7 +292,8 @@ impl NodeTable {
         let Some(node) = self.nodes.get("", name) else {
             return NodeTimes::default();
         };
-        // A verdict without the config would be corrected in a moment, and that would count as a step of the node.
+        // Wait for the first list of the config. A verdict without it would soon be corrected, and
+        // the correction would count as progress of the node.
         if daemon.is_none() && !self.config.health().is_filled() {
             return NodeTimes::default();
         }

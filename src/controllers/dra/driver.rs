@@ -24,7 +24,8 @@ impl DraController {
         &self,
         config: Option<&SriovOperatorConfig>,
     ) -> Result<ReconcileOutcome, Error> {
-        // After the gate, the nodes need the driver until they have moved back.
+        // After the feature gate is turned off, the nodes need the driver until they have moved
+        // back to the device plugin.
         let config = config.filter(|config| {
             config.spec.features().is_enabled(Feature::DraPools) || !self.dra_nodes().is_empty()
         });

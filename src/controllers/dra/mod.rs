@@ -181,7 +181,7 @@ impl Controller for DraController {
     }
 
     fn keys(&self) -> Vec<DraKey> {
-        // `Resources` adds the keys of the offers.
+        // The list needs no `DraKey::Offer`, because the reconcile of `Resources` queues them.
         let nodes = self.dra_nodes().into_iter().chain(self.policies.names());
         nodes
             .map(DraKey::Policy)

@@ -65,7 +65,7 @@ impl DrainCaches {
             move |change, queue| {
                 if change.has_changed(|pool| &pool.nodes) {
                     let current = pools.node_pools();
-                    // During the first list, a pool that appears is no edit.
+                    // The pools of the first list existed before, so they must not count as edits.
                     let next = if pools.health().is_filled() {
                         budget.lock().edit_pools(current)
                     } else {

@@ -151,7 +151,8 @@ impl Evictions {
     pub(super) fn widen(&mut self, request: DrainRequest) -> DrainRequest {
         if request == DrainRequest::Reboot && self.request != request {
             self.request = request;
-            // The pods with VFs can have used up the rounds.
+            // The number of eviction rounds is limited, and the smaller drain may have used all of
+            // them. Count again for the additional pods.
             self.rounds = EvictionRounds::default();
         }
         self.request
@@ -216,7 +217,8 @@ impl Evictions {
             }
             pods.push(pod);
         }
-        // After all requests, because a slow one takes longer than the pause between two attempts.
+        // Read the clock after all requests. Otherwise, a slow request would use up the pause
+        // before the next attempt.
         let now = Instant::now();
         self.attempts
             .extend(unclear.into_iter().map(|uid| (uid, now)));

@@ -54,7 +54,7 @@ impl DrainController {
         }
         let is_stopping = pod.metadata.deletion_timestamp.is_some();
         let place = match node_of(pod) {
-            // The pod stands for its successor, which may not exist yet.
+            // Count a stopping pod as its replacement on another node, which may not exist yet.
             _ if is_stopping => ReplicaPlace::Elsewhere,
             Some(node) if node == draining => ReplicaPlace::Here,
             Some(node) if self.is_in_drain(node) => return None,

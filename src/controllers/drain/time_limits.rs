@@ -46,7 +46,8 @@ impl DrainController {
         self.writer.end_cordon(name, node, cordon).await?;
         // This is the last write, so that another replica repeats the first one if it is missing.
         self.writer.give_up_drain(name, node, state).await?;
-        // Only now, so that the attempt after a conflict does not have to read the pods and their DaemonSets again.
+        // Forget the evictions only after the writes. Otherwise, the attempt after a conflict would
+        // have to read the pods and their DaemonSets again.
         self.evictions.lock().remove(name);
         self.queue.add(DrainKey::PausedPools);
         self.events

@@ -34,7 +34,8 @@ pub(super) fn on_config(change: &CacheChange<'_, SriovOperatorConfig>, queue: &P
         queue.add(PolicyKey::All);
         queue.decide_soon();
     }
-    // Only a node that can be held stores each version of its policies.
+    // Trials need the current policy versions in each node state. The operator keeps them current
+    // only for nodes that can be held, so reconcile all nodes.
     if change.has_changed(|config| rollout_settings(Some(config)).can_hold()) {
         queue.add(PolicyKey::All);
     }
@@ -73,7 +74,8 @@ pub(super) fn on_policy(
     if change.has_changed(|policy| policy.parsed.as_ref().err()) {
         queue.decide_soon();
     }
-    // The nodes of an invalid policy are unknown, and their wait begins with its deletion.
+    // The nodes of a deleted policy wait for its return. An invalid policy has no parsed selector
+    // that names these nodes, so reconcile all of them.
     if change.after.is_none() && change.before.is_some_and(|it| it.parsed.is_err()) {
         queue.add(PolicyKey::All);
     }
@@ -118,7 +120,8 @@ pub(super) fn on_node(change: &CacheChange<'_, NodeSummary>, queue: &PolicyQueue
 }
 
 pub(super) fn on_state(change: &CacheChange<'_, NodeStateSummary>, queue: &PolicyQueue) {
-    // The conditions are the exception, because the writes for thousands of nodes would look like a backlog of specs.
+    // Ignore changes of the conditions. The operator writes them for thousands of nodes, and so
+    // many queued keys would look like a backlog of specs.
     if change.has_changed(|state| {
         (
             &state.nics,
@@ -160,7 +163,7 @@ pub(super) fn on_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &Policy
     for node in changed_nodes(before, after) {
         queue.add(PolicyKey::Node(node));
     }
-    // A node can wait for room.
+    // The ConfigMap has shrunk, so the key of a waiting node may fit now.
     if after.map(PluginMap::size) < before.map(PluginMap::size) {
         queue.add_waiting();
     }
@@ -168,7 +171,8 @@ pub(super) fn on_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &Policy
 
 pub(super) fn on_first_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &PolicyQueue) {
     on_plugin_map(change, queue);
-    // This includes the creation, during which the config may have been deleted.
+    // This is also true for a new ConfigMap. If the config was deleted during its creation, the
+    // reconcile of all nodes deletes the ConfigMap again.
     if change.has_changed(|map| map.as_config_map().map(is_marked)) {
         queue.add(PolicyKey::All);
     }
@@ -181,7 +185,7 @@ pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
     if is_canary || change.has_changed(|verdict| (verdict.drain, verdict.phase)) {
         queue.decide_soon();
     }
-    // The verdict decides if the time of an incomplete report counts.
+    // The wait for a complete report depends on the verdict, see `record_report`.
     if change.concerns(|node| node.state.has_report_gaps()) {
         queue.add(PolicyKey::Node(change.name.into()));
     }

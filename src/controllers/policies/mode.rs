@@ -147,7 +147,9 @@ impl PolicyController {
             .allocation()
             .label(is_enabled, state.is_some_and(|state| state.has_vfs()));
         if node.labels.get(DEVICE_PLUGIN_LABEL) != Some(label) {
-            // A late write must not start the program that a move has stopped. Other nodes are spared the conflicts.
+            // A late write must not start the program that a move has stopped, so the patch
+            // requires the version of the Node. A node that cannot move omits it, to avoid
+            // conflicts.
             let can_move = self.has_dra_image || node.allocation() != NodeAllocation::default();
             let mut patch = label_patch(Some(label));
             if can_move {

@@ -188,7 +188,8 @@ impl PolicyController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Saves the controller of drains its own write of a new Node. After a failure, the usual write sets the label or reports the error.
+    /// Writes the label and the drain annotation of a new Node together, which saves the controller
+    /// of drains a request. After a failure, `write_label` sets the label or reports the error.
     async fn initialize_node(&self, name: &str) {
         let node = self.nodes.get("", name);
         let Some(node) = node.filter(|node| node.daemon_request().is_none()) else {

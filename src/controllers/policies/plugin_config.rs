@@ -110,8 +110,8 @@ impl PluginConfig {
         }
     }
 
-    /// Restores the owner and the mark of the ConfigMaps, because no key may ever change after a
-    /// restore. `owner` is the uid of the config.
+    /// Repairs the owner and the mark of the ConfigMaps, for example after a restore from a backup.
+    /// The next write of a key would come too late, or never. `owner` is the uid of the config.
     pub(super) async fn adopt(&self, owner: &str) -> Result<(), Error> {
         let _turn = self.turn.lock().await;
         if self.caches.volume() == PluginVolume::Extended {

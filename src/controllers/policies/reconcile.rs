@@ -51,7 +51,8 @@ impl PolicyController {
         };
         let absences = std::mem::take(&mut snapshot.absences);
         let absence = self.waits.record_absences(name, absences);
-        // From here on, the waits know each edit that the snapshot contains.
+        // Subscribers record the time of each edit. Wait for them, or the node could get an edit in
+        // the snapshot without waiting for further edits.
         self.policies.wait_for_subscribers();
         self.pools.wait_for_subscribers();
         if let Some(left) = self.waits.edits_end_in(name) {

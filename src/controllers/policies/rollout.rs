@@ -66,7 +66,8 @@ impl PolicyController {
     /// Decides about all nodes.
     pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         match self.decide(None).await {
-            // Only new canaries need the write, and their conditions must say why they wait.
+            // The trials cannot be stored. Decide again without that write, so that only new
+            // canaries wait, and their conditions show the error.
             Err(NodeWriteError::Trials(error)) => {
                 self.decide(Some(&error)).await?;
                 Err(error.into())
@@ -119,7 +120,7 @@ impl PolicyController {
         };
         let mut trials = before.clone();
         let mut decisions = decide_rollout(&input, &mut trials);
-        // After each request, other nodes may have a change, and an annotation may hold them.
+        // The cluster can change during a request, so decide again after each one.
         let decide_again = ReconcileOutcome::RequeueAfter(Duration::ZERO);
         if !decisions.unclear.is_empty() {
             let unclear: Vec<Box<str>> = decisions
@@ -212,8 +213,8 @@ impl PolicyController {
         pools: &[Pool],
         now: Timestamp,
     ) -> (Vec<RolloutMember<'a>>, bool) {
-        // From here on, the table has each spec and each mark that this controller has written, and
-        // the tracker knows the nodes of each edit.
+        // Wait for the subscribers, so that the node table has each spec and mark that this
+        // controller has written, and the nodes of each edited policy are queued.
         self.states.wait_for_subscribers();
         self.policies.wait_for_subscribers();
         let mut members = Vec::new();
@@ -269,7 +270,8 @@ impl PolicyController {
         Some((spec, spec_hash))
     }
 
-    /// Returns a value that changes with everything that decides if a spec needs a drain, so that no comparison outlasts its facts.
+    /// Returns a hash of all facts that decide if a spec needs a drain. If one of them changes, the
+    /// tracker discards the earlier result.
     pub(super) fn identify_change(&self, spec_hash: u64, state: Option<&NodeStateSummary>) -> u64 {
         let report = state.map(|state| {
             (

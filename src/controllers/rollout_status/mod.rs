@@ -237,7 +237,8 @@ impl RolloutStatusController {
         if self.delays.read(RolloutTracker::has_backlog) {
             return Some(BACKLOG_CHECK);
         }
-        // In a large rollout, one write follows the answer of the config daemon. Until then, the conditions have the old generation.
+        // In a large rollout, wait until the config daemon has reacted to the spec, so that the
+        // conditions need only one write. Until then, they have the old generation.
         if self.delays.read(|tracker| tracker.had_backlog(now)) {
             return answer_in;
         }

@@ -173,8 +173,8 @@ impl ComparedNode<'_> {
                 origin.former_resources = former;
             }
         } else if is_complete && self.wait.is_none() {
-            // Only trials need the version of an edit without an effect, so other nodes are spared
-            // the write.
+            // An edit can change the version of a policy without changing this spec. Only trials
+            // need that version, so skip the write for a node that cannot be held.
             let versions = self.versions();
             let has_same_policies = origin.versions.policies().eq(versions.policies());
             if self.can_be_held || !origin.has_known_versions() || !has_same_policies {

@@ -17,7 +17,8 @@ use crate::{
     },
 };
 
-/// A [`RolloutNode`] with the facts about its trials, for which that released type has no fields.
+/// A [`RolloutNode`] with the facts about its trials. `RolloutNode` is public, so a new field there
+/// would break its users.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct RolloutMember<'a> {

@@ -148,7 +148,8 @@ fn decide_pool<'m, 'a>(
             let release = HoldDecision::Release { is_canary: false };
             decisions.nodes.insert(member.node.name, release);
         }
-        // The nodes of a pool with an invalid selector are here only until its correction.
+        // The nodes of a pool with an invalid selector count as nodes without a pool. Keep their
+        // marks, which they need again after the correction.
         let has_guests =
             settings.pool.is_none() && input.pools.iter().any(|it| it.selector_error().is_some());
         for (name, member) in group.all {

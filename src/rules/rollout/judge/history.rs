@@ -85,7 +85,8 @@ impl NodeHistory {
         since: Option<Timestamp>,
     ) -> Self {
         let (phase, stored_since) = state.stored_phase().unzip();
-        // The node can have booted while no replica was the leader. But one that is down also changes between False and Unknown.
+        // A change of the Node's condition Ready shows a boot while no replica was the leader. The
+        // phase Down is the exception, because Ready also changes between False and Unknown.
         let has_booted = state.times.conditions.is_some()
             && node.ready_changed_at > state.times.conditions
             && phase.is_some_and(|it| it.is_changing() && it != NodePhase::Down);
@@ -99,7 +100,8 @@ impl NodeHistory {
             && !matches!(phase, Some(NodePhase::VfsLost | NodePhase::OfferLost))
             && state.conditions.verdict.has_pending_drain;
         Self {
-            // Release 0.1.0 calls a node ready that does not offer its resources. So another first phase is no step.
+            // Release 0.1.0 wrote Ready without a time, and before the VFs were offered. Ignore
+            // that phase, or its correction would count as progress.
             phase: phase
                 .filter(|phase| *phase != NodePhase::Ready || stored_since.flatten().is_some()),
             since,
@@ -292,7 +294,8 @@ impl NodeHistory {
         let is_own = match self.activity {
             // The config daemon can finish before the network of the node has started.
             Some(NodePhase::Rebooting) => true,
-            // Without a drain, only the order shows if the config daemon has caused the outage.
+            // Without a drain, no annotation announces a reboot. Assume one if the config daemon
+            // was at work when the node went down.
             Some(NodePhase::Configuring) => self.seen.may_reboot(),
             None => self.phase == Some(NodePhase::Stalled),
             Some(_) => false,
@@ -355,7 +358,7 @@ impl NodeHistory {
         };
         let was_late = self.phase.is_some() && self.phase == at_timeout;
         let is_same = was_late || self.phase.is_none_or(|phase| phase == wanted);
-        // The steps of these failures are only their next attempts.
+        // In these phases, a drain or a boot is only another attempt, and not progress.
         let has_progress =
             has_step && !matches!(wanted, NodePhase::Failing | NodePhase::RebootLoop);
         let continues = is_same && !has_progress;

@@ -13,7 +13,8 @@
 //!
 //! - Evidence makes a failure: an error, or repeated attempts, reboots or drains for one spec.
 //! - Time alone makes a failure only after the progress timeout, because real servers are slow. The time begins again with each step.
-//! - Only the node makes steps. A condition or a mark that the operator writes is none.
+//! - A step is a sign of progress, such as a new drain phase, a boot or more VFs. A condition or a
+//!   mark that the operator writes is not a step.
 //! - A failure lasts until a success or a new spec, so that the next attempt does not hide it.
 
 mod answer;

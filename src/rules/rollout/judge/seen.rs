@@ -18,7 +18,7 @@ pub(super) struct SeenNode {
     pub(super) generation: Option<i64>,
     pub(super) is_in_progress: bool,
     pub(super) drain: DrainPhase,
-    /// The config daemon requests a drain. A move needs none of its requests.
+    /// The config daemon requests a drain. This is false if only a move needs the drain.
     pub(super) has_request: bool,
     pub(super) is_drained_for_reboot: bool,
     /// A hold delays the drain, and pods get no VF until then.

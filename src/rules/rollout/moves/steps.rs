@@ -66,8 +66,9 @@ pub(crate) fn next_step(
         Some(MoveStep::Start) if facts.is_daemon_working && !facts.is_late => {
             Err(MoveWait::NewOffer)
         }
-        // The way back must end, although the device plugin leaves out the resources that it cannot serve.
-        // But a device plugin that offers nothing would fail on the next node too.
+        // A late move to the device plugin ends if the node offers any VF, because the device
+        // plugin leaves out the resources that it cannot serve. Without any offer, the move keeps
+        // its drain, so that the next node does not fail in the same way.
         Some(MoveStep::Start)
             if facts.is_late
                 && (facts.is_daemon_working
@@ -75,7 +76,8 @@ pub(crate) fn next_step(
         {
             Ok(node.at(None))
         }
-        // After a turn in the step `Stop`, the offer can still be that of the stopped program.
+        // If the move was reversed in the step `Stop`, the offered VFs can still be those of the
+        // stopped program.
         Some(MoveStep::Start)
             if !facts.offers_all || facts.offers_any && facts.label == Some(PLUGIN_DISABLED) =>
         {

@@ -93,9 +93,10 @@ pub(crate) fn changed_nodes(
     before: Option<PluginMap<'_>>,
     after: Option<PluginMap<'_>>,
 ) -> Vec<Box<str>> {
-    type Of<'a> = BTreeMap<&'a str, (Option<&'a str>, bool)>;
-    fn of(map: Option<PluginMap<'_>>) -> Of<'_> {
-        let mut nodes = Of::new();
+    // The value of each node, and true if its device plugin has to restart.
+    type Entries<'a> = BTreeMap<&'a str, (Option<&'a str>, bool)>;
+    fn entries(map: Option<PluginMap<'_>>) -> Entries<'_> {
+        let mut nodes = Entries::new();
         if let Some(map) = map {
             for (node, text) in map.data() {
                 nodes.entry(node).or_default().0 = Some(text);
@@ -106,7 +107,8 @@ pub(crate) fn changed_nodes(
         }
         nodes
     }
-    let (before, after) = (of(before), of(after));
+    let before = entries(before);
+    let after = entries(after);
     let names: BTreeSet<&str> = before.keys().chain(after.keys()).copied().collect();
     names
         .into_iter()

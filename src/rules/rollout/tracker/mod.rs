@@ -227,7 +227,8 @@ impl RolloutTracker {
         }
         for (&name, decision) in decisions {
             if self.update(name, next, |node| node.decide(Some(decision))) {
-                // The node is pending from the end of its hold, so that it never counts as ready before its reconcile.
+                // Count the reconcile as queued at once. Otherwise, the node would look ready
+                // between the end of its hold and its reconcile.
                 if let Some(reconciles) = &mut self.reconciles {
                     reconciles.record(Some(name), ReconcileStep::Queued);
                 }
