@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
 use super::{failures::ReconcileFailures, node_table::SharedNodeTable};
-use crate::rules::rollout::tracker::{Requeues, RolloutEvent, RolloutTracker, TrackedNode};
+use crate::rules::rollout::tracker::{NodeRolloutFacts, Requeues, RolloutEvent, RolloutTracker};
 
 /// The reasons why the changes of nodes are delayed. Clones share them.
 #[derive(Clone, Default)]
@@ -43,13 +43,13 @@ impl NodeDelays {
         read(&self.shared.lock().tracker)
     }
 
-    pub(super) fn get(&self, node: &str) -> TrackedNode {
+    pub(super) fn get(&self, node: &str) -> NodeRolloutFacts {
         self.read(|tracker| tracker.node(node))
     }
 
     /// Returns the facts about a node, and whether the node is pending. One lock covers both, so that a node never counts as ready
     /// between its reconcile and its hold.
-    pub(super) fn get_with_pending(&self, node: &str) -> (TrackedNode, bool) {
+    pub(super) fn get_with_pending(&self, node: &str) -> (NodeRolloutFacts, bool) {
         self.read(|tracker| (tracker.node(node), tracker.is_pending(node)))
     }
 

@@ -28,7 +28,7 @@ use crate::{
 
 /// A verdict, with the version of the node state that it is about.
 #[derive(Clone)]
-pub(super) struct JudgedNode {
+pub(super) struct StateWithVerdict {
     pub(super) state: Arc<Cached<NodeStateSummary>>,
     pub(super) verdict: Arc<NodeVerdict>,
 }
@@ -36,18 +36,18 @@ pub(super) struct JudgedNode {
 /// A new verdict about a node, or a change of its NICs or its spec. A side is `None` without a Node or a node state.
 pub(super) struct VerdictChange<'a> {
     pub(super) name: &'a str,
-    pub(super) before: Option<&'a JudgedNode>,
-    pub(super) after: Option<&'a JudgedNode>,
+    pub(super) before: Option<&'a StateWithVerdict>,
+    pub(super) after: Option<&'a StateWithVerdict>,
 }
 
 impl VerdictChange<'_> {
     /// Returns true if the node passes the test before or after the change.
-    pub(super) fn concerns(&self, test: impl Fn(&JudgedNode) -> bool) -> bool {
+    pub(super) fn concerns(&self, test: impl Fn(&StateWithVerdict) -> bool) -> bool {
         self.before.into_iter().chain(self.after).any(test)
     }
 
     pub(super) fn has_changed<P: PartialEq>(&self, part: impl Fn(&NodeVerdict) -> P) -> bool {
-        let of = |node: Option<&JudgedNode>| node.map(|node| part(&node.verdict));
+        let of = |node: Option<&StateWithVerdict>| node.map(|node| part(&node.verdict));
         of(self.before) != of(self.after)
     }
 }
@@ -55,7 +55,7 @@ impl VerdictChange<'_> {
 /// The delays after which a node needs another look, even if no object changes.
 #[derive(Clone, Copy, Default)]
 pub(super) struct NodeTimes {
-    pub(super) check_in: Option<Duration>,
+    pub(super) next_check_after: Option<Duration>,
     /// The time that the config daemon still has to answer a new spec.
     pub(super) answer_in: Option<Duration>,
 }
@@ -111,9 +111,9 @@ struct Row {
 }
 
 impl Rows {
-    fn get(&self, name: &str) -> Option<JudgedNode> {
+    fn get(&self, name: &str) -> Option<StateWithVerdict> {
         let row = self.by_name.get(name)?;
-        Some(JudgedNode {
+        Some(StateWithVerdict {
             state: Arc::clone(&row.state),
             verdict: Arc::clone(&row.judged.as_ref()?.1),
         })
@@ -201,12 +201,12 @@ impl NodeTable {
     }
 
     /// Returns the verdict about a node, if it has a Node and a node state.
-    pub(super) fn get(&self, name: &str) -> Option<JudgedNode> {
+    pub(super) fn get(&self, name: &str) -> Option<StateWithVerdict> {
         self.rows.lock().get(name)
     }
 
     /// Returns the nodes whose phase is a failure, sorted by name.
-    pub(super) fn failed(&self) -> Vec<(Box<str>, JudgedNode)> {
+    pub(super) fn failed(&self) -> Vec<(Box<str>, StateWithVerdict)> {
         let rows = self.rows.lock();
         let failed = rows.failed.iter();
         failed
@@ -214,7 +214,7 @@ impl NodeTable {
             .collect()
     }
 
-    /// Judges a node again, because time has passed. The caller calls this again after [`NodeTimes::check_in`].
+    /// Judges a node again, because time has passed. The caller calls this again after [`NodeTimes::next_check_after`].
     pub(super) fn refresh(&self, name: &str) -> NodeTimes {
         self.update(name, |_| ())
     }
@@ -310,7 +310,7 @@ impl NodeTable {
         };
         let verdict = history.judge(&node, state, settings, now);
         let times = NodeTimes {
-            check_in: history.check_in(state, self.timeout, now),
+            next_check_after: history.next_check_after(state, self.timeout, now),
             answer_in: history.answer_in(state, now),
         };
         row.judged = Some((history, Arc::new(verdict)));
@@ -323,6 +323,6 @@ impl NodeTable {
     }
 }
 
-fn parts_for_readers(node: &JudgedNode) -> impl PartialEq + use<'_> {
+fn parts_for_readers(node: &StateWithVerdict) -> impl PartialEq + use<'_> {
     (&node.verdict, &node.state.written, &node.state.nics)
 }

@@ -41,19 +41,19 @@ const AT_ONCE: usize = 16;
 const KILL_TIME: Duration = Duration::from_secs(5);
 
 /// The parts of a Node that the release reads.
-struct ListedNode {
+struct NodeToRelease {
     has_label: bool,
     has_request: bool,
     has_own_cordon: bool,
 }
 
 /// The parts of a node state that the release reads.
-pub(crate) struct ListedState {
+pub(crate) struct StateToRelease {
     pub(crate) metadata: ObjectMeta,
     pub(crate) has_settings: bool,
 }
 
-impl ListedState {
+impl StateToRelease {
     fn progress(&self) -> Option<&str> {
         annotation(&self.metadata, CURRENT_STATE)
     }
@@ -139,7 +139,7 @@ impl<'a> NodeRelease<'a> {
         let states = self.list_and_keep_states().await?;
         let mut drains = Vec::new();
         for (name, node) in &nodes {
-            let reset = states.get(name).and_then(ListedState::drain_reset);
+            let reset = states.get(name).and_then(StateToRelease::drain_reset);
             if reset.is_some() || node.has_request || node.has_own_cordon {
                 drains.push(self.end_drain(name, node, reset));
             }
@@ -153,7 +153,7 @@ impl<'a> NodeRelease<'a> {
         Ok(())
     }
 
-    async fn remove_label(&self, name: &str, node: &ListedNode) -> Result<(), CallError> {
+    async fn remove_label(&self, name: &str, node: &NodeToRelease) -> Result<(), CallError> {
         if !node.has_label {
             return Ok(());
         }
@@ -162,7 +162,7 @@ impl<'a> NodeRelease<'a> {
         self.patch(Kind::NODE, name, patch, &step).await
     }
 
-    async fn list_and_keep_states(&self) -> Result<BTreeMap<String, ListedState>, CallError> {
+    async fn list_and_keep_states(&self) -> Result<BTreeMap<String, StateToRelease>, CallError> {
         let states = list_states(self.client, self.namespace).await?;
         let mut patches = Vec::new();
         for (name, state) in &states {
@@ -178,7 +178,7 @@ impl<'a> NodeRelease<'a> {
     async fn end_drain(
         &self,
         name: &str,
-        node: &ListedNode,
+        node: &NodeToRelease,
         reset: Option<Value>,
     ) -> Result<(), CallError> {
         if !self.dry_run {
@@ -255,18 +255,20 @@ impl<'a> NodeRelease<'a> {
     async fn list_nodes(
         &self,
         nodes: Collection,
-    ) -> Result<BTreeMap<String, ListedNode>, CallError> {
-        list_by_name(self.client, nodes.metadata_only(), |node, _| ListedNode {
-            has_request: has_drain_request(annotation(&node, STATE)),
-            has_own_cordon: annotation(&node, CORDONED_BY).is_some(),
-            has_label: node
-                .labels
-                .is_some_and(|labels| labels.contains_key(DEVICE_PLUGIN_LABEL)),
+    ) -> Result<BTreeMap<String, NodeToRelease>, CallError> {
+        list_by_name(self.client, nodes.metadata_only(), |node, _| {
+            NodeToRelease {
+                has_request: has_drain_request(annotation(&node, STATE)),
+                has_own_cordon: annotation(&node, CORDONED_BY).is_some(),
+                has_label: node
+                    .labels
+                    .is_some_and(|labels| labels.contains_key(DEVICE_PLUGIN_LABEL)),
+            }
         })
         .await
     }
 
-    async fn delete_state(&self, name: &str, state: &ListedState) -> Result<(), CallError> {
+    async fn delete_state(&self, name: &str, state: &StateToRelease) -> Result<(), CallError> {
         let object = format!("{} {name}", Kind::NODE_STATE.kind);
         if !self.dry_run {
             let api = Kind::NODE_STATE.api(self.client, self.namespace);
@@ -313,12 +315,12 @@ impl<'a> NodeRelease<'a> {
 pub(crate) async fn list_states(
     client: &Client,
     namespace: &str,
-) -> Result<BTreeMap<String, ListedState>, CallError> {
+) -> Result<BTreeMap<String, StateToRelease>, CallError> {
     let states = Collection::of::<SriovNetworkNodeState>(Some(namespace));
     let listed = list_by_name(client, states, |metadata, text| {
         let spec = member(text, "spec").unwrap_or("{}");
         let spec = serde_json::from_str::<SriovNetworkNodeStateSpec>(spec);
-        ListedState {
+        StateToRelease {
             metadata,
             has_settings: spec.is_ok_and(|spec| spec.has_settings()),
         }

@@ -34,7 +34,7 @@ impl DrainController {
             self.events
                 .record_cause(&node.name, state, Reason::NodeStalled, note);
         }
-        let outcome = ReconcileOutcome::Done.requeue_within(stalled.check_in);
+        let outcome = ReconcileOutcome::Done.requeue_within(stalled.next_check_after);
         let config = self.caches.config.current();
         let Some(config) = config else {
             return Ok(outcome);

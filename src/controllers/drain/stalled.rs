@@ -19,7 +19,7 @@ use crate::{
     caches::Cached,
     controllers::{
         ControllerContext, Error,
-        node_table::{JudgedNode, NodeTable},
+        node_table::{NodeTable, StateWithVerdict},
     },
     k8s::{
         collection::Collection,
@@ -44,7 +44,7 @@ pub(crate) struct StalledNodes {
     /// The stalled nodes that the condition names, at most [`LISTED_NODES`].
     pub(crate) listed: Vec<StalledNode>,
     /// The delay before the next check, if no node state changes before.
-    pub(crate) check_in: Option<Duration>,
+    pub(crate) next_check_after: Option<Duration>,
 }
 
 /// A node whose config daemon makes no progress.
@@ -117,7 +117,7 @@ impl StalledNodeFinder {
         self.reasons
             .lock()
             .retain(|known, _| stalled.iter().any(|(name, ..)| name == known));
-        for (name, JudgedNode { state, verdict }) in stalled {
+        for (name, StateWithVerdict { state, verdict }) in stalled {
             let failure = match verdict.phase {
                 // The error comes and goes with each attempt, and each change would be another Event.
                 phase @ NodePhase::Failing => phase.text(),
@@ -139,7 +139,7 @@ impl StalledNodeFinder {
                 description,
             });
         }
-        found.check_in = (found.count > 0).then_some(READ_AGAIN);
+        found.next_check_after = (found.count > 0).then_some(READ_AGAIN);
         found
     }
 

@@ -39,7 +39,7 @@ impl DrainController {
             std::mem::take(&mut *self.decided_pods.lock()),
             HashMap::new(),
         );
-        let (mut check_in, mut error) = (None, None);
+        let (mut next_check_after, mut error) = (None, None);
         for (key, pod) in waiting {
             let Some(node) = pod.node.as_deref().filter(|node| self.is_waiting(node)) else {
                 continue;
@@ -47,7 +47,7 @@ impl DrainController {
             let state = self.caches.states.get(&self.namespace, node);
             // Without a hold, the node gets its node state in a moment.
             if state.is_none() && self.delays.get(node).hold.is_none() {
-                check_in = Some(HOLD_CHECK);
+                next_check_after = Some(HOLD_CHECK);
                 continue;
             }
             let versions = fingerprint((pod.version, state.map(|state| state.version)));
@@ -62,7 +62,10 @@ impl DrainController {
             decided.insert(pod.uid.clone(), versions);
         }
         *self.decided_pods.lock() = decided;
-        error.map_or(Ok(ReconcileOutcome::Done.requeue_within(check_in)), Err)
+        error.map_or(
+            Ok(ReconcileOutcome::Done.requeue_within(next_check_after)),
+            Err,
+        )
     }
 
     /// Returns true if a node has a device plugin, and its config daemon waits for a drain or for its node state.

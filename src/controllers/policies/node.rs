@@ -27,23 +27,25 @@ use crate::{
 };
 
 impl PolicyController {
-    /// Returns the desired state of a node. `is_doubted` is true if the spec must not follow the report yet.
+    /// Returns the desired state of a node. `is_report_unconfirmed` is true if the spec must not follow the report yet.
     async fn plan_node(
         &self,
         name: &str,
         state: Option<&Cached<NodeStateSummary>>,
         selected: &SelectedNode,
-        is_doubted: bool,
+        is_report_unconfirmed: bool,
     ) -> Result<NodePlan, NodeWriteError> {
         // If NICs are missing, the plan keeps a part of the stored spec, which the cache does not contain.
         let stored = match state {
-            Some(state) if state.written.configures && (is_doubted || state.nics.is_empty()) => {
+            Some(state)
+                if state.written.configures && (is_report_unconfirmed || state.nics.is_empty()) =>
+            {
                 self.writer.read_spec(name).await?
             }
             _ => None,
         };
         let mut plan = selected.plan(stored.as_ref());
-        if is_doubted && plan.resources.is_none() && self.plugin.get(name).is_none() {
+        if is_report_unconfirmed && plan.resources.is_none() && self.plugin.get(name).is_none() {
             plan.resources = Some(selected.resources_of(&plan.spec));
         }
         Ok(plan)
@@ -54,7 +56,7 @@ impl PolicyController {
         &self,
         target: NodeTarget<'_>,
         wait: Option<&NodeWait>,
-        is_doubted: bool,
+        is_report_unconfirmed: bool,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
         let NodeTarget {
             name,
@@ -63,7 +65,9 @@ impl PolicyController {
             snapshot,
         } = target;
         let selected = &*snapshot.selected;
-        let plan = self.plan_node(name, state, selected, is_doubted).await?;
+        let plan = self
+            .plan_node(name, state, selected, is_report_unconfirmed)
+            .await?;
         self.record_problems(name, state, &plan, selected.rdma_note.as_deref());
         let spec_hash = hash_spec(&plan.spec);
         let has_spec = state.is_some_and(|state| state.written.spec_hash == spec_hash);
@@ -110,7 +114,8 @@ impl PolicyController {
             let origin = compared.kept_origin(snapshot.installation, &snapshot.pools);
             return self.keep_settings(target, &origin).await;
         };
-        let is_complete = !is_doubted && known.is_some_and(|known| !known.nics.is_empty());
+        let is_complete =
+            !is_report_unconfirmed && known.is_some_and(|known| !known.nics.is_empty());
         let writes = NodeWrites {
             origin: compared.new_origin(snapshot.installation, &snapshot.pools, is_complete),
             plan: &plan,
@@ -154,7 +159,7 @@ impl PolicyController {
             let state = target.state.map(|state| &state.body);
             self.queue.record(RolloutEvent::ChangeFound {
                 node,
-                spec_hash: self.identify_change(compared.spec_hash, state),
+                spec_hash: self.fingerprint_change(compared.spec_hash, state),
                 change,
                 content: &self.cluster.read(|cluster| compared.content(next, cluster)),
             });

@@ -161,7 +161,8 @@ impl PolicyController {
                 away_until: None,
                 ..state.written.clone()
             };
-            self.repair_state(name, state, written, origin).await?;
+            self.write_state_metadata(name, state, written, origin)
+                .await?;
         } else {
             // The config daemon reports the NICs only if there is a node state.
             let spec = SriovNetworkNodeStateSpec::default();

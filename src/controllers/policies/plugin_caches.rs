@@ -18,14 +18,14 @@ use crate::{
     },
 };
 
-type OnChange = Arc<dyn Fn(&CacheChange<'_, LiveObject>) + Send + Sync>;
+type OnMapChange = Arc<dyn Fn(&CacheChange<'_, LiveObject>) + Send + Sync>;
 
 pub(super) struct PluginCaches {
     caches: Caches,
     daemon_sets: Cache<LiveObject>,
     first: Cache<LiveObject>,
     further: OnceLock<Vec<(Cache<LiveObject>, Subscription)>>,
-    on_change: OnChange,
+    on_change: OnMapChange,
 }
 
 /// One version of the ConfigMaps that exist.

@@ -65,9 +65,9 @@ impl PolicyController {
             }
             None => None,
         };
-        let doubt = state.and_then(|state| self.doubt(name, state));
-        if let Some(doubt) = &doubt {
-            snapshot.selected.set_nics(&doubt.nics);
+        let unconfirmed = state.and_then(|state| self.record_report(name, state));
+        if let Some(unconfirmed) = &unconfirmed {
+            snapshot.selected.set_nics(&unconfirmed.nics);
         }
         let target = NodeTarget {
             name,
@@ -76,9 +76,9 @@ impl PolicyController {
             snapshot: &snapshot,
         };
         let wait = running.as_ref().map(|running| &running.wait);
-        let outcome = self.configure(target, wait, doubt.is_some()).await?;
+        let outcome = self.configure(target, wait, unconfirmed.is_some()).await?;
         Ok(outcome
-            .requeue_within(doubt.map(|doubt| doubt.left))
+            .requeue_within(unconfirmed.map(|unconfirmed| unconfirmed.left))
             .requeue_within(running.and_then(|running| running.check_after)))
     }
 
@@ -102,7 +102,9 @@ impl PolicyController {
                 self.deleted_states.forget(name);
                 Ok(ReconcileOutcome::Done)
             }
-            NoSnapshot::Unselected { has_label } => self.clean_up(name, has_label, state).await,
+            NoSnapshot::Unselected { has_label } => {
+                self.clean_up_unselected(name, has_label, state).await
+            }
         }
     }
 

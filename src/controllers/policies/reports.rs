@@ -6,7 +6,7 @@ use super::PolicyController;
 use crate::rules::{
     model::Cluster,
     node::config_daemon::settle_time,
-    node_state::DoubtedReport,
+    node_state::UnconfirmedReport,
     rollout::{
         status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
@@ -15,7 +15,11 @@ use crate::rules::{
 
 impl PolicyController {
     /// Records the report of a node, and returns it if the spec must not follow it yet.
-    pub(super) fn doubt(&self, name: &str, state: &NodeStateSummary) -> Option<DoubtedReport> {
+    pub(super) fn record_report(
+        &self,
+        name: &str,
+        state: &NodeStateSummary,
+    ) -> Option<UnconfirmedReport> {
         // A spec never follows an empty report.
         if state.nics.is_empty() {
             return None;

@@ -19,7 +19,7 @@ use crate::{
     controllers::{
         Error,
         calls::{POOL, ResourceRef},
-        node_table::JudgedNode,
+        node_table::StateWithVerdict,
     },
     rules::{
         drain::protocol::has_drain_request,
@@ -226,7 +226,7 @@ impl PolicyController {
             let (tracked, is_queued) = self
                 .delays
                 .read(|tracker| (tracker.node(name), tracker.awaits_reconcile(name)));
-            let JudgedNode { state, verdict } = self
+            let StateWithVerdict { state, verdict } = self
                 .table
                 .get(name)
                 .unwrap_or_else(|| self.judge_deleted(name, &node, now));
@@ -248,11 +248,11 @@ impl PolicyController {
     }
 
     /// Judges a node by its deleted node state, which a new leader does not know.
-    fn judge_deleted(&self, name: &str, node: &NodeSummary, now: Timestamp) -> JudgedNode {
+    fn judge_deleted(&self, name: &str, node: &NodeSummary, now: Timestamp) -> StateWithVerdict {
         let state = self.last_state(name).unwrap_or_else(unknown_state);
         let mut history = NodeHistory::recover(node, &state, Some(now));
         let verdict = Arc::new(history.judge(node, &state, JudgeSettings::default(), now));
-        JudgedNode { state, verdict }
+        StateWithVerdict { state, verdict }
     }
 
     /// Returns the new spec of a node with its hash, if its config daemon has reported all NICs.
@@ -272,7 +272,11 @@ impl PolicyController {
 
     /// Returns a hash of all facts that decide if a spec needs a drain. If one of them changes, the
     /// tracker discards the earlier result.
-    pub(super) fn identify_change(&self, spec_hash: u64, state: Option<&NodeStateSummary>) -> u64 {
+    pub(super) fn fingerprint_change(
+        &self,
+        spec_hash: u64,
+        state: Option<&NodeStateSummary>,
+    ) -> u64 {
         let report = state.map(|state| {
             (
                 &state.nics,
@@ -333,7 +337,7 @@ impl PolicyController {
         };
         self.queue.record(RolloutEvent::Compared {
             node: &name,
-            spec_hash: self.identify_change(spec_hash, Some(&state)),
+            spec_hash: self.fingerprint_change(spec_hash, Some(&state)),
             needs_drain: effect.needs_drain(self.cluster.read(Cluster::daemon_settings)),
         });
     }
@@ -417,12 +421,12 @@ impl PolicyController {
             canary,
             ..state.written.clone()
         };
-        self.repair_state(node, &state, written, &state.origin)
+        self.write_state_metadata(node, &state, written, &state.origin)
             .await
     }
 
     /// Writes the metadata of a node state, and keeps its spec.
-    pub(super) async fn repair_state(
+    pub(super) async fn write_state_metadata(
         &self,
         node: &str,
         state: &Cached<NodeStateSummary>,

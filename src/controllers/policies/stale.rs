@@ -96,7 +96,7 @@ fn step_by_time(
 
 impl PolicyController {
     /// Removes the objects of a node that does not run the config daemon.
-    pub(super) async fn clean_up(
+    pub(super) async fn clean_up_unselected(
         &self,
         name: &str,
         has_label: bool,

@@ -30,7 +30,7 @@ use super::{
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
-    node_table::{JudgedNode, NodeTable, TableReader},
+    node_table::{NodeTable, StateWithVerdict, TableReader},
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
@@ -195,10 +195,10 @@ impl RolloutStatusController {
         self.recover_reboots(name).await;
         let times = self.table.refresh(name);
         // The operator deletes the state of a node that does not exist.
-        let Some(JudgedNode { state, verdict }) = self.table.get(name) else {
+        let Some(StateWithVerdict { state, verdict }) = self.table.get(name) else {
             return Ok(ReconcileOutcome::Done);
         };
-        let done = ReconcileOutcome::Done.requeue_within(times.check_in);
+        let done = ReconcileOutcome::Done.requeue_within(times.next_check_after);
         if let Some(left) = self.settles_in(&state.conditions) {
             return Ok(done.requeue_within(Some(left)));
         }

@@ -17,7 +17,7 @@ use crate::{
         node_state::{placement::daemon_selector, refusal::find_fault},
         rollout::{
             change::origin::SelectedBy,
-            selection::{LabeledNode, NodeSelection},
+            selection::{LabeledNode, SelectionSummary},
             status::{AwaitedNodes, PolicyFindings, SelectedNodes},
             stored::{StoredPolicy, StoredPool, StoredStatus},
             tracker::RolloutTracker,
@@ -198,8 +198,8 @@ impl RolloutStatusController {
             });
         let nodes: Vec<LabeledNode<'_>> = nodes.collect();
         let selection = match policy {
-            Some(policy) => NodeSelection::of_policy(policy, &nodes),
-            None => NodeSelection::of_pool(&nodes),
+            Some(policy) => SelectionSummary::of_policy(policy, &nodes),
+            None => SelectionSummary::of_pool(&nodes),
         };
         let nics = nodes
             .iter()

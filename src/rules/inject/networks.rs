@@ -6,7 +6,7 @@ use super::{
     nad::{KnownNads, NadKey, NadLookup},
     patch::NoPatch,
     selection::{self, DEFAULT_NETWORK, NETWORKS, SelectedNetwork},
-    selector::NodeLabels,
+    selector::RequiredNodeLabels,
 };
 use crate::base::{
     field_error::{FieldError, annotation_path},
@@ -32,7 +32,7 @@ pub(super) struct Attachments<'v> {
     /// The number of devices, by resource.
     pub(super) resources: BTreeMap<&'v str, u64>,
     /// The labels that the node must have.
-    pub(super) node_labels: NodeLabels<'v>,
+    pub(super) node_labels: RequiredNodeLabels<'v>,
 }
 
 impl SelectedNetworks {

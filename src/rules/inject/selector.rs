@@ -42,14 +42,14 @@ fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), String>> {
 
 /// The labels that the node of a pod needs for the networks of the pod.
 #[derive(Debug, Default)]
-pub(super) struct NodeLabels<'v> {
+pub(super) struct RequiredNodeLabels<'v> {
     /// The value of each label, and the NAD that requires it.
     required: BTreeMap<&'v str, (&'v str, NadKey)>,
     /// The number of items in all selectors.
     items: usize,
 }
 
-impl<'v> NodeLabels<'v> {
+impl<'v> RequiredNodeLabels<'v> {
     /// Adds the node selector of a NAD. Returns an error for each item that is invalid or contradicts another NAD.
     pub(super) fn add(&mut self, selector: &'v str, nad: &NadKey) -> Vec<String> {
         let mut errors = Vec::new();
@@ -167,7 +167,7 @@ mod tests {
             name: name.to_owned(),
         };
         let selector = "a,".repeat(MAX_ITEMS);
-        let mut labels = NodeLabels::default();
+        let mut labels = RequiredNodeLabels::default();
         assert_eq!(labels.add(&selector, &nad("one")), Vec::<String>::new());
         let errors = labels.add(&selector, &nad("two"));
         assert_eq!(errors.len(), 1);
@@ -180,7 +180,7 @@ mod tests {
             namespace: "ns".to_owned(),
             name: name.to_owned(),
         };
-        let mut labels = NodeLabels::default();
+        let mut labels = RequiredNodeLabels::default();
         assert_eq!(
             labels.add("rack=a,zone=z", &nad("one")),
             Vec::<String>::new()

@@ -14,10 +14,10 @@ const MAX_REQUIREMENTS: usize = 100;
 
 /// A valid label selector. It selects the objects that meet all requirements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ParsedLabelSelector(Vec<Requirement>);
+pub struct ParsedLabelSelector(Vec<LabelRequirement>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Requirement {
+struct LabelRequirement {
     key: String,
     operator: SelectorOperator,
     /// Sorted.
@@ -47,8 +47,8 @@ impl ParsedLabelSelector {
             return Err(vec![FieldError::invalid(path, count, detail)]);
         }
         let mut errors = label_errors(&format!("{path}.matchLabels"), labels.clone());
-        let mut requirements: Vec<Requirement> = labels
-            .map(|(key, value)| Requirement {
+        let mut requirements: Vec<LabelRequirement> = labels
+            .map(|(key, value)| LabelRequirement {
                 key: key.clone(),
                 operator: SelectorOperator::In,
                 values: vec![value.clone()],
@@ -93,7 +93,7 @@ fn parse_expression(
     path: &str,
     expression: &LabelSelectorRequirement,
     errors: &mut Vec<FieldError>,
-) -> Option<Requirement> {
+) -> Option<LabelRequirement> {
     let LabelSelectorRequirement {
         key,
         operator,
@@ -133,7 +133,7 @@ fn parse_expression(
         }
     }
     values.sort_unstable();
-    parsed.map(|operator| Requirement {
+    parsed.map(|operator| LabelRequirement {
         key: key.clone(),
         operator,
         values,

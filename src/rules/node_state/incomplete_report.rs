@@ -19,10 +19,10 @@ use crate::{
 
 /// The NICs in the spec of a node state, as far as a report must confirm them. Fingerprints need less memory than the spec.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ConfiguredNics(Box<[ConfiguredNic]>);
+pub struct ConfiguredNics(Box<[ExpectedNic]>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct ConfiguredNic {
+struct ExpectedNic {
     pci_address: u64,
     name: Option<Box<str>>,
     external_vfs: i64,
@@ -34,7 +34,7 @@ impl ConfiguredNics {
             .interfaces
             .iter()
             .flatten()
-            .map(|interface| ConfiguredNic {
+            .map(|interface| ExpectedNic {
                 pci_address: fingerprint(interface.pci_address.as_str()),
                 name: non_empty(interface.name.as_ref()).map(Box::from),
                 external_vfs: external_vfs(interface),

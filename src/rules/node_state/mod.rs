@@ -63,7 +63,7 @@ pub use incomplete_report::ConfiguredNics;
 use incomplete_report::IncompleteReport;
 use merge::MergedNic;
 pub use merge::PolicyProblem;
-pub(crate) use nic_reports::{DoubtedReport, NicReports};
+pub(crate) use nic_reports::{NicReports, UnconfirmedReport};
 pub use plugin::Resource;
 pub(crate) use resource_names::FORMER_RESOURCES;
 pub use resource_names::ResourceNames;

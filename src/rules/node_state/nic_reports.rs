@@ -19,7 +19,7 @@ pub(crate) struct NicReports {
 
 /// A report that the operator does not believe yet.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct DoubtedReport {
+pub(crate) struct UnconfirmedReport {
     /// The reported NICs, with the alternative names that they have lost.
     pub(crate) nics: Arc<[Nic]>,
     /// The time until the operator believes the report.
@@ -36,7 +36,7 @@ impl NicReports {
         is_silent: bool,
         settle_time: Duration,
         now: Instant,
-    ) -> Option<DoubtedReport> {
+    ) -> Option<UnconfirmedReport> {
         let completed = self.with_lost_names(nics);
         let earlier = self
             .doubted
@@ -48,7 +48,7 @@ impl NicReports {
             let left = settle_time.saturating_sub(now.duration_since(since));
             if !left.is_zero() {
                 let nics = completed.unwrap_or_else(|| Arc::clone(nics));
-                return Some(DoubtedReport { nics, left });
+                return Some(UnconfirmedReport { nics, left });
             }
         }
         self.believed = Arc::clone(nics);
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     /// Records reports of a node whose spec has the NIC `a`. Each step has the minute, the NICs, and if the node is down.
-    fn doubts(steps: &[(u64, &Value, bool)]) -> Vec<Option<DoubtedReport>> {
+    fn unconfirmed_reports(steps: &[(u64, &Value, bool)]) -> Vec<Option<UnconfirmedReport>> {
         let spec = serde_json::from_value(json!({"interfaces": [{"pciAddress": "a"}]})).unwrap();
         let (mut reports, start) = (
             NicReports::default(),
@@ -102,8 +102,10 @@ mod tests {
     }
 
     fn minutes_left(steps: &[(u64, &Value, bool)]) -> Vec<u64> {
-        let left = |doubt: Option<DoubtedReport>| doubt.map_or(0, |it| it.left.as_secs() / 60);
-        doubts(steps).into_iter().map(left).collect()
+        let left = |unconfirmed: Option<UnconfirmedReport>| {
+            unconfirmed.map_or(0, |it| it.left.as_secs() / 60)
+        };
+        unconfirmed_reports(steps).into_iter().map(left).collect()
     }
 
     #[test]
@@ -138,15 +140,15 @@ mod tests {
     fn a_nic_keeps_its_alternative_names_for_some_minutes() {
         let named = &json!([{"pciAddress": "a", "altNames": ["lan"]}]);
         let bare = &json!([{"pciAddress": "a"}]);
-        let doubts = doubts(&[
+        let unconfirmed_reports = unconfirmed_reports(&[
             (0, named, false),
             (1, bare, false),
             (6, bare, false),
             (7, bare, false),
         ]);
-        let [None, Some(doubt), None, None] = &doubts[..] else {
-            panic!("{doubts:?}");
+        let [None, Some(unconfirmed), None, None] = &unconfirmed_reports[..] else {
+            panic!("{unconfirmed_reports:?}");
         };
-        assert_eq!(doubt.nics[0].names().collect::<Vec<_>>(), ["lan"]);
+        assert_eq!(unconfirmed.nics[0].names().collect::<Vec<_>>(), ["lan"]);
     }
 }

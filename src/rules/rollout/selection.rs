@@ -31,7 +31,7 @@ pub(crate) struct LabeledNode<'a> {
 
 /// The nodes that a policy or a pool selects.
 #[derive(Debug, Default)]
-pub(crate) struct NodeSelection<'a> {
+pub(crate) struct SelectionSummary<'a> {
     pub(crate) nodes: SelectedNodes,
     /// `None` for a pool.
     policy: Option<&'a ParsedPolicy>,
@@ -56,7 +56,7 @@ fn is_idle_and_down(node: &LabeledNode<'_>) -> bool {
     })
 }
 
-impl<'a> NodeSelection<'a> {
+impl<'a> SelectionSummary<'a> {
     /// Sums up the nodes of a policy, which are sorted by name.
     pub(crate) fn of_policy(policy: &'a ParsedPolicy, nodes: &[LabeledNode<'_>]) -> Self {
         let mut selection = Self {
@@ -233,7 +233,7 @@ mod tests {
             hold: None,
             is_pending: false,
         };
-        let selection = NodeSelection::of_policy(&policy, &[labeled]);
+        let selection = SelectionSummary::of_policy(&policy, &[labeled]);
         let missing = selection.missing_vfs(&[("w", &state.nics)]);
         let conditions = selection.nodes.conditions(missing.as_deref());
         let true_ones = conditions.iter().filter(|condition| condition.status);

@@ -175,13 +175,13 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                 _ => None,
             };
             decisions.marks.extend(change.map(|change| (*name, change)));
-            let next = self.next_look_at(member, !wanted.is_empty());
+            let next = self.next_decision_at(member, !wanted.is_empty());
             decisions.next = decisions.next.into_iter().chain(next).min();
         }
     }
 
     /// Returns when a canary passes, or when it fails if other nodes wait.
-    fn next_look_at(&self, member: &RolloutMember<'_>, has_waiting: bool) -> Option<Timestamp> {
+    fn next_decision_at(&self, member: &RolloutMember<'_>, has_waiting: bool) -> Option<Timestamp> {
         match member.node.progress {
             CanaryProgress::Working { fails_at } if has_waiting => fails_at,
             _ => member.passes_at(self.canary).filter(|at| *at > self.now),

@@ -51,14 +51,14 @@ impl<'a> CurrentHolds<'a> {
         let config = self.holds.last();
         let of_pools = pools.iter().filter_map(|index| self.holds.get(*index));
         let is_without_pool = pools.is_empty();
-        let unselecting = self
+        let of_invalid_pools = self
             .pools
             .iter()
             .zip(&self.holds)
             .filter_map(|(pool, hold)| {
                 (is_without_pool && pool.selector_error().is_some()).then_some(hold)
             });
-        let holds = config.into_iter().chain(of_pools).chain(unselecting);
+        let holds = config.into_iter().chain(of_pools).chain(of_invalid_pools);
         let holds = holds.filter_map(|current| {
             if current.is_for_drains && !needs_drain {
                 return None;

@@ -150,10 +150,10 @@ fn decide_pool<'m, 'a>(
         }
         // The nodes of a pool with an invalid selector count as nodes without a pool. Keep their
         // marks, which they need again after the correction.
-        let has_guests =
+        let may_have_pool =
             settings.pool.is_none() && input.pools.iter().any(|it| it.selector_error().is_some());
         for (name, member) in group.all {
-            if member.is_marked() && !has_guests {
+            if member.is_marked() && !may_have_pool {
                 decisions.marks.push((name, MarkChange::Remove));
             }
         }

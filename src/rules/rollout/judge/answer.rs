@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::seen::SeenNode;
+use super::observation::NodeObservation;
 use crate::{
     base::time::{after, span},
     rules::{
@@ -61,7 +61,12 @@ impl SpecAnswer {
         }
     }
 
-    pub(super) fn record(&mut self, before: &SeenNode, seen: &SeenNode, now: Timestamp) {
+    pub(super) fn record(
+        &mut self,
+        before: &NodeObservation,
+        seen: &NodeObservation,
+        now: Timestamp,
+    ) {
         let has_report = seen.report != before.report;
         if seen.has_new_spec(before) {
             *self = Self {

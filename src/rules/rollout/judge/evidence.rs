@@ -1,6 +1,6 @@
 //! Counts the attempts, reboots and drains for one spec. Their repetition shows a failure that the config daemon does not report.
 
-use super::seen::SeenNode;
+use super::observation::NodeObservation;
 use crate::{
     base::fingerprint::fingerprint,
     rules::{
@@ -14,7 +14,7 @@ use crate::{
 
 /// The signs of a failure since the last change of the spec.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Evidence {
+pub(super) struct FailureEvidence {
     /// An attempt has failed, and no success has followed.
     has_failed: bool,
     /// The number of attempts since the last step.
@@ -39,7 +39,7 @@ fn firmware(state: &NodeStateSummary) -> (usize, u64) {
     (settings.len(), fingerprint(settings))
 }
 
-impl Evidence {
+impl FailureEvidence {
     /// Returns the evidence that has led to a stored phase.
     pub(super) fn recover(phase: Option<NodePhase>, state: &NodeStateSummary) -> Self {
         let count = |of: NodePhase, count: u32| if phase == Some(of) { count } else { 0 };
@@ -57,8 +57,8 @@ impl Evidence {
     /// Records a version of the node. `report` is about the current spec.
     pub(super) fn record(
         &mut self,
-        before: &SeenNode,
-        seen: &SeenNode,
+        before: &NodeObservation,
+        seen: &NodeObservation,
         state: &NodeStateSummary,
         report: &DaemonReport,
     ) {
@@ -95,7 +95,12 @@ impl Evidence {
         self.has_failed |= report.error().is_some() || self.attempts >= FAILED_ATTEMPTS;
     }
 
-    fn count_reboots(&mut self, before: &SeenNode, seen: &SeenNode, state: &NodeStateSummary) {
+    fn count_reboots(
+        &mut self,
+        before: &NodeObservation,
+        seen: &NodeObservation,
+        state: &NodeStateSummary,
+    ) {
         let firmware = firmware(state);
         // After a boot, a report can lack NICs.
         let has_new_firmware = firmware.0 >= self.firmware.0 && firmware != self.firmware;
@@ -129,7 +134,7 @@ impl Evidence {
     }
 
     /// Records that the node has kept its settings for a long time.
-    pub(super) fn record_calm(&mut self) {
+    pub(super) fn reset_drain_loop_count(&mut self) {
         self.relapses = 0;
         self.lost_settings = None;
     }

@@ -6,9 +6,9 @@ use jiff::Timestamp;
 
 use super::{
     answer::SpecAnswer,
-    evidence::Evidence,
+    evidence::FailureEvidence,
     lost_vfs::LostVfs,
-    seen::SeenNode,
+    observation::NodeObservation,
     verdict::{NodeVerdict, ShortResource, has_lasted, short_resources},
 };
 use crate::{
@@ -47,9 +47,9 @@ pub(crate) struct NodeHistory {
     /// The highest number of VFs for this spec. A slow config daemon raises it step by step.
     most_vfs: i64,
     answer: SpecAnswer,
-    evidence: Evidence,
+    evidence: FailureEvidence,
     lost_vfs: LostVfs,
-    seen: SeenNode,
+    seen: NodeObservation,
 }
 
 /// Returns the phase of a node that is up, as far as its report and its drain show it.
@@ -117,9 +117,9 @@ impl NodeHistory {
             },
             most_vfs: count_vfs(state),
             answer: SpecAnswer::recover(state, since),
-            evidence: Evidence::recover(phase, state),
+            evidence: FailureEvidence::recover(phase, state),
             lost_vfs: LostVfs::recover(node, state),
-            seen: SeenNode::new(node, state, None, skips_drains),
+            seen: NodeObservation::new(node, state, None, skips_drains),
         }
     }
 
@@ -166,7 +166,7 @@ impl NodeHistory {
         settings: JudgeSettings<'_>,
         now: Timestamp,
     ) -> NodeVerdict {
-        let seen = SeenNode::new(node, state, settings.daemon, self.seen.skips_drains);
+        let seen = NodeObservation::new(node, state, settings.daemon, self.seen.skips_drains);
         let before = std::mem::replace(&mut self.seen, seen);
         self.answer.record(&before, &seen, now);
         let report = self.answer.report(state, now);
@@ -222,7 +222,7 @@ impl NodeHistory {
     }
 
     /// Returns the delay until the verdict can change, even if no object changes.
-    pub(crate) fn check_in(
+    pub(crate) fn next_check_after(
         &self,
         state: &NodeStateSummary,
         timeout: Duration,
@@ -342,7 +342,7 @@ impl NodeHistory {
         if has_step {
             self.evidence.record_step();
         } else if activity == NodePhase::Ready && is_late(self) == Some(true) {
-            self.evidence.record_calm();
+            self.evidence.reset_drain_loop_count();
         }
         let failure = match activity {
             NodePhase::Unselected => None,

@@ -3,7 +3,7 @@
 //! A boot deletes the VFs, and the config daemon then waits for its earlier request
 //! (`isDrainCompleted`). A node that waits for its first VFs has lost nothing.
 
-use super::seen::SeenNode;
+use super::observation::NodeObservation;
 use crate::rules::{
     drain::DRAIN_REQUIRED,
     model::NodeSummary,
@@ -48,8 +48,8 @@ impl LostVfs {
     /// Records a version of the node. Returns true if only a drain brings lost VFs back.
     pub(super) fn record(
         &mut self,
-        before: &SeenNode,
-        seen: &SeenNode,
+        before: &NodeObservation,
+        seen: &NodeObservation,
         node: &NodeSummary,
         state: &NodeStateSummary,
     ) -> bool {

@@ -23,7 +23,7 @@ mod conditions;
 mod evidence;
 mod history;
 mod lost_vfs;
-mod seen;
+mod observation;
 #[cfg(test)]
 mod tests;
 mod verdict;

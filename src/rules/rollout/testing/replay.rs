@@ -17,7 +17,7 @@ use crate::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{
             judge::{JudgeSettings, NodeHistory, NodeVerdict},
-            selection::{LabeledNode, NodeSelection},
+            selection::{LabeledNode, SelectionSummary},
             status::{STATUS_MANAGER, StoredConditions},
             stored::NodeStateSummary,
         },
@@ -345,7 +345,7 @@ impl Moment {
                 hold: None,
                 is_pending,
             };
-            let selection = NodeSelection::of_policy(parsed, &[node]);
+            let selection = SelectionSummary::of_policy(parsed, &[node]);
             let wanted = selection
                 .nodes
                 .conditions(selection.missing_vfs(&[(NODE, &state.nics)]).as_deref());

@@ -34,7 +34,7 @@ use std::{
 use self::reconciles::Reconciles;
 pub(crate) use self::{
     event::{ReconcileStep, Requeues, RolloutEvent},
-    node::{ChangeRelease, TrackedNode},
+    node::{ChangeRelease, NodeRolloutFacts},
 };
 use super::hold::{HoldDecision, WaitReason};
 use crate::rules::node::config_daemon::READ_WITHIN;
@@ -43,7 +43,7 @@ use crate::rules::node::config_daemon::READ_WITHIN;
 #[derive(Debug, Default)]
 pub(crate) struct RolloutTracker {
     /// A node without facts has no entry.
-    nodes: BTreeMap<Box<str>, TrackedNode>,
+    nodes: BTreeMap<Box<str>, NodeRolloutFacts>,
     /// `None` while this replica is not the leader.
     reconciles: Option<Reconciles>,
     /// The nodes that were not reconciled since the start of this leadership. `None` before [`RolloutEvent::NodesListed`].
@@ -61,7 +61,7 @@ impl RolloutTracker {
             RolloutEvent::LeadershipLost => {
                 self.reconciles = None;
                 self.unchecked = None;
-                self.update_all(&mut next, TrackedNode::forget_decisions);
+                self.update_all(&mut next, NodeRolloutFacts::forget_decisions);
             }
             RolloutEvent::DrainsRestarted => {
                 self.update_all(&mut next, |node| node.blocked_drain = None);
@@ -100,12 +100,12 @@ impl RolloutTracker {
                     self.update(node, &mut next, |node| node.end_change(Some(wait)));
             }
             RolloutEvent::HoldsChanged => {
-                self.update_all(&mut next, TrackedNode::revoke_release);
+                self.update_all(&mut next, NodeRolloutFacts::revoke_release);
                 next.needs_decision = true;
             }
             RolloutEvent::Unselected(node) => {
                 next = self.apply(RolloutEvent::NoChange(node), now);
-                self.update(node, &mut next, TrackedNode::forget_daemon);
+                self.update(node, &mut next, NodeRolloutFacts::forget_daemon);
             }
             RolloutEvent::Compared {
                 node,
@@ -116,10 +116,12 @@ impl RolloutTracker {
             }
             RolloutEvent::Decided(decisions) => self.decide(decisions, &mut next),
             RolloutEvent::SpecFound { node, has_request } => {
-                self.update(node, &mut next, |node| node.find_spec(has_request));
+                self.update(node, &mut next, |node| {
+                    node.record_unwritten_spec(has_request)
+                });
             }
             RolloutEvent::SpecWritten(node) => {
-                self.update(node, &mut next, |node| node.write_spec(now));
+                self.update(node, &mut next, |node| node.record_written_spec(now));
             }
             RolloutEvent::Conflict { node, has_conflict } => {
                 self.update(node, &mut next, |node| node.has_conflict = has_conflict);
@@ -134,7 +136,7 @@ impl RolloutTracker {
     }
 
     /// Returns the facts about a node.
-    pub(crate) fn node(&self, name: &str) -> TrackedNode {
+    pub(crate) fn node(&self, name: &str) -> NodeRolloutFacts {
         self.nodes.get(name).cloned().unwrap_or_default()
     }
 
@@ -191,7 +193,7 @@ impl RolloutTracker {
 
     /// Returns true if a node is held or has a change that waits.
     pub(crate) fn has_decisions(&self) -> bool {
-        self.nodes.values().any(TrackedNode::has_decision)
+        self.nodes.values().any(NodeRolloutFacts::has_decision)
     }
 
     /// Returns the nodes with a change that is not in their node state yet.
@@ -204,7 +206,7 @@ impl RolloutTracker {
     pub(crate) fn count_held(&self, reason: WaitReason) -> usize {
         self.nodes
             .values()
-            .filter_map(TrackedNode::shown_hold)
+            .filter_map(NodeRolloutFacts::shown_hold)
             .filter(|hold| hold.reason == reason.as_str())
             .count()
     }
@@ -247,7 +249,7 @@ impl RolloutTracker {
         &mut self,
         name: &str,
         next: &mut Requeues,
-        change: impl FnOnce(&mut TrackedNode) -> T,
+        change: impl FnOnce(&mut NodeRolloutFacts) -> T,
     ) -> T {
         let mut node = self.nodes.remove(name).unwrap_or_default();
         let hold = node.hold.clone();
@@ -257,13 +259,13 @@ impl RolloutTracker {
         if node.hold != hold || node.absence != absence || node.blocked_drain != blocked_drain {
             next.outdated_status.push(name.into());
         }
-        if node != TrackedNode::default() {
+        if node != NodeRolloutFacts::default() {
             self.nodes.insert(name.into(), node);
         }
         result
     }
 
-    fn update_all(&mut self, next: &mut Requeues, change: impl Fn(&mut TrackedNode)) {
+    fn update_all(&mut self, next: &mut Requeues, change: impl Fn(&mut NodeRolloutFacts)) {
         for name in self.nodes.keys().cloned().collect::<Vec<_>>() {
             self.update(&name, next, &change);
         }

@@ -14,7 +14,7 @@ pub(super) const WITHDRAW_WITHIN: Duration = Duration::from_secs(15);
 
 /// The facts about one node.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct TrackedNode {
+pub(crate) struct NodeRolloutFacts {
     pub(crate) waiting: Option<WaitingChange>,
     /// The reason why an administrator holds the change or the drain.
     pub(crate) hold: Option<Hold>,
@@ -55,7 +55,7 @@ enum NewSpec {
     Written(Instant),
 }
 
-impl TrackedNode {
+impl NodeRolloutFacts {
     /// Returns the permission to apply the change, if there is one.
     pub(crate) fn release(&self) -> Option<ChangeRelease> {
         self.waiting.as_ref()?.release
@@ -159,11 +159,11 @@ impl TrackedNode {
         release.is_some()
     }
 
-    pub(super) fn find_spec(&mut self, has_request: bool) {
+    pub(super) fn record_unwritten_spec(&mut self, has_request: bool) {
         self.new_spec = Some(NewSpec::Unwritten { has_request });
     }
 
-    pub(super) fn write_spec(&mut self, now: Instant) {
+    pub(super) fn record_written_spec(&mut self, now: Instant) {
         if let Some(NewSpec::Unwritten { has_request }) = self.new_spec {
             self.new_spec = has_request.then_some(NewSpec::Written(now));
         }

@@ -14,7 +14,7 @@ use crate::{
 /// One version of a node.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub(super) struct SeenNode {
+pub(super) struct NodeObservation {
     pub(super) generation: Option<i64>,
     pub(super) is_in_progress: bool,
     pub(super) drain: DrainPhase,
@@ -42,7 +42,7 @@ fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     may_have_vfs && resources.all(|resource| node.offered(None, resource) == Some(0))
 }
 
-impl SeenNode {
+impl NodeObservation {
     /// `skipped_drains` applies if the config is unknown.
     pub(super) fn new(
         node: &NodeSummary,
