@@ -26,7 +26,7 @@ pub(crate) const DESIRED: &str = "sriovnetwork.openshift.io/desired-state";
 const RETRIES: u32 = 6;
 
 /// Writes the request of the config daemon of a node.
-pub(crate) async fn ask(admin: &User, node: &str, what: &str) -> Result<()> {
+pub(crate) async fn set_drain_request(admin: &User, node: &str, what: &str) -> Result<()> {
     let annotate = |key: &str| json!({ "metadata": { "annotations": { key: what } } });
     admin.merge(NODE, node, &annotate(STATE)).await?;
     admin
@@ -208,7 +208,7 @@ impl ConfigDaemon {
             DaemonStep::Report(sync_status, num_vfs) => {
                 report(admin, state, sync_status, num_vfs).await
             }
-            DaemonStep::Ask(what) => ask(admin, name, what).await,
+            DaemonStep::Ask(what) => set_drain_request(admin, name, what).await,
             DaemonStep::ReplacePlugin => self.replace_plugin(admin, name).await,
             DaemonStep::ShutDown => set_ready(admin, name, false).await,
             DaemonStep::Boot => {

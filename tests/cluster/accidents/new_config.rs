@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{LABEL, configure_nodes, kubectl, nodes_offer_vfs, spec_versions};
 use crate::support::cluster::Cluster;
 use crate::support::config_daemons::{
-    COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, STATE, annotation, ask,
+    COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, STATE, annotation, set_drain_request,
 };
 use crate::support::helm::{Helm, RELEASE, chart, path, values_file};
 use crate::support::kinds::{CONFIG, DAEMON_SET, NODE, NODE_STATE, POD, POLICY, POOL};
@@ -292,12 +292,12 @@ async fn begin_rollout(scene: &mut Scene) -> Result<()> {
         Ok(())
     })
     .await?;
-    ask(admin, NODES[0], DRAIN).await?;
+    set_drain_request(admin, NODES[0], DRAIN).await?;
     eventually(PATIENCE, "the drain", async || {
         is_drained(admin, NODES[0]).await
     })
     .await?;
-    ask(admin, NODES[1], DRAIN).await?;
+    set_drain_request(admin, NODES[1], DRAIN).await?;
     let pod = json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": { "name": DAEMON, "namespace": NAMESPACE, "labels": { "app": DAEMON } },
@@ -357,7 +357,7 @@ async fn a_restored_drain_of_a_schedulable_node_ends_before_the_config_daemon_st
     let mut scene = Scene::installed().await?;
     let admin = &scene.admin().clone();
     for node in NODES {
-        ask(admin, node, DRAIN).await?;
+        set_drain_request(admin, node, DRAIN).await?;
         let drained = json!({ "metadata": { "annotations": { CURRENT: COMPLETE } } });
         admin.merge(NODE_STATE, node, &drained).await?;
     }

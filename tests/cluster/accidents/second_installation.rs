@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{configure_nodes, nodes_offer_vfs};
 use crate::support::account::{Account, all_verbs};
-use crate::support::config_daemons::{DRAIN, ask};
+use crate::support::config_daemons::{DRAIN, set_drain_request};
 use crate::support::kinds::{CONFIG, DAEMON_SET, NETWORK, NODE, text};
 use crate::support::operator::Operator;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
@@ -45,7 +45,7 @@ async fn run_first(scene: &mut Scene, config: &Value) -> Result<()> {
     let admin = scene.admin();
     let spec = json!({ "resourceName": "fast_nics", "networkNamespace": "default" });
     admin.create(&world::custom(NETWORK, "net", &spec)).await?;
-    ask(admin, "worker-0", DRAIN).await?;
+    set_drain_request(admin, "worker-0", DRAIN).await?;
     eventually(PATIENCE, "the cordon", async || {
         let node = admin.must_get(NODE, "worker-0").await?;
         ensure!(node["spec"]["unschedulable"] == true, "{node}");

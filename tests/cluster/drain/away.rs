@@ -7,9 +7,9 @@ use crate::support::config_daemons::set_ready;
 async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone() -> Result<()> {
     let scene = configured(&["one", "two"], &[]).await?;
     let admin = scene.admin();
-    ask(admin, "one", REBOOT).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
-    ask(admin, "two", DRAIN).await?;
+    set_drain_request(admin, "one", REBOOT).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "two", DRAIN).await?;
     set_ready(admin, "one", false).await?;
     set_driver(admin, "one", "loading").await?;
     has_event(
@@ -29,8 +29,8 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
 
     set_driver(admin, "one", "ready").await?;
     is(admin, "one", COMPLETE, true).await?;
-    ask(admin, "one", IDLE).await?;
-    becomes(admin, "two", COMPLETE, true).await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "two", COMPLETE, true).await?;
 
     set_driver(admin, "two", "removed").await?;
     let expired =
@@ -42,6 +42,6 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
             &json!({ "metadata": { "annotations": expired } }),
         )
         .await?;
-    becomes(admin, "two", IDLE, false).await?;
+    wait_for_drain_state(admin, "two", IDLE, false).await?;
     scene.was_allowed_everything()
 }

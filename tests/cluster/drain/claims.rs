@@ -125,8 +125,8 @@ async fn a_drain_and_the_commands_find_the_pods_with_claimed_vfs() -> Result<()>
     admin.delete(DISRUPTION_BUDGET, "default/all").await?;
     admin.delete(POD, "default/router").await?;
 
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     for pod in with_vfs {
         ensure!(is_deleted(admin, pod).await?, "{pod} is not evicted");
     }
@@ -200,8 +200,8 @@ async fn a_drain_of_pods_without_claims_reads_no_claims() -> Result<()> {
     for pod in [pod("vf", "one"), plain_pod("plain", "one")] {
         admin.create(&pod).await?;
     }
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "vf").await? && !is_deleted(admin, "plain").await?);
     let requests = claim_requests(&scene)?;
     ensure!(requests.is_empty(), "{requests:?}");

@@ -95,7 +95,7 @@ impl Daemons {
             };
             let next = match (phase, annotation(state, CURRENT)) {
                 (Phase::New, _) => {
-                    ask(admin, node, DRAIN).await?;
+                    set_drain_request(admin, node, DRAIN).await?;
                     Phase::Asking
                 }
                 (Phase::Asking, COMPLETE) => {
@@ -107,7 +107,7 @@ impl Daemons {
                         is_deleted(admin, &format!("fast-{node}")).await?,
                         "{node} is not empty"
                     );
-                    ask(admin, node, IDLE).await?;
+                    set_drain_request(admin, node, IDLE).await?;
                     Phase::Ending
                 }
                 (Phase::Ending, IDLE) => Phase::Done,

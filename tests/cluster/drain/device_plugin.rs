@@ -33,7 +33,7 @@ async fn a_new_device_plugin_starts_during_a_pause_if_pods_can_use_the_vfs() -> 
     has_spec(admin, "one", "/numVfs", &json!(8)).await?;
     scene.operator.stop().await?;
     annotate_config(admin, "rollout-paused", "true").await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     scene.operator.start()?;
     has_event(admin, "one", "Normal", "DrainWaiting", "paused").await?;
     new_plugin(admin, "first").await?;

@@ -81,14 +81,14 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
         "sidecar",
         "similar",
     ];
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(remaining(admin, &all).await? == ["agent", "elsewhere", "plain", "similar"]);
-    ask(admin, "one", IDLE).await?;
-    becomes(admin, "one", IDLE, false).await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
 
-    ask(admin, "one", REBOOT).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", REBOOT).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(remaining(admin, &all).await? == ["agent", "elsewhere"]);
     for (kind, reason) in [
         ("Normal", "DrainStarted"),
@@ -147,7 +147,7 @@ async fn a_denied_eviction_is_repeated_and_recorded_as_an_event() -> Result<()> 
     admin
         .merge_status(DISRUPTION_BUDGET, "default/always-one", &allowed(0))
         .await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     has_event(
         admin,
         "one",
@@ -178,11 +178,11 @@ async fn a_denied_eviction_is_repeated_and_recorded_as_an_event() -> Result<()> 
     admin
         .merge_status(DISRUPTION_BUDGET, "default/always-one", &allowed(1))
         .await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "guarded").await?);
     is_draining(admin, "True", "DrainsInProgress").await?;
-    ask(admin, "one", IDLE).await?;
-    becomes(admin, "one", IDLE, false).await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     is_draining(admin, "False", "NoDrains").await?;
     has_event(admin, "one", "Normal", "DrainCompleted", "").await?;
     scene.was_allowed_everything()
@@ -209,8 +209,8 @@ async fn undecodable_managed_fields_neither_block_a_drain_nor_hide_a_pod() -> Re
         let answer = admin.patch_with_invalid_bytes(&path, &patch).await?;
         ensure!(answer.allowed(), "{name}: {}", answer.message());
     }
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     let left = remaining(admin, &pods.map(|(name, ..)| name)).await?;
     ensure!(left.is_empty(), "these pods were not evicted: {left:?}");
     Ok(())

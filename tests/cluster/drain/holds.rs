@@ -41,7 +41,7 @@ async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Resu
     admin.create(&plain_pod("plain", "empty")).await?;
     for (node, request) in nodes.into_iter().zip([DRAIN, REBOOT, DRAIN]) {
         report(admin, node, "InProgress", &json!({})).await?;
-        ask(admin, node, request).await?;
+        set_drain_request(admin, node, request).await?;
     }
     scene.operator.start()?;
     for node in nodes {
@@ -54,9 +54,9 @@ async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Resu
         )
         .await?;
     }
-    becomes(admin, "empty", COMPLETE, true).await?;
-    ask(admin, "empty", IDLE).await?;
-    becomes(admin, "empty", IDLE, false).await?;
+    wait_for_drain_state(admin, "empty", COMPLETE, true).await?;
+    set_drain_request(admin, "empty", IDLE).await?;
+    wait_for_drain_state(admin, "empty", IDLE, false).await?;
     for node in ["reboots", "used"] {
         is_degraded_and_held(&scene, node, "maintenance window").await?;
         is(admin, node, IDLE, false).await?;
@@ -69,8 +69,8 @@ async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Resu
 async fn each_output_names_the_pause_that_holds_a_drained_and_failed_node() -> Result<()> {
     let scene = configured(&["one"], &[]).await?;
     let admin = scene.admin();
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     annotate_config(admin, "rollout-paused", "true").await?;
     report(admin, "one", "Failed", &json!({})).await?;
     prints(&scene, &["explain", "node/one"], "has failed").await?;
@@ -84,7 +84,7 @@ async fn no_drain_begins_after_the_deletion_of_the_config() -> Result<()> {
     let admin = scene.admin();
     admin.delete(CONFIG, "default").await?;
     scene.is_deleted(CONFIG, "default").await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     has_event(admin, "one", "Normal", "DrainWaiting", "is deleted").await?;
     is(admin, "one", IDLE, false).await
 }

@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 use crate::support::NAMESPACE;
 use crate::support::config_daemons::{
-    COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, REBOOT, STATE, annotation, ask,
+    COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, REBOOT, STATE, annotation, set_drain_request,
 };
 use crate::support::kinds::{NODE, NODE_STATE, POD, text};
 use crate::support::scene::{PATIENCE, Scene};
@@ -95,7 +95,12 @@ async fn is_cordoned(admin: &User, node: &str) -> Result<bool> {
 }
 
 /// Waits until a node has this state and is cordoned or not.
-async fn becomes(admin: &User, node: &str, wanted: &str, cordoned: bool) -> Result<()> {
+async fn wait_for_drain_state(
+    admin: &User,
+    node: &str,
+    wanted: &str,
+    cordoned: bool,
+) -> Result<()> {
     eventually(PATIENCE, &format!("{node} to be {wanted}"), async || {
         is(admin, node, wanted, cordoned).await
     })

@@ -227,7 +227,7 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     is(admin, "one", COMPLETE, true).await?;
 
     publish(admin, "one").await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     eventually(PATIENCE, "the node to be ready", async || {
         let ready = condition(&admin.must_get(NODE_STATE, "one").await?, "Ready")?;
         ensure!(
@@ -253,7 +253,7 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     reaches(admin, "one", ["", "Start", "Enabled"]).await?;
     is(admin, "one", COMPLETE, true).await?;
     offer(admin, "one", "4").await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     for kind in [DEVICE_CLASS, DEVICE_ATTRIBUTES, RESOURCE_POLICY] {
         has_objects(admin, kind, 0).await?;
     }
@@ -277,7 +277,7 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     annotate_config(admin, "rollout-paused", "true").await?;
     let leaves = json!({ "spec": { "nodeSelector": { "matchLabels": { "kubernetes.io/hostname": "two" } } } });
     admin.merge(POOL, "workers", &leaves).await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     is_at(admin, "one", ["", "", "Enabled"]).await?;
 
     has_objects(admin, DEVICE_CLASS, 1).await?;
@@ -295,7 +295,7 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     let driver = User::new(client(&kubeconfig).await?);
     chart::ensure_denied(publish(&driver, "one").await, "only change its own slices")?;
     publish(&driver, "two").await?;
-    becomes(admin, "two", IDLE, false).await?;
+    wait_for_drain_state(admin, "two", IDLE, false).await?;
 
     scene.operator.stop().await?;
     cli::run(&scene.cluster.admin_kubeconfig(), &["cleanup"])
@@ -360,8 +360,8 @@ async fn a_node_that_fails_during_its_move_stays_drained_until_a_success() -> Re
     scene.operator.start()?;
     stays_at(admin, "one", ["dra", "", "DRA"]).await?;
     is(admin, "one", COMPLETE, true).await?;
-    ask(admin, "one", IDLE).await?;
-    becomes(admin, "one", IDLE, false).await
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await
 }
 
 /// With `disableDrain`, an old request can begin a drain during an attempt of the config daemon.
@@ -374,7 +374,7 @@ async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> 
     let admin = &scene.admin().clone();
     start_driver(admin).await?;
     publish(admin, "one").await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     admin
         .merge(
             CONFIG,
@@ -390,8 +390,8 @@ async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> 
         &json!({ "numVfs": 0, "Vfs": null }),
     )
     .await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", DRAINING, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, true).await?;
     device_plugin::new_plugin(admin, "driver").await?;
     device_plugin::starts(admin, "driver").await?;
     let driver = format!("{NAMESPACE}/driver");
@@ -401,7 +401,7 @@ async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> 
     .await?;
 
     scene.operator.kill();
-    ask(admin, "one", IDLE).await?;
+    set_drain_request(admin, "one", IDLE).await?;
     report(admin, "one", "Succeeded", &json!({})).await?;
     scene.operator.start()?;
     scene.is_deleted(POD, &driver).await?;

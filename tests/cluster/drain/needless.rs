@@ -21,8 +21,8 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     change_policy(admin, &json!({ "numVfs": 8 })).await?;
     has_spec(admin, "one", "/numVfs", &json!(8)).await?;
     let drains = async || {
-        ask(admin, "one", DRAIN).await?;
-        becomes(admin, "one", DRAINING, true).await?;
+        set_drain_request(admin, "one", DRAIN).await?;
+        wait_for_drain_state(admin, "one", DRAINING, true).await?;
         throughout(A_WHILE, "the drain to last", async || {
             is(admin, "one", DRAINING, true).await
         })
@@ -42,7 +42,7 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     ensure!(!has_daemon(admin, "old").await?);
     // The DaemonSet replaces the pod. If the cancellation has met another write, its retry needs a config daemon.
     admin.create(&component_pod("new", "one", DAEMON)).await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     has_event(
         admin,
         "one",

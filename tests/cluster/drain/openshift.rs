@@ -99,21 +99,21 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
         )
         .await?;
     scene.operator.start()?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", DRAINING, false).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", DRAINING, false).await?;
     has_event(&admin, "one", "Normal", "DrainWaiting", "rendered-2").await?;
     pool_is(&admin, "", false).await?;
     reached(&admin, "workers", "rendered-2").await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     pool_is(&admin, "Paused", true).await?;
 
     // The last node resumes the pool, even if the node is deleted.
-    ask(&admin, "two", DRAIN).await?;
-    becomes(&admin, "two", COMPLETE, true).await?;
+    set_drain_request(&admin, "two", DRAIN).await?;
+    wait_for_drain_state(&admin, "two", COMPLETE, true).await?;
     scene.operator.kill();
     scene.operator.start()?;
-    ask(&admin, "one", IDLE).await?;
-    becomes(&admin, "one", IDLE, false).await?;
+    set_drain_request(&admin, "one", IDLE).await?;
+    wait_for_drain_state(&admin, "one", IDLE, false).await?;
     pool_is(&admin, "Paused", true).await?;
     leave(&admin, &["two"]).await?;
     eventually(PATIENCE, "the pool to be resumed", async || {
@@ -126,22 +126,22 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
     admin
         .merge(MACHINE_CONFIG_POOL, "workers", &pause(true))
         .await?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     pool_is(&admin, IDLE, true).await?;
-    ask(&admin, "one", IDLE).await?;
-    becomes(&admin, "one", IDLE, false).await?;
+    set_drain_request(&admin, "one", IDLE).await?;
+    wait_for_drain_state(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, true).await?;
 
     // The update of a paused pool never ends, so the administrator has to resume the pool.
     let update = json!({ "spec": { "configuration": { "name": "rendered-3" } } });
     admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
-    ask(&admin, "one", DRAIN).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
     has_event(&admin, "one", "Warning", "DrainBlocked", "spec.paused").await?;
     reached(&admin, "workers", "rendered-3").await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
-    ask(&admin, "one", IDLE).await?;
-    becomes(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", IDLE).await?;
+    wait_for_drain_state(&admin, "one", IDLE, false).await?;
 
     // A hosted control plane has no MachineConfigPools.
     admin
@@ -154,8 +154,8 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
     admin.create(&hosted).await?;
     scene.operator.kill();
     scene.operator.start()?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     pool_is(&admin, IDLE, false).await?;
     scene.was_allowed_everything()
 }
@@ -166,8 +166,8 @@ async fn a_node_without_the_config_daemon_does_not_keep_the_pool_paused() -> Res
     let admin = scene.admin().clone();
     workers(&admin).await?;
     scene.operator.start()?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     let stale = json!({ "sriovnetwork.openshift.io/keep-state-until": "2999-01-01T00:00:00Z" });
     admin
         .merge(
@@ -176,7 +176,7 @@ async fn a_node_without_the_config_daemon_does_not_keep_the_pool_paused() -> Res
             &json!({ "metadata": { "annotations": stale } }),
         )
         .await?;
-    becomes(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, false).await
 }
 
@@ -189,9 +189,9 @@ async fn a_held_drain_does_not_keep_the_pool_paused() -> Result<()> {
         .merge(POOL, "all", &json!({ "spec": { "maxUnavailable": 1 } }))
         .await?;
     scene.operator.start()?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
-    ask(&admin, "two", DRAIN).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "two", DRAIN).await?;
     let pause = |value| json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": value } } });
     admin.merge(POOL, "all", &pause("true")).await?;
     has_event(
@@ -203,14 +203,14 @@ async fn a_held_drain_does_not_keep_the_pool_paused() -> Result<()> {
     )
     .await?;
     pool_is(&admin, "Paused", true).await?;
-    ask(&admin, "one", IDLE).await?;
+    set_drain_request(&admin, "one", IDLE).await?;
     eventually(PATIENCE, "the pool to be resumed", async || {
         pool_is(&admin, IDLE, false).await
     })
     .await?;
 
     admin.merge(POOL, "all", &pause("false")).await?;
-    becomes(&admin, "two", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "two", COMPLETE, true).await?;
     pool_is(&admin, "Paused", true).await
 }
 
@@ -221,8 +221,8 @@ async fn the_cleanup_ends_a_drain() -> Result<()> {
     let admin = scene.admin().clone();
     workers(&admin).await?;
     scene.operator.start()?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     pool_is(&admin, "Paused", true).await?;
     scene.operator.kill();
     let kubeconfig = scene.cluster.admin_kubeconfig();
@@ -252,7 +252,7 @@ async fn the_time_limit_of_a_cordoned_node_begins_after_the_update_of_its_pool()
     admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
     let cordon = json!({ "spec": { "unschedulable": true } });
     admin.merge(NODE, "one", &cordon).await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     let long_ago = json!({ CURRENT: DRAINING, STARTED: "2020-01-01T00:00:00Z" });
     let long_ago = json!({ "metadata": { "annotations": long_ago } });
     admin.merge(NODE_STATE, "one", &long_ago).await?;
@@ -275,13 +275,13 @@ async fn a_node_with_our_cordon_does_not_wait_for_an_update_of_its_pool() -> Res
     let pause = json!({ "spec": { "paused": true } });
     admin.merge(MACHINE_CONFIG_POOL, "workers", &pause).await?;
     scene.operator.start()?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", DRAINING, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, true).await?;
 
     let update = json!({ "spec": { "paused": false, "configuration": { "name": "rendered-2" } } });
     admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
     admin.delete(DISRUPTION_BUDGET, "default/guard").await?;
-    becomes(admin, "one", COMPLETE, true).await
+    wait_for_drain_state(admin, "one", COMPLETE, true).await
 }
 
 #[tokio::test]
@@ -294,8 +294,8 @@ async fn a_node_pauses_only_its_own_pool_and_only_with_a_drain() -> Result<()> {
     let external = json!({ "metadata": { "annotations": { EXTERNAL: "true" } } });
     admin.merge(NODE_STATE, "two", &external).await?;
     scene.operator.start()?;
-    ask(&admin, "two", DRAIN).await?;
-    ask(&admin, "one", DRAIN).await?;
+    set_drain_request(&admin, "two", DRAIN).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
     has_event(
         &admin,
         "one",
@@ -307,9 +307,9 @@ async fn a_node_pauses_only_its_own_pool_and_only_with_a_drain() -> Result<()> {
     pool_is(&admin, "", false).await?;
 
     admin.merge(NODE, "one", &role("workers")).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
-    ask(&admin, "one", IDLE).await?;
-    becomes(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", IDLE).await?;
+    wait_for_drain_state(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, false).await
 }
 
@@ -321,13 +321,13 @@ async fn a_node_that_may_not_drain_does_not_keep_its_pool_paused() -> Result<()>
     scene.operator.start()?;
     let limit = |nodes: u8| json!({ "spec": { "maxUnavailable": nodes } });
     admin.merge(POOL, "all", &limit(1)).await?;
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     admin.merge(POOL, "all", &limit(0)).await?;
-    ask(&admin, "two", DRAIN).await?;
+    set_drain_request(&admin, "two", DRAIN).await?;
     has_event(&admin, "two", "Warning", "DrainBlocked", "maxUnavailable").await?;
-    ask(&admin, "one", IDLE).await?;
-    becomes(&admin, "one", IDLE, false).await?;
+    set_drain_request(&admin, "one", IDLE).await?;
+    wait_for_drain_state(&admin, "one", IDLE, false).await?;
     pool_is(&admin, IDLE, false).await
 }
 
@@ -339,11 +339,11 @@ async fn a_pause_holds_a_drain_that_has_waited_for_its_pool() -> Result<()> {
     admin.create(&pod("app", "one")).await?;
     reached(admin, "workers", "rendered-0").await?;
     scene.operator.start()?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     has_event(admin, "one", "Normal", "DrainWaiting", "rendered-0").await?;
     let pause = |value| json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": value } } });
     admin.merge(POOL, "all", &pause("true")).await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     reached(admin, "workers", "rendered-1").await?;
     throughout(A_WHILE, "the hold", async || {
         is(admin, "one", IDLE, false).await
@@ -351,5 +351,5 @@ async fn a_pause_holds_a_drain_that_has_waited_for_its_pool() -> Result<()> {
     .await?;
     ensure!(!is_deleted(admin, "app").await?);
     admin.merge(POOL, "all", &pause("false")).await?;
-    becomes(admin, "one", COMPLETE, true).await
+    wait_for_drain_state(admin, "one", COMPLETE, true).await
 }

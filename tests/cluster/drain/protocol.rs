@@ -20,12 +20,12 @@ fn pool(name: &str, role: Option<&str>, most: Option<u8>) -> Value {
 }
 
 /// Requests the end of a drain, and waits for the response.
-async fn back(admin: &User, nodes: &[&str]) -> Result<()> {
+async fn finish_drain(admin: &User, nodes: &[&str]) -> Result<()> {
     for node in nodes {
-        ask(admin, node, IDLE).await?;
+        set_drain_request(admin, node, IDLE).await?;
     }
     for node in nodes {
-        becomes(admin, node, IDLE, false).await?;
+        wait_for_drain_state(admin, node, IDLE, false).await?;
     }
     Ok(())
 }
@@ -50,39 +50,39 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
         Ok(())
     })
     .await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     throughout(A_WHILE, "no change of the node", async || {
         is(admin, "one", IDLE, false).await
     })
     .await?;
-    ask(admin, "one", IDLE).await?;
+    set_drain_request(admin, "one", IDLE).await?;
     let managed = json!({ "metadata": { "annotations": { EXTERNAL: null } } });
     admin.merge(NODE_STATE, "one", &managed).await?;
 
     // The operator cordons the only node of a cluster for a drain, but not for a reboot.
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
-    back(admin, &["one"]).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    finish_drain(admin, &["one"]).await?;
     admin.create(&plain_pod("stays", "one")).await?;
-    ask(admin, "one", REBOOT).await?;
-    becomes(admin, "one", COMPLETE, false).await?;
+    set_drain_request(admin, "one", REBOOT).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, false).await?;
     ensure!(
         !is_deleted(admin, "stays").await?,
         "the only node is not emptied"
     );
-    back(admin, &["one"]).await?;
+    finish_drain(admin, &["one"]).await?;
 
     // With two nodes, the operator cordons and drains the one that needs a reboot.
     join(admin, "two", &json!({})).await?;
-    ask(admin, "one", REBOOT).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", REBOOT).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "stays").await?, "the pod is still there");
-    back(admin, &["one"]).await?;
+    finish_drain(admin, &["one"]).await?;
 
     // Two of three nodes request a drain. They drain one after the other.
     join(admin, "three", &json!({})).await?;
     for node in ["one", "two"] {
-        ask(admin, node, DRAIN).await?;
+        set_drain_request(admin, node, DRAIN).await?;
     }
     settles(admin, &["one", "two"], COMPLETE, 1).await?;
     let (first, second) = if current(admin, "one").await? == COMPLETE {
@@ -91,14 +91,14 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
         ("two", "one")
     };
     has_event(admin, second, "Normal", "DrainWaiting", "draining now").await?;
-    back(admin, &[first]).await?;
-    becomes(admin, second, COMPLETE, true).await?;
+    finish_drain(admin, &[first]).await?;
+    wait_for_drain_state(admin, second, COMPLETE, true).await?;
     // A deleted node no longer counts as a drain.
-    ask(admin, "three", DRAIN).await?;
+    set_drain_request(admin, "three", DRAIN).await?;
     settles(admin, &["three"], IDLE, 1).await?;
     leave(admin, &[second]).await?;
-    becomes(admin, "three", COMPLETE, true).await?;
-    back(admin, &["three"]).await?;
+    wait_for_drain_state(admin, "three", COMPLETE, true).await?;
+    finish_drain(admin, &["three"]).await?;
     scene.was_allowed_everything()
 }
 
@@ -118,10 +118,10 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     admin.create(&unmanaged).await?;
     admin.create(&pool("bm", Some("bm"), Some(2))).await?;
     for node in ["one", "two"] {
-        ask(admin, node, DRAIN).await?;
+        set_drain_request(admin, node, DRAIN).await?;
     }
     settles(admin, &nodes, COMPLETE, 2).await?;
-    ask(admin, "three", DRAIN).await?;
+    set_drain_request(admin, "three", DRAIN).await?;
     settles(admin, &nodes, COMPLETE, 2).await?;
     // The pool has no limit any more.
     let unlimited = json!({ "spec": { "maxUnavailable": null } });
@@ -133,8 +133,8 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     admin
         .merge(POOL, "bm", &json!({ "spec": { "maxUnavailable": 0 } }))
         .await?;
-    back(admin, &nodes).await?;
-    ask(admin, "one", DRAIN).await?;
+    finish_drain(admin, &nodes).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     has_event(
         admin,
         "one",
@@ -147,8 +147,8 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     admin
         .merge(POOL, "bm", &json!({ "spec": { "maxUnavailable": "1%" } }))
         .await?;
-    becomes(admin, "one", COMPLETE, true).await?;
-    back(admin, &["one"]).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    finish_drain(admin, &["one"]).await?;
 
     // A blocked node in one pool does not affect another pool.
     admin
@@ -163,27 +163,27 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
             .create(&unkillable_pod(&format!("on-{node}"), node))
             .await?;
     }
-    ask(admin, "two", REBOOT).await?;
-    becomes(admin, "two", DRAINING, true).await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "two", REBOOT).await?;
+    wait_for_drain_state(admin, "two", DRAINING, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     is(admin, "two", DRAINING, true).await?;
-    back(admin, &["one"]).await?;
+    finish_drain(admin, &["one"]).await?;
     // If the config daemon cancels a drain, the operator uncordons the node.
-    back(admin, &["two"]).await?;
+    finish_drain(admin, &["two"]).await?;
 
     // With one pool for all nodes, two blocked nodes drain at the same time.
     admin.delete(POOL, "bm").await?;
     admin.create(&pool("all", None, Some(10))).await?;
     for node in ["two", "three"] {
-        ask(admin, node, REBOOT).await?;
+        set_drain_request(admin, node, REBOOT).await?;
     }
     settles(admin, &["two", "three"], DRAINING, 2).await?;
     for node in ["two", "three"] {
         let_go(admin, &format!("on-{node}")).await?;
-        becomes(admin, node, COMPLETE, true).await?;
+        wait_for_drain_state(admin, node, COMPLETE, true).await?;
     }
-    back(admin, &["two", "three"]).await?;
+    finish_drain(admin, &["two", "three"]).await?;
     scene.was_allowed_everything()
 }
 
@@ -198,8 +198,8 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     let cordon = |cordoned: bool| json!({ "spec": { "unschedulable": cordoned } });
     admin.merge(NODE, "unmanaged", &cordon(true)).await?;
     for node in ["unmanaged", "managed", "deselected"] {
-        ask(admin, node, DRAIN).await?;
-        becomes(admin, node, COMPLETE, true).await?;
+        set_drain_request(admin, node, DRAIN).await?;
+        wait_for_drain_state(admin, node, COMPLETE, true).await?;
     }
     // If another user removes and sets the cordon again, the cordon belongs to that user.
     admin.merge(NODE, "managed", &cordon(false)).await?;
@@ -211,8 +211,8 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     .await?;
     admin.merge(NODE, "managed", &cordon(true)).await?;
     for node in ["unmanaged", "managed"] {
-        ask(admin, node, IDLE).await?;
-        becomes(admin, node, IDLE, true).await?;
+        set_drain_request(admin, node, IDLE).await?;
+        wait_for_drain_state(admin, node, IDLE, true).await?;
     }
     // If a node state is deleted, the operator removes its cordon.
     admin.delete(NODE_STATE, "deselected").await?;
@@ -238,12 +238,12 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
         is(admin, "reference", COMPLETE, true).await
     })
     .await?;
-    back(admin, &["reference"]).await?;
+    finish_drain(admin, &["reference"]).await?;
     // Invalid states: one counts as Idle, and the other causes an Event.
     let odd = json!({ "metadata": { "annotations": { CURRENT: "Unheard" } } });
     admin.merge(NODE_STATE, "reference", &odd).await?;
-    becomes(admin, "reference", IDLE, false).await?;
-    ask(admin, "reference", "Unheard_Of").await?;
+    wait_for_drain_state(admin, "reference", IDLE, false).await?;
+    set_drain_request(admin, "reference", "Unheard_Of").await?;
     has_event(admin, "reference", "Warning", "DrainBlocked", "Unheard_Of").await?;
     scene.was_allowed_everything()
 }

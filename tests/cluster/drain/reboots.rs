@@ -9,8 +9,8 @@ async fn a_spec_with_a_reboot_takes_a_finished_drain_back_across_a_failover() ->
     let mut plain = plain_pod("plain", "one");
     plain["metadata"]["finalizers"] = json!(["example.com/hold"]);
     admin.create(&plain).await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     change_policy(admin, &json!({ "mtu": 9000 })).await?;
     has_spec(admin, "one", "/mtu", &json!(9000)).await?;
     is(admin, "one", COMPLETE, true).await?;
@@ -24,9 +24,9 @@ async fn a_spec_with_a_reboot_takes_a_finished_drain_back_across_a_failover() ->
     scene.is_deleted(POD, "default/second").await?;
     is(admin, "one", DRAINING, true).await?;
     let_go(admin, "plain").await?;
-    becomes(admin, "one", COMPLETE, true).await?;
-    ask(admin, "one", IDLE).await?;
-    becomes(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
     scene.was_allowed_everything()
 }
 
@@ -37,8 +37,8 @@ async fn a_firmware_change_evicts_all_pods_despite_an_old_request_and_an_uncordo
     admin.create(&plain_pod("plain", "one")).await?;
     let connectx = json!({ "vendor": "15b3", "deviceID": "1017", "totalvfs": 8 });
     report(admin, "one", "InProgress", &connectx).await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "plain").await?);
 
     admin.create(&plain_pod("late", "one")).await?;
@@ -46,7 +46,7 @@ async fn a_firmware_change_evicts_all_pods_despite_an_old_request_and_an_uncordo
         .merge(NODE, "one", &json!({ "spec": { "unschedulable": false } }))
         .await?;
     scene.is_deleted(POD, "default/late").await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     scene.was_allowed_everything()
 }
 
@@ -68,8 +68,8 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
         admin
             .merge(NODE, "server", &json!({ "spec": { "taints": taints } }))
             .await?;
-        ask(admin, "worker", REBOOT).await?;
-        becomes(admin, "worker", COMPLETE, true).await?;
+        set_drain_request(admin, "worker", REBOOT).await?;
+        wait_for_drain_state(admin, "worker", COMPLETE, true).await?;
         let mut left = 0;
         for name in ["a", "b"] {
             left += usize::from(
@@ -81,8 +81,8 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
         }
         ensure!(left == expected, "{left} replicas are left");
         ensure!(is_deleted(admin, "other").await?);
-        ask(admin, "worker", IDLE).await?;
-        becomes(admin, "worker", IDLE, false).await?;
+        set_drain_request(admin, "worker", IDLE).await?;
+        wait_for_drain_state(admin, "worker", IDLE, false).await?;
     }
     scene.was_allowed_everything()
 }

@@ -50,8 +50,8 @@ async fn a_drain_evicts_the_pods_of_former_policies_and_no_pod_with_only_a_gpu()
 
     // A new process has never seen the policy.
     scene.operator.start()?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "first").await? && is_deleted(admin, "renamed").await?);
     ensure!(
         !is_deleted(admin, "gpu").await?,

@@ -178,7 +178,7 @@ async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
         .create(&world::custom(POOL, "all", &json!({ "maxUnavailable": 0 })))
         .await?;
     join(&admin, "one", &json!({})).await?;
-    ask(&admin, "one", DRAIN).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
     let is_blocked = async || {
         let condition = world::condition(&admin.must_get(CONFIG, "default").await?, "Draining")?;
         ensure!(condition["reason"] == "DrainBlocked", "{condition}");
@@ -208,13 +208,13 @@ async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
     for node in ["a", "b"] {
         join(&admin, node, &json!({})).await?;
     }
-    ask(&admin, "a", DRAIN).await?;
+    set_drain_request(&admin, "a", DRAIN).await?;
     scene.operator.start()?;
     scene.operator.ready().await?;
 
     // The previous leader drains the other node, and ends.
     gateway.make(Trouble::StaleWatch(&["nodes", "sriovnetworknodestates"]));
-    ask(&admin, "b", DRAIN).await?;
+    set_drain_request(&admin, "b", DRAIN).await?;
     let drained = json!({ "metadata": { "annotations": { CURRENT: COMPLETE } } });
     admin.merge(NODE_STATE, "b", &drained).await?;
     admin.delete(LEASE, "sriov-operator").await?;

@@ -60,13 +60,13 @@ async fn a_node_without_progress_is_reported_with_the_nodes_that_wait_for_it() -
     admin.merge_status(POD, &name, &crashing).await?;
 
     // The node is drained, and its config daemon does not finish.
-    ask(&admin, "one", DRAIN).await?;
-    becomes(&admin, "one", COMPLETE, true).await?;
+    set_drain_request(&admin, "one", DRAIN).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
     for node in nodes {
         report(&admin, node, "InProgress").await?;
     }
     for node in ["two", "three"] {
-        ask(&admin, node, DRAIN).await?;
+        set_drain_request(&admin, node, DRAIN).await?;
     }
     let expected = [
         "one: the config daemon has made no progress since 2",
@@ -103,7 +103,7 @@ async fn a_node_without_progress_is_reported_with_the_nodes_that_wait_for_it() -
 
     for node in nodes.into_iter().rev() {
         report(&admin, node, "Succeeded").await?;
-        ask(&admin, node, IDLE).await?;
+        set_drain_request(&admin, node, IDLE).await?;
     }
     condition_is(&admin, "False", &[]).await?;
     scene.was_allowed_everything()

@@ -51,7 +51,7 @@ async fn a_late_drain_is_reported_and_can_delete_protected_pods() -> Result<()> 
     join(admin, "other", &json!({})).await?;
     guarded_pod(admin, "one").await?;
     pool(admin, "2s", None).await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     let note = "and has exceeded 2s, the time limit of pool all: the operator continues; pod default/guarded is not evicted";
     has_event(admin, "one", "Warning", "DrainBlocked", note).await?;
     eventually(PATIENCE, "the condition", async || {
@@ -73,7 +73,7 @@ async fn a_late_drain_is_reported_and_can_delete_protected_pods() -> Result<()> 
     let other = annotations("2s", Some("delete-pods"));
     admin.merge(POOL, "all", &other).await?;
     scene.operator.start()?;
-    becomes(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "guarded").await?, "the pod still exists");
     let state = admin.must_get(NODE_STATE, "one").await?;
     ensure!(annotation(&state, STARTED) == started, "{state}");
@@ -106,8 +106,8 @@ async fn an_event_names_an_invalid_time_limit() -> Result<()> {
     // An invalid time limit counts as missing.
     join(admin, "one", &json!({})).await?;
     guarded_pod(admin, "one").await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", DRAINING, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, true).await?;
     throughout(Duration::from_secs(2), "the drain", async || {
         is(admin, "one", DRAINING, true).await
     })
@@ -123,21 +123,21 @@ async fn a_new_request_does_not_wait_for_a_drain_that_was_given_up() -> Result<(
     join(admin, "one", &json!({})).await?;
     guarded_pod(admin, "one").await?;
     pool(admin, "4s", Some("give-up")).await?;
-    ask(admin, "one", DRAIN).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
     has_event(admin, "one", "Warning", "DrainGivenUp", "guarded").await?;
     let waits = "the operator gave up the drain of the node at";
     has_event(admin, "one", "Warning", "DrainBlocked", waits).await?;
     admin
         .merge(POOL, "all", &annotations("1h", Some("give-up")))
         .await?;
-    ask(admin, "one", IDLE).await?;
+    set_drain_request(admin, "one", IDLE).await?;
     eventually(PATIENCE, "the end of the wait", async || {
         let state = admin.must_get(NODE_STATE, "one").await?;
         ensure!(annotation(&state, GIVEN_UP).is_empty(), "{state}");
         Ok(())
     })
     .await?;
-    ask(admin, "one", DRAIN).await?;
-    becomes(admin, "one", DRAINING, true).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, true).await?;
     scene.was_allowed_everything()
 }

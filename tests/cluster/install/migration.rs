@@ -206,14 +206,14 @@ async fn equal_objects_are_not_written_and_the_current_drain_ends() -> Result<()
     );
 
     // The config daemon of the second node finishes. After that, the first node drains.
-    ask(&admin, "two", "Idle").await?;
-    becomes(&admin, "two", "Idle", false).await?;
-    ask(&admin, "one", "Drain_Required").await?;
-    becomes(&admin, "one", "DrainComplete", true).await?;
+    set_drain_request(&admin, "two", "Idle").await?;
+    wait_for_drain_state(&admin, "two", "Idle", false).await?;
+    set_drain_request(&admin, "one", "Drain_Required").await?;
+    wait_for_drain_state(&admin, "one", "DrainComplete", true).await?;
 
     // Back: the upstream operator ends a drain of this operator, and its config daemons continue.
     scene.operator.stop().await?;
-    ask(&admin, "one", "Idle").await?;
+    set_drain_request(&admin, "one", "Idle").await?;
     admin
         .merge(NODE, "one", &json!({ "spec": { "unschedulable": false } }))
         .await?;
@@ -230,7 +230,7 @@ async fn equal_objects_are_not_written_and_the_current_drain_ends() -> Result<()
         Ok(())
     })
     .await?;
-    becomes(&admin, "one", "Idle", false).await?;
+    wait_for_drain_state(&admin, "one", "Idle", false).await?;
     scene.was_allowed_everything()
 }
 
@@ -240,12 +240,17 @@ async fn annotate(admin: &User, kind: Kind, name: &str, key: &str, value: &str) 
 }
 
 /// Writes an annotation like a config daemon.
-async fn ask(admin: &User, node: &str, what: &str) -> Result<()> {
+async fn set_drain_request(admin: &User, node: &str, what: &str) -> Result<()> {
     annotate(admin, NODE, node, STATE, what).await?;
     annotate(admin, NODE_STATE, node, DESIRED, what).await
 }
 
-async fn becomes(admin: &User, node: &str, current: &str, cordoned: bool) -> Result<()> {
+async fn wait_for_drain_state(
+    admin: &User,
+    node: &str,
+    current: &str,
+    cordoned: bool,
+) -> Result<()> {
     eventually(PATIENCE, &format!("{node} to be {current}"), async || {
         let state = admin.must_get(NODE_STATE, node).await?;
         ensure!(
