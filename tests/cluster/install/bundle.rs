@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::offline::chart::bundle::install_spec;
+use crate::support::NAMESPACE;
 use crate::support::helm::{RELEASE, environment};
 use crate::support::kinds::{CONFIG_MAP, ROLE};
 use crate::support::scene::{PATIENCE, Scene};
@@ -30,10 +31,11 @@ async fn a_nic_of_the_user_outlasts_the_earlier_bundle() -> Result<()> {
         "name": "sriov-operator.v0.2.0", "uid": "earlier",
     });
     let earlier = json!({
-        "metadata": { "ownerReferences": [owner] },
+        "apiVersion": "v1", "kind": "ConfigMap",
+        "metadata": { "name": LIST, "namespace": NAMESPACE, "ownerReferences": [owner] },
         "data": { "MyNIC": "8086 1521 1520" },
     });
-    scene.admin().merge(CONFIG_MAP, LIST, &earlier).await?;
+    scene.admin().create(&earlier).await?;
     scene
         .operator
         .set("BUNDLED_NICS", &variables["BUNDLED_NICS"]);
