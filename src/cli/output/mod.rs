@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::{
     report::{Report, TextStyle},
-    shortened::Shortened,
+    shortened::{Shortened, join_names},
     text::{BAD, ColoredText, GOOD, STRONG, paint, render, templates},
 };
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::io::stdout;
 
-use minijinja::{Environment, Error, Value as Variable, value::Serde};
+use minijinja::{Error, Value as Variable, value::Serde};
 use serde::Serialize;
 use terminal_size::{Width, terminal_size_of};
 
@@ -24,18 +24,14 @@ pub(crate) struct TextStyle {
 pub(crate) trait Report: Serialize + Sized {
     fn template(is_wide: bool) -> &'static str;
 
-    /// Adds the filters and the variables that only this template needs.
-    fn prepare(&self, _environment: &mut Environment<'static>) {}
-
     /// Chooses, sorts and words the rows of the text. The template has the result as `screen`, and
     /// only lays it out.
-    fn screen(&self, _is_wide: bool) -> impl Serialize {}
+    fn screen(&self, is_wide: bool) -> impl Serialize;
 
     /// Returns the text for people.
     fn render(&self, style: TextStyle) -> Result<String, Error> {
         let mut environment = templates(style.colors)?;
         environment.add_global("wide", style.is_wide);
-        self.prepare(&mut environment);
         let screen = self.screen(style.is_wide);
         environment.add_global("screen", Variable::from(Serde(&screen)));
         let template = Self::template(style.is_wide);

@@ -2,6 +2,8 @@
 
 use serde::Serialize;
 
+use crate::base::text::ShortList;
+
 /// The first items of a list, and the number of the others.
 #[derive(Debug, Serialize)]
 pub(crate) struct Shortened<T> {
@@ -26,6 +28,15 @@ impl<T> Shortened<T> {
             shown: self.shown.into_iter().map(convert).collect(),
             hidden: self.hidden,
         }
+    }
+}
+
+/// Joins the first names and counts the others. The wide output gets all names.
+pub(crate) fn join_names(names: &[String], is_wide: bool) -> String {
+    if is_wide {
+        names.join(", ")
+    } else {
+        names.iter().collect::<ShortList>().join(", ")
     }
 }
 

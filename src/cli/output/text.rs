@@ -3,13 +3,13 @@
 use std::borrow::Cow;
 
 use minijinja::{
-    AutoEscape, Environment, Error, Output, State, UndefinedBehavior, Value as Variable,
+    AutoEscape, Environment, Error, ErrorKind, Output, State, UndefinedBehavior, Value as Variable,
     syntax::SyntaxConfig, value::Serde,
 };
 use serde::Serialize;
 
 use super::{shortened::more, table::align_tables};
-use crate::base::text::{ShortList, escape_control};
+use crate::base::text::escape_control;
 
 /// The codes of the colors.
 pub(crate) const GOOD: u8 = 32;
@@ -60,9 +60,14 @@ pub(crate) fn paint(text: &str, code: u8, colors: bool) -> String {
 
 /// Returns an environment for templates of text for people.
 ///
-/// Neighboring lines with tabs are the rows of a table. The filters `good`, `bad`, `warn` and `strong` color a text if `colors` is
-/// true, `json` writes a value as JSON, and `few` writes the first items of a list and the number of the others.
-/// `colored` prints a [`ColoredText`], and `more` counts the items that a shortened list hides.
+/// Neighboring lines with tabs are the rows of a table. An undefined value is an error, so a
+/// template must not read a field that the JSON can omit. The filters are:
+///
+/// - `good`, `bad`, `warn` and `strong` color a text if `colors` is true.
+/// - `colored` prints a [`ColoredText`].
+/// - `more` counts the items that a shortened list hides.
+/// - `number` aligns the number of an item in a list.
+/// - `json` writes a value as JSON.
 pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
     let mut environment = Environment::new();
     let syntax = SyntaxConfig::builder()
@@ -70,9 +75,8 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
         .lstrip_blocks(true)
         .build()?;
     environment.set_syntax(syntax);
-    environment.set_undefined_behavior(UndefinedBehavior::Chainable);
-    // Marks the text of macros as safe, so that it is not escaped again.
-    environment.set_auto_escape_callback(|_| AutoEscape::Html);
+    environment.set_undefined_behavior(UndefinedBehavior::Strict);
+    environment.set_auto_escape_callback(|_| AutoEscape::None);
     environment.set_formatter(write_escaped);
     for (name, code) in [
         ("good", GOOD),
@@ -80,14 +84,15 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
         ("warn", WARN),
         ("strong", STRONG),
     ] {
-        environment.add_filter(name, move |text: Variable| {
-            Variable::from_safe_string(paint(&escaped(&text), code, colors))
+        environment.add_filter(name, move |text: Variable| -> Result<Variable, Error> {
+            let text = escaped(defined(&text)?);
+            Ok(Variable::from_safe_string(paint(&text, code, colors)))
         });
     }
     environment.add_filter(
         "colored",
         move |value: Variable| -> Result<Variable, Error> {
-            let text = escaped(&value.get_attr("text")?);
+            let text = escaped(defined(&value.get_attr("text")?)?);
             let painted = match u8::try_from(value.get_attr("color")?) {
                 Ok(code) => paint(&text, code, colors),
                 Err(_) => text.into_owned(),
@@ -96,11 +101,9 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
         },
     );
     environment.add_filter("more", more);
-    environment.add_filter("json", |value: Variable| {
-        serde_json::to_string(&value).unwrap_or_default()
-    });
-    environment.add_filter("few", |items: Vec<String>| {
-        items.into_iter().collect::<ShortList>().join(", ")
+    environment.add_filter("number", |number: usize| format!("{number:>2}"));
+    environment.add_filter("json", |value: Variable| -> Result<String, Error> {
+        Ok(serde_json::to_string(defined(&value)?).unwrap_or_default())
     });
     Ok(environment)
 }
@@ -120,10 +123,15 @@ fn write_escaped(out: &mut Output, _: &mut State, value: &Variable) -> Result<()
     Ok(())
 }
 
-fn escaped(value: &Variable) -> Cow<'static, str> {
+/// Rejects an undefined argument of a filter, which even the strict mode passes on.
+fn defined(value: &Variable) -> Result<&Variable, Error> {
     if value.is_undefined() {
-        return "".into();
+        return Err(ErrorKind::UndefinedError.into());
     }
+    Ok(value)
+}
+
+fn escaped(value: &Variable) -> Cow<'static, str> {
     let text = value.to_string();
     if value.is_safe() {
         text.into()
@@ -137,6 +145,25 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_misspelled_field_is_an_error() {
+        let environment = templates(false).unwrap();
+        let value = json!({"row": {"name": "a"}});
+        for template in [
+            "{{ row.other }}",
+            "{{ row.other or '-' }}",
+            "{{ row.other | good }}",
+            "{{ row.other | colored }}",
+            "{{ row | colored }}",
+            "{{ row.other | json }}",
+            "{% if row.other %}a{% endif %}",
+            "{% for it in row.other %}a{% endfor %}",
+        ] {
+            let error = render(&environment, template, &value).unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::UndefinedError, "{template}");
+        }
+    }
 
     #[test]
     fn colors_do_not_move_columns_and_data_has_none() {

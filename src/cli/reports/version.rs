@@ -22,13 +22,13 @@ pub(crate) struct ClusterVersions {
 #[derive(Debug, Serialize)]
 pub(crate) struct OperatorVersion {
     /// The version of the chart or the manifests.
-    version: Option<String>,
-    image: String,
+    pub(crate) version: Option<String>,
+    pub(crate) image: String,
 }
 
 #[derive(Debug, Serialize)]
 pub(crate) struct KubernetesVersion {
-    version: String,
+    pub(crate) version: String,
 }
 
 impl ClusterVersions {

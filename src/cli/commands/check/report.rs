@@ -17,7 +17,7 @@ pub(crate) struct CheckReport {
     pub(crate) allowed: bool,
     /// True if the objects were checked without a cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    offline: bool,
+    pub(super) offline: bool,
     /// The namespace of the operator. Without a cluster, it follows from the files.
     namespace: String,
     pub(crate) objects: Vec<CheckedObject>,

@@ -13,7 +13,7 @@ use crate::{
         output::{ColoredText, Report, Shortened},
         snapshot::{checker::CheckedObject, directory::IgnoredFile},
     },
-    rules::validate::NicClaim,
+    rules::{network::RESOURCE_ANNOTATION, validate::NicClaim},
 };
 
 /// The most NICs of a policy that the default output shows.
@@ -30,6 +30,7 @@ struct CheckScreen<'a> {
     foreign_files: Shortened<&'a IgnoredFile>,
     unusable_files: Vec<&'a IgnoredFile>,
     denied: usize,
+    is_offline: bool,
 }
 
 #[derive(Serialize)]
@@ -38,9 +39,14 @@ struct ObjectLines<'a> {
     verdict: ColoredText,
     errors: Vec<String>,
     /// The cells of the NICs of a policy.
-    nics: Option<Shortened<[String; 4]>>,
+    nics: Shortened<[String; 4]>,
+    selects_no_nic: bool,
+    /// The line about the NetworkAttachmentDefinition of a network.
+    definition: Option<String>,
     /// The CNI configuration of a network.
     config: Vec<String>,
+    /// The path and the value of each field that the injector adds to a pod.
+    injected: Vec<(&'a Value, &'a Value)>,
 }
 
 #[derive(Serialize)]
@@ -89,6 +95,7 @@ impl Report for CheckReport {
             foreign_files: Shortened::new(foreign_files, MAX_ITEMS, is_wide),
             unusable_files,
             denied: self.objects.iter().filter(|it| !it.allowed).count(),
+            is_offline: self.offline,
         }
     }
 }
@@ -112,11 +119,8 @@ fn object_lines<'a>(
     changed_nodes: &BTreeSet<&str>,
     is_wide: bool,
 ) -> ObjectLines<'a> {
-    let nics = object.claims.as_ref().map(|claims| {
-        let mut claims: Vec<&NicClaim> = claims.iter().collect();
-        claims.sort_by_key(|claim| !changed_nodes.contains(claim.node.as_str()));
-        Shortened::new(claims, MAX_NICS, is_wide).map(claim_cells)
-    });
+    let mut claims: Vec<&NicClaim> = object.claims.iter().flatten().collect();
+    claims.sort_by_key(|claim| !changed_nodes.contains(claim.node.as_str()));
     ObjectLines {
         object,
         verdict: if object.allowed {
@@ -125,11 +129,19 @@ fn object_lines<'a>(
             ColoredText::bad("denied")
         },
         errors: object.errors.iter().map(ToString::to_string).collect(),
-        nics,
+        nics: Shortened::new(claims, MAX_NICS, is_wide).map(claim_cells),
+        selects_no_nic: object.claims.as_ref().is_some_and(Vec::is_empty),
+        definition: object.nad.as_ref().map(definition_text),
         config: object
             .nad
             .iter()
             .flat_map(|nad| config_lines(nad, is_wide))
+            .collect(),
+        injected: object
+            .patch
+            .iter()
+            .flatten()
+            .map(|operation| (&operation["path"], &operation["value"]))
             .collect(),
     }
 }
@@ -150,6 +162,16 @@ fn claim_cells(claim: &NicClaim) -> [String; 4] {
         claim.pci_address.clone(),
         vfs,
     ]
+}
+
+fn definition_text(nad: &Value) -> String {
+    let metadata = &nad["metadata"];
+    let namespace = metadata["namespace"].as_str().unwrap_or_default();
+    let name = metadata["name"].as_str().unwrap_or_default();
+    let resource = metadata["annotations"][RESOURCE_ANNOTATION]
+        .as_str()
+        .unwrap_or_default();
+    format!("NetworkAttachmentDefinition {namespace}/{name}, resource {resource}")
 }
 
 /// Returns the CNI configuration. The default output joins its many short lines.

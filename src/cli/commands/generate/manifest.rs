@@ -1,7 +1,8 @@
 //! Writes the objects as YAML with comments.
 
 use minijinja::{
-    AutoEscape, Environment, Error, Value as Variable, syntax::SyntaxConfig, value::Serde,
+    AutoEscape, Environment, Error, UndefinedBehavior, Value as Variable, syntax::SyntaxConfig,
+    value::Serde,
 };
 use serde_json::{Value, json};
 
@@ -36,10 +37,18 @@ pub(super) fn write(
             pf_names,
             root_devices,
             is_shared,
-        } => {
-            json!({"pfNames": pf_names, "rootDevices": root_devices, "isShared": is_shared})
-        }
-        NicChoice::Virtual(network) => json!({"netFilter": network}),
+        } => json!({
+            "netFilter": null,
+            "pfNames": pf_names,
+            "rootDevices": root_devices,
+            "isShared": is_shared,
+        }),
+        NicChoice::Virtual(network) => json!({
+            "netFilter": network,
+            "pfNames": [],
+            "rootDevices": [],
+            "isShared": false,
+        }),
     };
     let config = ipam.map(Ipam::config);
     let ipam_field = config
@@ -79,6 +88,7 @@ pub(super) fn write(
         .lstrip_blocks(true)
         .build()?;
     environment.set_syntax(syntax);
+    environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_auto_escape_callback(|_| AutoEscape::None);
     // Each value passes through `scalar`, so that the template cannot forget one.
     environment.set_formatter(|out, _, value| {

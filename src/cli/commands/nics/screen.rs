@@ -4,9 +4,9 @@ use serde::Serialize;
 
 use super::report::{ListedNic, NicReport, NodeGroup};
 use crate::{
-    base::text::{ShortList, node_count},
+    base::text::node_count,
     cli::{
-        output::{ColoredText, Report, Shortened},
+        output::{ColoredText, Report, Shortened, join_names},
         snapshot::node::{ALLOW_NIC, LinkState},
     },
 };
@@ -79,14 +79,6 @@ fn is_unusable(nic: &ListedNic) -> bool {
         || (nic.total_vfs == 0 && nic.net_filter.is_none())
 }
 
-fn names(nodes: &[String], is_wide: bool) -> String {
-    if is_wide {
-        nodes.join(", ")
-    } else {
-        nodes.iter().collect::<ShortList>().join(", ")
-    }
-}
-
 fn other_nodes(report: &NicReport, is_wide: bool) -> Vec<String> {
     let mut lines = Vec::new();
     for (nodes, missing) in [
@@ -101,7 +93,7 @@ fn other_nodes(report: &NicReport, is_wide: bool) -> Vec<String> {
             let count = node_count(nodes.len());
             lines.push(format!(
                 "{count} without {missing}: {}",
-                names(nodes, is_wide)
+                join_names(nodes, is_wide)
             ));
         }
     }
@@ -113,7 +105,7 @@ fn group_table(group: &NodeGroup, is_wide: bool) -> GroupTable<'_> {
         title: format!(
             "{}: {}",
             node_count(group.nodes.len()),
-            names(&group.nodes, is_wide)
+            join_names(&group.nodes, is_wide)
         ),
         rows: group.nics.iter().map(|nic| nic_row(nic, is_wide)).collect(),
         notes: group.nics.iter().flat_map(notes).collect(),

@@ -1,11 +1,7 @@
 //! The plan for all nodes, which is also the format of `--output json`.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
-use minijinja::{Environment, Value as Variable, value::Serde};
 use serde::Serialize;
 
 use super::{
@@ -17,17 +13,14 @@ use super::{
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
-    cli::{
-        output::Report,
-        snapshot::{
-            cluster_state::ClusterState,
-            held_nodes::{self, HeldGroup},
-        },
+    cli::snapshot::{
+        cluster_state::ClusterState,
+        held_nodes::{self, HeldGroup},
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
         model::ClusterView,
-        node::config_daemon::{NodeChange, NodeEffect},
+        node::config_daemon::NodeEffect,
         validate::node_policy::find_wait,
     },
 };
@@ -38,13 +31,13 @@ const TWO_STEPS: &str = "the files are valid only after the deletion, and the no
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RolloutReport {
-    summary: EffectCounts,
+    pub(super) summary: EffectCounts,
     /// The nodes that change, sorted by name.
-    nodes: Vec<PlannedNode>,
+    pub(super) nodes: Vec<PlannedNode>,
     /// The order in which the nodes drain.
-    drains: Vec<PlannedDrains>,
+    pub(super) drains: Vec<PlannedDrains>,
     /// The nodes whose changes wait.
-    held: Vec<HeldGroup>,
+    pub(super) held: Vec<HeldGroup>,
     /// The pods that drains evict and that a `PodDisruptionBudget` protects. Empty without a running cluster.
     pub(crate) protected_pods: Vec<ProtectedPod>,
     /// The pods that keep running while their VFs change. Empty without a running cluster.
@@ -57,35 +50,28 @@ pub(crate) struct RolloutReport {
 
 /// The number of nodes with each effect.
 #[derive(Debug, Default, Serialize)]
-struct EffectCounts {
-    restart: usize,
-    drain: usize,
-    configure: usize,
-    fail: usize,
-    nothing: usize,
+pub(super) struct EffectCounts {
+    pub(super) restart: usize,
+    pub(super) drain: usize,
+    pub(super) configure: usize,
+    pub(super) fail: usize,
+    pub(super) nothing: usize,
     /// The nodes for which a worse effect is possible. They are also counted under their certain effect.
-    unclear: usize,
+    pub(super) unclear: usize,
 }
 
 /// The nodes that drain under one limit.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct PlannedDrains {
+pub(super) struct PlannedDrains {
     /// `None` for nodes without a pool.
-    pool: Option<String>,
+    pub(super) pool: Option<String>,
     /// The number of nodes that drain at the same time. `None` if no node drains.
-    at_once: Option<usize>,
+    pub(super) at_once: Option<usize>,
     /// The reason why no node drains.
     #[serde(skip_serializing_if = "Option::is_none")]
-    blocked: Option<String>,
-    nodes: Vec<String>,
-}
-
-/// Nodes with equal changes.
-#[derive(Serialize)]
-struct EqualNodes<'a> {
-    nodes: Vec<&'a str>,
-    changes: &'a [NodeChange],
+    pub(super) blocked: Option<String>,
+    pub(super) nodes: Vec<String>,
 }
 
 impl RolloutReport {
@@ -140,31 +126,6 @@ impl RolloutReport {
             moved_vf_pods: Vec::new(),
             notes,
         }
-    }
-
-    /// Groups the nodes by their changes. The order is: failures, reboots, possible reboots, drains.
-    fn groups(&self) -> Vec<EqualNodes<'_>> {
-        let mut groups = BTreeMap::new();
-        for node in &self.nodes {
-            let is_reboot = |effect| effect == Some(NodeEffect::Restart);
-            let rank = (
-                node.effect == NodeEffect::Fail,
-                is_reboot(Some(node.effect)),
-                is_reboot(node.possible_effect),
-                node.effect,
-            );
-            let changes = node
-                .changes
-                .iter()
-                .map(|it| (&it.nic, it.effect, it.is_certain, &it.text));
-            let group = groups.entry((Reverse(rank), changes.collect::<Vec<_>>()));
-            let group = group.or_insert_with(|| EqualNodes {
-                nodes: Vec::new(),
-                changes: &node.changes,
-            });
-            group.nodes.push(&node.name);
-        }
-        groups.into_values().collect()
     }
 
     /// Returns which pods are evicted from each node.
@@ -244,14 +205,4 @@ fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
         nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
     });
     drains.collect()
-}
-
-impl Report for RolloutReport {
-    fn template(_: bool) -> &'static str {
-        include_str!("report.txt")
-    }
-
-    fn prepare(&self, environment: &mut Environment<'static>) {
-        environment.add_global("groups", Variable::from(Serde(&self.groups())));
-    }
 }

@@ -10,6 +10,7 @@ mod checks;
 mod facts;
 mod permissions;
 mod report;
+mod screen;
 #[cfg(test)]
 mod tests;
 

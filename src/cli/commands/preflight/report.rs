@@ -1,9 +1,8 @@
 //! The results of the checks.
 
-use minijinja::Environment;
 use serde::Serialize;
 
-use crate::cli::{output::Report, snapshot::readable::Readable};
+use crate::cli::snapshot::readable::Readable;
 
 #[derive(Debug, Serialize)]
 pub(super) struct PreflightReport {
@@ -71,17 +70,5 @@ impl Finding {
     pub(super) fn with_fix(mut self, step: impl Into<String>) -> Self {
         self.fix.push(step.into());
         self
-    }
-}
-
-impl Report for PreflightReport {
-    fn template(_: bool) -> &'static str {
-        include_str!("report.txt")
-    }
-
-    fn prepare(&self, environment: &mut Environment<'static>) {
-        environment.add_filter("pad", |text: String, width: usize| {
-            format!("{text:<width$}")
-        });
     }
 }

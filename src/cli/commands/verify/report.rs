@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use serde::Serialize;
 
 use super::{failure::TestFailure, network::TestedNetwork, observed::ObservedPod, verdict::route};
-use crate::cli::output::Report;
+use crate::cli::output::{ColoredText, Report};
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -46,6 +46,19 @@ struct PathResult {
     answered: bool,
     largest_sent: Option<u32>,
     largest_received: Option<u32>,
+}
+
+#[derive(Serialize)]
+struct VerifyScreen {
+    paths: Vec<PathRow>,
+}
+
+#[derive(Serialize)]
+struct PathRow {
+    address: IpAddr,
+    answers: ColoredText,
+    sent: String,
+    received: String,
 }
 
 impl VerifyReport {
@@ -131,5 +144,28 @@ impl VerifyReport {
 impl Report for VerifyReport {
     fn template(_: bool) -> &'static str {
         include_str!("report.txt")
+    }
+
+    fn screen(&self, _: bool) -> impl Serialize {
+        VerifyScreen {
+            paths: self.paths.iter().map(path_row).collect(),
+        }
+    }
+}
+
+fn path_row(path: &PathResult) -> PathRow {
+    let size_text = |size: Option<u32>| match size {
+        Some(bytes) => format!("{bytes} bytes"),
+        None => "-".to_owned(),
+    };
+    PathRow {
+        address: path.address,
+        answers: if path.answered {
+            ColoredText::good("yes")
+        } else {
+            ColoredText::bad("no")
+        },
+        sent: size_text(path.largest_sent),
+        received: size_text(path.largest_received),
     }
 }

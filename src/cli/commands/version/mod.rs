@@ -6,7 +6,10 @@ use anyhow::Result;
 use serde::Serialize;
 
 use crate::{
-    base::{fips::IS_FIPS, text::error_chain},
+    base::{
+        fips::IS_FIPS,
+        text::{error_chain, non_empty},
+    },
     cli::{
         output::{self, ReportFormat},
         reports::version::{ClusterVersions, PLUGIN_VERSION},
@@ -19,18 +22,9 @@ use crate::{
 const COMMIT: Option<&str> = option_env!("SRIOV_OPERATOR_COMMIT");
 
 const TEMPLATE: &str = "\
-Plugin:\t{{ plugin.version }}{{ (\", commit \" ~ plugin.commit) if plugin.commit is defined else \"\" }}{{ \", FIPS mode\" if plugin.fips is defined else \"\" }}
-{% if operator is none %}
-Operator:\tnot installed in namespace {{ namespace }}
-{% elif operator.unreadable %}
-Operator:\tunknown: {{ operator.unreadable }}
-{% elif operator %}
-Operator:\t{{ operator.version or \"unknown\" }}, in namespace {{ namespace }}
-Image:\t{{ operator.image }}
-{% endif %}
-{% if kubernetes.version %}
-Kubernetes:\t{{ kubernetes.version }}
-{% endif %}
+{% for label, text in rows %}
+{{ label }}:\t{{ text }}
+{% endfor %}
 ";
 
 /// Print the versions of this program, of the operator and of Kubernetes.
@@ -82,8 +76,51 @@ impl VersionReport {
     }
 
     fn text(&self) -> Result<String> {
-        Ok(output::render(&output::templates(false)?, TEMPLATE, self)?)
+        let mut plugin = self.plugin.version.to_owned();
+        if let Some(commit) = self.plugin.commit {
+            plugin = format!("{plugin}, commit {commit}");
+        }
+        if self.plugin.fips {
+            plugin.push_str(", FIPS mode");
+        }
+        let mut rows = vec![("Plugin", plugin)];
+        if let Some(cluster) = &self.cluster {
+            rows.extend(cluster_rows(cluster));
+        }
+        let screen = serde_json::json!({"rows": rows});
+        Ok(output::render(
+            &output::templates(false)?,
+            TEMPLATE,
+            &screen,
+        )?)
     }
+}
+
+/// Returns the label and the text of each row about the cluster.
+fn cluster_rows(cluster: &ClusterVersions) -> Vec<(&'static str, String)> {
+    let namespace = cluster.namespace.as_deref().unwrap_or_default();
+    let mut rows = match &cluster.operator {
+        Readable::Read(Some(operator)) => {
+            let version = non_empty(operator.version.as_ref()).unwrap_or("unknown");
+            vec![
+                ("Operator", format!("{version}, in namespace {namespace}")),
+                ("Image", operator.image.clone()),
+            ]
+        }
+        Readable::Read(None) => vec![(
+            "Operator",
+            format!("not installed in namespace {namespace}"),
+        )],
+        Readable::Unreadable { unreadable, .. } => {
+            vec![("Operator", format!("unknown: {unreadable}"))]
+        }
+    };
+    if let Some(kubernetes) = cluster.kubernetes.read()
+        && !kubernetes.version.is_empty()
+    {
+        rows.push(("Kubernetes", kubernetes.version.clone()));
+    }
+    rows
 }
 
 impl VersionCommand {

@@ -34,7 +34,7 @@ pub(crate) struct CertificateStatus {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct CertificateDetails {
-    issuer: String,
+    pub(super) issuer: String,
     pub(crate) expires: Option<Timestamp>,
     /// The time when the operator renews the certificate.
     pub(crate) renewal: Option<Timestamp>,

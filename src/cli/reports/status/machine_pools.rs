@@ -16,12 +16,12 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct MachinePoolStatus {
-    name: String,
-    paused: bool,
+    pub(super) name: String,
+    pub(super) paused: bool,
     /// The operator has paused the pool for a drain.
-    paused_for_drain: bool,
+    pub(super) paused_for_drain: bool,
     /// A MachineConfig configures OVS hardware offload for the pool.
-    hardware_offload: Readable<bool>,
+    pub(super) hardware_offload: Readable<bool>,
 }
 
 /// Returns the pools, or `None` if the API server does not know the kind.

@@ -25,6 +25,7 @@ mod tests;
 mod verdict;
 mod webhook_test;
 mod webhooks;
+mod wide;
 
 use self::gather::{StatusObjects, gather};
 pub(crate) use self::report::{StatusReport, StatusVerdict};

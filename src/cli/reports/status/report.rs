@@ -203,15 +203,15 @@ impl MirrorPod {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ConfigStatus {
-    generation: Option<i64>,
+    pub(super) generation: Option<i64>,
     pub(crate) deleting_since: Option<Timestamp>,
     pub(crate) finalizers: Vec<String>,
-    log_level: i64,
+    pub(super) log_level: i64,
     /// True if an annotation of the config pauses the rollout.
-    is_paused: bool,
+    pub(super) is_paused: bool,
     pub(crate) conditions: Vec<ConditionStatus>,
     /// The known feature gates, each with its state.
-    gates: BTreeMap<&'static str, bool>,
+    pub(super) gates: BTreeMap<&'static str, bool>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -221,7 +221,7 @@ pub(crate) struct ConditionStatus {
     pub(crate) status: String,
     pub(crate) reason: String,
     pub(crate) message: String,
-    since: String,
+    pub(super) since: String,
     /// The condition belongs to the current generation.
     pub(crate) current: bool,
 }

@@ -9,6 +9,7 @@ use super::{
     nodes::NodeStatus,
     problems::is_installed,
     report::{StatusProblem, StatusReport, StatusVerdict},
+    webhooks::WebhookAccess,
 };
 use crate::{
     base::text::ShortList,
@@ -23,6 +24,8 @@ use crate::{
 /// The most items of each list.
 const MAX_ITEMS: usize = 5;
 
+pub(super) const PAUSED: &str = "paused; to continue: kubectl sriov rollout resume";
+
 #[derive(Serialize)]
 pub(super) struct StatusSummary<'a> {
     verdict: ColoredText,
@@ -30,6 +33,8 @@ pub(super) struct StatusSummary<'a> {
     /// The label and the text of each row with counts.
     counts: Vec<(&'static str, String)>,
     waits: Shortened<String>,
+    /// The label and the text of each row that suggests a step.
+    advice: Vec<(&'static str, &'static str)>,
     unfinished: Shortened<NodeRow<'a>>,
     not_checked: Shortened<&'a String>,
     problems: Shortened<&'a StatusProblem>,
@@ -60,21 +65,48 @@ impl<'a> StatusSummary<'a> {
         let mut waits: Vec<&HeldGroup> = report.held_nodes.read().into_iter().flatten().collect();
         waits.sort_by_key(|group| group.reason != HoldReason::CanaryFailed.as_str());
         Self {
-            verdict: match report.verdict {
-                StatusVerdict::Healthy => ColoredText::good("Healthy"),
-                StatusVerdict::Progressing => ColoredText::warn("Progressing"),
-                StatusVerdict::Unhealthy => ColoredText::bad("Unhealthy"),
-                StatusVerdict::Unknown => ColoredText::warn("Unknown"),
-            },
+            verdict: verdict_text(report.verdict),
             is_installed: is_installed(report),
             counts: count_rows(report),
             waits: first(waits).map(wait_text),
+            advice: advice_rows(report),
             unfinished: first(unfinished).map(|node| node_row(node, report.observed_at)),
             not_checked: first(&report.not_checked),
             problems: first(&report.problems),
             hint,
         }
     }
+}
+
+pub(super) fn verdict_text(verdict: StatusVerdict) -> ColoredText {
+    match verdict {
+        StatusVerdict::Healthy => ColoredText::good("Healthy"),
+        StatusVerdict::Progressing => ColoredText::warn("Progressing"),
+        StatusVerdict::Unhealthy => ColoredText::bad("Unhealthy"),
+        StatusVerdict::Unknown => ColoredText::warn("Unknown"),
+    }
+}
+
+fn advice_rows(report: &StatusReport) -> Vec<(&'static str, &'static str)> {
+    let mut rows = Vec::new();
+    if let Some(Some(config)) = report.config.read()
+        && config.is_paused
+    {
+        rows.push(("Rollout", PAUSED));
+    }
+    if report.webhook_access.read() == Some(&Some(WebhookAccess::Everyone)) {
+        rows.push((
+            "Advice",
+            "set networkPolicy.webhookClients: every pod reaches the webhooks",
+        ));
+    }
+    if report.replicas_on_every_node == Some(true) {
+        rows.push((
+            "Advice",
+            "set operator.nodeSelector: every node can get the operator's token",
+        ));
+    }
+    rows
 }
 
 fn first<T>(items: impl IntoIterator<Item = T>) -> Shortened<T> {
@@ -138,7 +170,7 @@ fn webhooks_text(report: &StatusReport) -> String {
         };
         parts.push(match status.stored_since {
             Some(since) => {
-                let age = distance(&since.to_string(), report.observed_at);
+                let age = distance(since, report.observed_at);
                 format!("{result} (stored {age} ago)")
             }
             None => result.to_owned(),
@@ -211,16 +243,21 @@ fn node_row(node: &NodeStatus, now: Timestamp) -> NodeRow<'_> {
     NodeRow {
         name: &node.name,
         phase: phase_name(node),
-        duration: distance(since.unwrap_or_default(), now),
+        duration: time_since(since.unwrap_or_default(), now),
         drain: node.drain.as_ref().map_or("-", |drain| &drain.current),
     }
 }
 
+/// Returns the age of a time in an object, or `-` if the time is invalid.
+pub(super) fn time_since(at: &str, now: Timestamp) -> String {
+    match at.parse() {
+        Ok(at) => distance(at, now),
+        Err(_) => "-".to_owned(),
+    }
+}
+
 /// Returns the time between `at` and `now`, such as `90 s` or `5 h`.
-pub(super) fn distance(at: &str, now: Timestamp) -> String {
-    let Ok(at) = at.parse::<Timestamp>() else {
-        return "-".to_owned();
-    };
+pub(super) fn distance(at: Timestamp, now: Timestamp) -> String {
     let seconds = SignedDuration::abs(at.duration_since(now)).as_secs();
     match seconds {
         ..120 => format!("{seconds} s"),

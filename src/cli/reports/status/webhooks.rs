@@ -44,23 +44,23 @@ pub(crate) struct RegisteredWebhook {
     /// True if a further entry denies pods with networks after a failed call.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) required_for_networks: bool,
-    timeout_seconds: i64,
+    pub(super) timeout_seconds: i64,
     pub(crate) ca_bundle: Vec<CaStatus>,
 }
 
 /// A certificate of a `caBundle`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct CaStatus {
-    name: String,
-    expires: Timestamp,
+    pub(super) name: String,
+    pub(super) expires: Timestamp,
 }
 
 /// The pods that a Service selects.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct WebhookBackend {
     /// `in-process`, `dedicated`, or empty without a Service.
-    serving: &'static str,
-    pods: usize,
+    pub(super) serving: &'static str,
+    pub(super) pods: usize,
     pub(crate) ready: usize,
 }
 

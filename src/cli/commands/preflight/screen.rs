@@ -1,0 +1,59 @@
+//! Words the rows of the text.
+
+use serde::Serialize;
+
+use super::report::{Check, CheckResult, PreflightReport};
+use crate::cli::output::{ColoredText, Report};
+
+#[derive(Serialize)]
+struct PreflightScreen<'a> {
+    verdict: ColoredText,
+    rows: Vec<CheckRow<'a>>,
+}
+
+/// The first two cells have fixed widths, because the steps of a fix interrupt the table.
+#[derive(Serialize)]
+struct CheckRow<'a> {
+    result: ColoredText,
+    title: String,
+    message: &'a str,
+    fix: &'a [String],
+}
+
+impl Report for PreflightReport {
+    fn template(_: bool) -> &'static str {
+        include_str!("report.txt")
+    }
+
+    fn screen(&self, _: bool) -> impl Serialize {
+        let has_failed = self
+            .checks
+            .iter()
+            .any(|check| check.finding.result == CheckResult::Failed);
+        let verdict = if self.ready {
+            ColoredText::good("The cluster is ready")
+        } else if has_failed {
+            ColoredText::bad("The cluster is not ready")
+        } else {
+            ColoredText::warn("Some checks could not run")
+        };
+        PreflightScreen {
+            verdict,
+            rows: self.checks.iter().map(check_row).collect(),
+        }
+    }
+}
+
+fn check_row(check: &Check) -> CheckRow<'_> {
+    CheckRow {
+        result: match check.finding.result {
+            CheckResult::Passed => ColoredText::good("passed "),
+            CheckResult::Warning => ColoredText::warn("warning"),
+            CheckResult::Failed => ColoredText::bad("failed "),
+            CheckResult::Unknown => ColoredText::warn("unknown"),
+        },
+        title: format!("{:<14}", check.title),
+        message: &check.finding.message,
+        fix: &check.finding.fix,
+    }
+}
