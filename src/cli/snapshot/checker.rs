@@ -1,17 +1,19 @@
-//! Checks objects one after the other, as the API server and the webhooks do.
+//! Applies documents to a cluster state one after the other, and checks each resulting object.
 
-use std::{collections::HashSet, fmt};
+use std::collections::HashSet;
 
 use anyhow::{Result, bail};
-use serde::Serialize;
 use serde_json::Value;
 
 use super::{
+    checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
     input::Document,
     kubectl_apply::ApplyArgs,
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
+    pod_check::check_pod,
+    resource_check::ResourceCheck,
     schema::Schema,
     server_side, skipped_pods,
 };
@@ -20,19 +22,11 @@ use crate::{
     base::field_error::FieldError,
     cli::output::print_warning,
     rules::{
-        inject::{self, Injection, KnownClaims, KnownNads, PodReview},
-        model::{ClusterView, ParsedPolicy},
-        network::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
-        render::Component,
-        validate::{
-            self, NicClaim, ResourceKind, StatusCause, Validation, ValidationSettings,
-            ValidationSubject, WarningKind,
-        },
+        model::ClusterView,
+        network::NetworkSettings,
+        validate::{ResourceKind, ValidationSettings, WarningKind},
     },
 };
-
-/// The warning about a pod that would get its VFs from the injector.
-pub(crate) const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its containers request the resource. To turn it on, set spec.enableInjector of the SriovOperatorConfig";
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.
 pub(crate) struct Checker {
@@ -42,77 +36,6 @@ pub(crate) struct Checker {
     pub(crate) state: ClusterState,
     /// The effects of a list of supported NICs among the checked documents.
     pub(crate) nic_list: NicListEffects,
-}
-
-/// The result of checking one object.
-#[derive(Debug, Default, Serialize)]
-pub(crate) struct CheckedObject {
-    /// The file that contains the object.
-    pub(crate) source: String,
-    pub(crate) kind: String,
-    pub(crate) namespace: String,
-    /// Empty if the API server generates the name.
-    pub(crate) name: String,
-    pub(crate) allowed: bool,
-    #[serde(flatten, serialize_with = "crate::cli::output::former_names::errors")]
-    pub(crate) errors: Vec<ObjectError>,
-    pub(crate) warnings: Vec<String>,
-    /// The NICs and virtual functions that a policy uses.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) claims: Option<Vec<NicClaim>>,
-    /// The `NetworkAttachmentDefinition` of a network.
-    #[serde(rename = "definition", skip_serializing_if = "Option::is_none")]
-    pub(crate) nad: Option<Value>,
-    /// The JSON patch of a pod.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) patch: Option<Vec<Value>>,
-    #[serde(skip)]
-    validation: Validation,
-}
-
-impl CheckedObject {
-    fn is_network(&self, network: &NetworkRef) -> bool {
-        self.name == network.name
-            && self.namespace == network.namespace
-            && self.kind == network.kind.as_str()
-    }
-}
-
-/// A reason why an object is denied.
-#[derive(Debug, Serialize)]
-pub(crate) struct ObjectError {
-    pub(crate) field: String,
-    pub(crate) reason: &'static str,
-    pub(crate) message: String,
-    /// The line of the field in the file, or that of its nearest parent.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) line: Option<usize>,
-}
-
-impl From<StatusCause> for ObjectError {
-    fn from(cause: StatusCause) -> Self {
-        Self {
-            field: cause.field,
-            reason: cause.reason,
-            message: cause.message,
-            line: None,
-        }
-    }
-}
-
-impl From<&FieldError> for ObjectError {
-    fn from(error: &FieldError) -> Self {
-        StatusCause::from(error).into()
-    }
-}
-
-impl fmt::Display for ObjectError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(line) = self.line {
-            write!(f, "line {line}: ")?;
-        }
-        write!(f, "{}: {}", self.field, self.message)
-    }
 }
 
 impl Checker {
@@ -331,8 +254,15 @@ impl Checker {
             ..CheckedObject::default()
         };
         match custom {
-            Some(kind) => self.check_custom_resource(kind, &mut object, &mut checked),
-            None if checked.kind == "Pod" => self.check_pod(&object, &mut checked),
+            Some(kind) => {
+                let check = ResourceCheck {
+                    state: &self.state,
+                    rules: &self.rules,
+                    networks: &self.networks,
+                };
+                check.run(kind, &mut object, &mut checked);
+            }
+            None if checked.kind == "Pod" => check_pod(&self.state, &object, &mut checked),
             None => {
                 let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
                 let error = FieldError::not_supported("kind", &checked.kind, &kinds);
@@ -347,163 +277,6 @@ impl Checker {
             }
         }
         checked
-    }
-
-    fn check_custom_resource(
-        &self,
-        kind: ResourceKind,
-        object: &mut Value,
-        checked: &mut CheckedObject,
-    ) {
-        if object["apiVersion"] != api::API_VERSION {
-            let version = object["apiVersion"].as_str().unwrap_or_default();
-            let error = FieldError::not_supported("apiVersion", version, &[api::API_VERSION]);
-            return checked.errors.push((&error).into());
-        }
-        let schema = Schema::of(kind);
-        schema.complete(object);
-        let errors = schema.errors(object);
-        checked.errors.extend(errors.iter().map(ObjectError::from));
-        for field in schema.unknown_fields(object) {
-            checked
-                .errors
-                .push((&metadata::unknown_field(field)).into());
-        }
-        let stored = self.state.stored(object).map(|stored| {
-            let mut stored = stored.clone();
-            schema.complete(&mut stored);
-            stored
-        });
-        for field in stored.iter().flat_map(|it| schema.unknown_fields(it)) {
-            checked.warnings.push(format!(
-                "{field}: the CRDs of this version remove this field from the stored object"
-            ));
-        }
-        add_webhook_defaults(kind, object, stored.as_ref());
-        let subject = ValidationSubject::new(kind, object, stored.as_ref());
-        let view = (&self.state.cluster).into();
-        let validation = validate::validate(&subject, view, &self.rules);
-        // The validation repeats the errors of the schema, because it cannot decode these fields.
-        let known: Vec<String> = checked.errors.iter().map(|it| it.field.clone()).collect();
-        let causes = validation.causes().into_iter();
-        let causes = causes.filter(|cause| !known.contains(&cause.field));
-        checked.errors.extend(causes.map(ObjectError::from));
-        checked.validation = validation;
-        if checked.errors.is_empty() {
-            checked.nad = self.derive_nad(kind, object, checked);
-        }
-        let is_used = self.state.has_nodes && checked.namespace == self.rules.namespace;
-        if kind == ResourceKind::NodePolicy && is_used {
-            let policy = serde_json::from_value(object.clone()).ok();
-            let policy = policy.and_then(|policy| ParsedPolicy::new(&policy).ok());
-            checked.claims = policy.map(|policy| validate::claims(&policy, view, &self.rules));
-        }
-    }
-
-    /// Returns the `NetworkAttachmentDefinition` that the operator creates for a network.
-    fn derive_nad(
-        &self,
-        kind: ResourceKind,
-        object: &Value,
-        checked: &mut CheckedObject,
-    ) -> Option<Value> {
-        let network = NetworkRef {
-            kind: NetworkKind::parse(kind.as_str())?,
-            namespace: checked.namespace.clone(),
-            name: checked.name.clone(),
-        };
-        let stored = self.state.stored(object);
-        let uid = stored.and_then(|stored| stored["metadata"]["uid"].as_str());
-        let nad = WantedNad::new(&network, uid, &object["spec"], &self.networks);
-        let map = |field: &str| serde_json::from_value(object["metadata"][field].clone());
-        let (labels, annotations) = (map("labels"), map("annotations"));
-        let metadata =
-            PassedMetadata::new(labels.unwrap_or_default(), annotations.unwrap_or_default());
-        match nad {
-            Ok(nad) => Some(nad.with_metadata(metadata, &self.networks).object()),
-            Err(errors) => {
-                checked.warnings.extend(
-                    errors
-                        .iter()
-                        .map(|error| format!("the network has no effect: {error}")),
-                );
-                None
-            }
-        }
-    }
-
-    fn check_pod(&self, object: &Value, checked: &mut CheckedObject) {
-        let ClusterState {
-            nads,
-            control_switches,
-            ..
-        } = &self.state;
-        let nads = if self.state.is_complete {
-            KnownNads::listed(nads, nads)
-        } else {
-            KnownNads::watched(nads)
-        };
-        let text = object.to_string();
-        let multus_namespace = &self.state.settings.admission.injector.multus_namespace;
-        let claims = KnownClaims::Read(&self.state.claims);
-        let injection = PodReview::new(&checked.namespace, &text).map(|pod| {
-            inject::decide_with_claims(&pod, nads, claims, control_switches, multus_namespace)
-                .unwrap_or_else(Injection::from)
-        });
-        let is_off = self.state.stored_config().is_some()
-            && !Component::Injector.is_enabled(&self.state.config().spec);
-        let is_skipped = skipped_pods::is_skipped(&self.state, &checked.namespace);
-        match injection {
-            Ok(
-                Injection::Patched { .. } | Injection::Denied { .. } | Injection::UnknownNetwork,
-            ) if is_skipped => {
-                checked
-                    .warnings
-                    .push(skipped_pods::warning(&checked.namespace));
-            }
-            Ok(Injection::Patched { .. } | Injection::Denied { .. }) if is_off => {
-                checked.warnings.push(INJECTOR_OFF.to_owned());
-            }
-            Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
-            Ok(Injection::Patched { patch, warnings }) => {
-                checked.patch = serde_json::from_slice(&patch).ok();
-                checked.warnings = warnings;
-            }
-            Ok(Injection::UnknownNetwork) => {
-                let warning = "the files do not contain all networks of the pod";
-                checked.warnings.push(warning.to_owned());
-            }
-            Ok(Injection::Denied { errors, warnings }) => {
-                checked.warnings = warnings;
-                checked.errors.extend(errors.iter().map(ObjectError::from));
-            }
-            Ok(Injection::Bug(message)) => checked.errors.push(ObjectError {
-                line: None,
-                field: "object".into(),
-                reason: "InternalError",
-                message,
-            }),
-            Err(error) => checked.errors.push((&error).into()),
-        }
-    }
-}
-
-/// Returns a custom resource with the defaults of the API server and of the webhook. Other objects stay as they are.
-pub(crate) fn with_defaults(object: &Value) -> Value {
-    let mut object = object.clone();
-    if let Some(kind) = object["kind"].as_str().and_then(ResourceKind::parse) {
-        Schema::of(kind).complete(&mut object);
-        add_webhook_defaults(kind, &mut object, None);
-    }
-    object
-}
-
-fn add_webhook_defaults(kind: ResourceKind, object: &mut Value, stored: Option<&Value>) {
-    let defaults = validate::default_node_policy(&ValidationSubject::new(kind, object, stored))
-        .and_then(|patch| serde_json::from_slice::<json_patch::Patch>(&patch).ok());
-    if let Some(defaults) = defaults {
-        // The patch was created for this object, and a patch that fails changes nothing.
-        let _ = json_patch::patch(object, &defaults);
     }
 }
 

@@ -9,6 +9,7 @@
 
 mod budget;
 pub(crate) mod bundle;
+pub(crate) mod checked_object;
 pub(crate) mod checker;
 pub(crate) mod claims;
 pub(crate) mod client;
@@ -34,10 +35,12 @@ pub(crate) mod operator_settings;
 pub(crate) mod part;
 pub(crate) mod planner;
 pub(crate) mod plugin_room;
+pub(crate) mod pod_check;
 pub(crate) mod pod_networks;
 pub(crate) mod polling;
 pub(crate) mod readable;
 pub(crate) mod reader;
+pub(crate) mod resource_check;
 pub(crate) mod schema;
 mod server_side;
 pub(crate) mod skipped_pods;

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     cli::snapshot::{
-        checker::CheckedObject, cluster_state::ClusterState, planner::NodeStatePlanner,
+        checked_object::CheckedObject, cluster_state::ClusterState, planner::NodeStatePlanner,
     },
     rules::{
         model::Node,

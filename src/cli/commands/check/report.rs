@@ -4,7 +4,8 @@ use serde::Serialize;
 
 use super::node_states::{NodeStatePreview, node_states};
 use crate::cli::snapshot::{
-    checker::{CheckedObject, Checker},
+    checked_object::CheckedObject,
+    checker::Checker,
     directory::{IgnoredFile, InputFiles},
     input::Document,
 };

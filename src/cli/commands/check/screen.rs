@@ -11,7 +11,7 @@ use crate::{
     base::text::non_empty,
     cli::{
         output::{ColoredText, Report, Shortened},
-        snapshot::{checker::CheckedObject, directory::IgnoredFile},
+        snapshot::{checked_object::CheckedObject, directory::IgnoredFile},
     },
     rules::{network::RESOURCE_ANNOTATION, validate::NicClaim},
 };

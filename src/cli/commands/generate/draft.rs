@@ -13,10 +13,11 @@ use super::{
 };
 use crate::{
     cli::snapshot::{
-        checker::{Checker, with_defaults},
+        checker::Checker,
         cluster_state::ClusterState,
         input::{self, Document},
         readable::Readable,
+        resource_check::with_defaults,
     },
     rules::{network::RESOURCE_ANNOTATION, validate::network_devices::REPEATS_ADDRESSES},
 };

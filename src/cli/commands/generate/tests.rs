@@ -512,7 +512,7 @@ fn only_a_given_name_replaces_other_content() {
     let first = draft(FAST, cluster(&nodes, &[])).objects;
     let stored: Vec<Value> = first
         .iter()
-        .map(crate::cli::snapshot::checker::with_defaults)
+        .map(crate::cli::snapshot::resource_check::with_defaults)
         .collect();
     assert_ne!(stored, first);
     let again = draft(FAST, cluster(&nodes, &stored));

@@ -39,9 +39,9 @@ use crate::{
     cli::{
         output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
         snapshot::{
-            checker::INJECTOR_OFF,
             client::{ClusterArgs, ConnectedCluster},
             operator_image::OperatorImage,
+            pod_check::INJECTOR_OFF,
             readable::Readable,
             reader::FactReader,
         },

@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     cli::output::{Report, ReportFormat},
     cli::snapshot::{
-        checker::CheckedObject, file::FileLimit, input, operator_settings,
+        checked_object::CheckedObject, file::FileLimit, input, operator_settings,
         planner::NodeStatePlanner,
     },
     rules::{

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    cli::snapshot::checker::INJECTOR_OFF,
+    cli::snapshot::pod_check::INJECTOR_OFF,
     testing::{node, pod_with_networks},
 };
 

@@ -1,0 +1,85 @@
+//! The result of checking one object, which is a part of `check --output json`.
+
+use std::fmt;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::{
+    base::field_error::FieldError,
+    rules::{
+        network::NetworkRef,
+        validate::{NicClaim, StatusCause, Validation},
+    },
+};
+
+/// The result of checking one object.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct CheckedObject {
+    /// The file that contains the object.
+    pub(crate) source: String,
+    pub(crate) kind: String,
+    pub(crate) namespace: String,
+    /// Empty if the API server generates the name.
+    pub(crate) name: String,
+    pub(crate) allowed: bool,
+    #[serde(flatten, serialize_with = "crate::cli::output::former_names::errors")]
+    pub(crate) errors: Vec<ObjectError>,
+    pub(crate) warnings: Vec<String>,
+    /// The NICs and virtual functions that a policy uses.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) claims: Option<Vec<NicClaim>>,
+    /// The `NetworkAttachmentDefinition` of a network.
+    #[serde(rename = "definition", skip_serializing_if = "Option::is_none")]
+    pub(crate) nad: Option<Value>,
+    /// The JSON patch of a pod.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) patch: Option<Vec<Value>>,
+    #[serde(skip)]
+    pub(super) validation: Validation,
+}
+
+impl CheckedObject {
+    pub(super) fn is_network(&self, network: &NetworkRef) -> bool {
+        self.name == network.name
+            && self.namespace == network.namespace
+            && self.kind == network.kind.as_str()
+    }
+}
+
+/// A reason why an object is denied.
+#[derive(Debug, Serialize)]
+pub(crate) struct ObjectError {
+    pub(crate) field: String,
+    pub(crate) reason: &'static str,
+    pub(crate) message: String,
+    /// The line of the field in the file, or that of its nearest parent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) line: Option<usize>,
+}
+
+impl From<StatusCause> for ObjectError {
+    fn from(cause: StatusCause) -> Self {
+        Self {
+            field: cause.field,
+            reason: cause.reason,
+            message: cause.message,
+            line: None,
+        }
+    }
+}
+
+impl From<&FieldError> for ObjectError {
+    fn from(error: &FieldError) -> Self {
+        StatusCause::from(error).into()
+    }
+}
+
+impl fmt::Display for ObjectError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(line) = self.line {
+            write!(f, "line {line}: ")?;
+        }
+        write!(f, "{}: {}", self.field, self.message)
+    }
+}
