@@ -14,7 +14,9 @@ pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> 
     let mut moved: Vec<OsString> = rest.next().cloned().into_iter().collect();
     let mut flags: Vec<(&Arg, Vec<&OsString>)> = Vec::new();
     let mut command = program;
-    while let Some(word) = rest.peek().copied().filter(|_| command.has_subcommands()) {
+    while let Some(word) = rest.peek().copied()
+        && command.has_subcommands()
+    {
         let text = word.to_string_lossy();
         if let Some(inner) = command.find_subcommand(word) {
             command = inner;

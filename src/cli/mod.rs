@@ -167,7 +167,9 @@ fn parse<P: Parser>(arguments: &[OsString]) -> Result<P> {
     let examples = subcommands.next().and_then(clap::Command::get_after_help);
     // Ignores a failure to print, because it cannot be reported.
     let _ = error.print();
-    if let Some(examples) = examples.filter(|_| error.use_stderr()) {
+    if let Some(examples) = examples
+        && error.use_stderr()
+    {
         eprintln!("\n{examples}");
     }
     std::process::exit(error.exit_code())

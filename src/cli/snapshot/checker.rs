@@ -68,7 +68,8 @@ impl Checker {
         let former_nics = self.state.cluster.nic_ids().clone();
         let mut has_nic_list = false;
         for document in &others {
-            // No report contains this object, and a repeated key can hide another object in it.
+            // No report contains this object, so print the warnings of the parser here. A repeated
+            // key can mean that a missing `---` has merged two objects.
             print_warnings(document);
             let is_nic_list = nic_list::is_list(&document.object, &self.state.namespace);
             has_nic_list |= is_nic_list;
@@ -100,7 +101,8 @@ impl Checker {
         checked
     }
 
-    /// Adds the warnings that are facts after all files. The policy of a network and the config can come later in them.
+    /// Adds the warnings that still apply after the last file. A later document can resolve a
+    /// warning, for example by adding the policy of a network.
     fn add_warnings(&self, checked: &mut [CheckedObject]) {
         let state = &self.state;
         let policies = ClusterView::from(&state.cluster).policies_except("");
@@ -202,7 +204,10 @@ impl Checker {
         let uid = file["metadata"]["uid"]
             .as_str()
             .filter(|uid| !uid.is_empty());
-        if let Some(uid) = uid.filter(|_| stored.is_none() && self.state.is_complete) {
+        if let Some(uid) = uid
+            && stored.is_none()
+            && self.state.is_complete
+        {
             let detail = "the object does not exist; remove the field from the file";
             errors.push(FieldError::invalid("metadata.uid", uid, detail));
         }

@@ -78,7 +78,7 @@ impl ClusterState {
     /// Returns the state of an empty cluster whose operator has these settings.
     pub(crate) fn new(settings: Settings) -> Self {
         let mut installation = Installation::from(&settings.components);
-        // Without the Deployment, Kubernetes is only the default.
+        // The cluster type Kubernetes can be a mere default, so treat it as unknown.
         installation
             .cluster_type
             .take_if(|it| *it == ClusterType::Kubernetes);
@@ -353,7 +353,10 @@ fn changed_id(object: &Value) -> Option<[String; 3]> {
 }
 
 fn resource_id(kind: &str, object: &Value) -> Option<ResourceId> {
-    let kind = ResourceKind::parse(kind).filter(|_| object["apiVersion"] == api::API_VERSION)?;
+    if object["apiVersion"] != api::API_VERSION {
+        return None;
+    }
+    let kind = ResourceKind::parse(kind)?;
     let text = |field: &str| object["metadata"][field].as_str();
     let namespace = text("namespace").unwrap_or_default().to_owned();
     Some((kind.as_str(), namespace, text("name")?.to_owned()))

@@ -34,8 +34,12 @@ impl DeletionArgs {
     pub(crate) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         for (index, deletion) in self.delete.iter().enumerate() {
             let is_repeated = self.delete.iter().take(index).any(|it| it == deletion);
+            if is_repeated {
+                continue;
+            }
+            let was_stored = state.remove(deletion.kind, &deletion.name);
             ensure!(
-                is_repeated || state.remove(deletion.kind, &deletion.name),
+                was_stored,
                 "--delete: there is no {} {} in namespace {}",
                 deletion.kind.as_str(),
                 quote(&deletion.name),

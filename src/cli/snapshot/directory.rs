@@ -74,7 +74,9 @@ impl DirectoryArgs {
         for file in &input.ignored {
             print_warning(format_args!("ignoring {}", file.reason));
         }
-        if let Some(path) = paths.first().filter(|_| input.documents.is_empty()) {
+        if let Some(path) = paths.first()
+            && input.documents.is_empty()
+        {
             bail!("{} contains no object", path.display());
         }
         Ok(input.documents)

@@ -64,7 +64,7 @@ pub(super) fn add_documents(
     limit: FileLimit,
     documents: &mut Vec<Document>,
 ) -> Result<()> {
-    // The lines of a dump would double its memory.
+    // A dump is parsed without line numbers, because they would double its memory.
     let parsed = match limit {
         FileLimit::Dump => parse_documents(text, false, MemoryBudget::for_dump(text.len())),
         _ => parse_documents(text, true, MemoryBudget::for_objects()),

@@ -84,7 +84,7 @@ pub(crate) fn stored_verdict(
         daemon: None,
     };
     let mut verdict = history.judge(node, state, settings, now);
-    // Without a stored phase, no operator ends this wait.
+    // Without a stored phase, no operator applies the timeout of `Offering`, so apply one here.
     let is_unwatched = stored.verdict.since.is_none() && verdict.phase == NodePhase::Offering;
     if is_unwatched && verdict.has_lasted(SETTLING, now) {
         let short = short_resources(node, state, context.prefix).into_iter();
@@ -136,7 +136,7 @@ impl ReadNode {
         });
         let blocked = find(object, ConditionKind::DrainDegraded.name());
         Some(Self {
-            hold: hold.filter(|_| verdict.is_in_rollout()),
+            hold: if verdict.is_in_rollout() { hold } else { None },
             blocked_drain: blocked.filter(|it| it.status == "True").map(message_of),
             node,
             state,

@@ -132,7 +132,9 @@ pub(crate) fn warn_about_namespace(cluster: &ConnectedCluster, documents: &[Docu
                 .as_str()
                 .is_none_or(str::is_empty)
     });
-    if let Some(document) = without_namespace.filter(|_| of_context != cluster.namespace) {
+    if let Some(document) = without_namespace
+        && of_context != cluster.namespace
+    {
         print_warning(format_args!(
             "{} has an object without metadata.namespace. This result is for `kubectl apply -n {}`. Without -n, kubectl uses {}",
             quote(&document.source),

@@ -98,7 +98,8 @@ pub(crate) async fn resolve_with_added(
     // The paths in a Deployment refer to files in its pods. The author of the Deployment must not choose which local files a command
     // prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
-    if !given.0.iter().any(is_given) && settings.components.templates_dir.take().is_some() {
+    if !given.0.iter().any(is_given) && settings.components.templates_dir.is_some() {
+        settings.components.templates_dir = None;
         print_warning(
             "ignoring the templates of the Deployment; diff accepts a local copy with --templates-dir",
         );

@@ -84,7 +84,9 @@ impl<'a> FactReader<'a> {
     /// Returns the answer to a request that needs a permission such as `list nodes`. A kind without a CRD is not remembered.
     pub(crate) fn answer<T>(&self, permission: &str, result: Result<T, CallError>) -> Readable<T> {
         let part = Readable::with_permission(permission, result);
-        if let Some(reason) = part.reason().filter(|_| !part.is_unknown_kind()) {
+        if let Some(reason) = part.reason()
+            && !part.is_unknown_kind()
+        {
             self.record(reason.to_owned());
         }
         part

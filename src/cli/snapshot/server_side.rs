@@ -90,9 +90,8 @@ pub(super) fn merge(
         after["metadata"]["annotations"],
         Value::Null | Value::Object(_)
     );
-    if let Some(text) = before["metadata"]["annotations"][LAST_APPLIED]
-        .as_str()
-        .filter(|_| is_valid)
+    if let Some(text) = before["metadata"]["annotations"][LAST_APPLIED].as_str()
+        && is_valid
     {
         let text = if manager == DEFAULT_MANAGER {
             format!("{file}\n")
@@ -194,7 +193,7 @@ impl FieldVersions<'_> {
                 last: &self.last[name],
                 owned: &self.owned[element],
             };
-            // Nobody owns a part of a value that an apply replaces as a whole.
+            // `managedFields` lists no children for an atomic value, so compare it as a whole.
             let is_whole = *field.owned == json!({}) && *field.before != json!({});
             if !is_whole {
                 field.find_conflicts(parts, &child(path, name), conflicts);

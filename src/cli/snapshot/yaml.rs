@@ -210,7 +210,7 @@ impl Reader<'_> {
             };
             let warned = self.warnings.len();
             let (value, mut lines) = node.count(self.node(depth)?.unwrap_or_default().0);
-            // The permissions of a file are octal on purpose.
+            // File modes are octal on purpose, so drop the warning about the leading zero.
             if value.is_number() && matches!(key.as_str(), "mode" | "defaultMode") {
                 self.warnings.truncate(warned);
             }

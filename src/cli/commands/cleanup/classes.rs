@@ -15,7 +15,7 @@ impl Cleaner {
         let params = ListParams::default().labels(&format!("{MANAGED_BY_LABEL}={MANAGED_BY}"));
         let classes = match call("list", "DeviceClasses", api.list_metadata(&params)).await {
             Ok(classes) => classes.items,
-            // Without this right or this API, the operator has created no class.
+            // Without this permission or this API, the operator has created no class.
             Err(error) if error.is_forbidden() || claims::lacks_api(&error) => return,
             Err(error) => return self.problems.push(error.into()),
         };

@@ -80,7 +80,7 @@ impl Cleaner {
             match self.remove_from(&api, &what, object, finalizer).await {
                 Ok(true) => self.print_step(&format!("remove finalizer {finalizer} of {what}")),
                 Ok(false) => {}
-                // Otherwise, a user could make each uninstallation fail.
+                // Only warn, so that a user of another namespace cannot block the uninstallation.
                 Err(error) if namespace != self.namespace && can_user_cause(&error) => {
                     output::print_to_stderr(format_args!(
                         "warning: {what} keeps finalizer {finalizer}: {}",

@@ -259,7 +259,7 @@ impl Cleaner {
         timeout: Duration,
     ) -> Vec<CleanupProblem> {
         let began = Instant::now();
-        // Without the right to read the Lease, this process cannot wait for it.
+        // Without the permission to read the Lease, this process cannot wait for it.
         let may_lead = !matches!(self.lease().await, Err(error) if error.is_forbidden());
         let (mut waiting, mut has_printed) = (Vec::new(), false);
         loop {
@@ -273,15 +273,15 @@ impl Cleaner {
             if problems.is_empty() {
                 problems = unreadable;
             }
-            // Waiting does not help if no operator runs and all problems are missing rights.
-            let lacks_rights = leads
+            // Waiting does not help if no operator runs and all problems are missing permissions.
+            let lacks_permissions = leads
                 && !problems.is_empty()
                 && problems.iter().all(|problem| problem.is_forbidden)
                 && remaining
                     .iter()
                     .all(|remaining| remaining.object.starts_with(CONFIG));
             problems.extend(remaining.iter().map(CleanupProblem::from));
-            if problems.is_empty() || lacks_rights || began.elapsed() >= timeout {
+            if problems.is_empty() || lacks_permissions || began.elapsed() >= timeout {
                 return problems;
             }
             if !leads {

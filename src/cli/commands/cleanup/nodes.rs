@@ -183,7 +183,7 @@ impl Cleaner {
         let params = ListParams::default();
         let pools = match call("list", "MachineConfigPools", api.list_metadata(&params)).await {
             Ok(pools) => pools.items,
-            // If the operator lacks this right, it has paused no pool.
+            // If the operator lacks this permission, it has paused no pool.
             Err(error) if error.is_forbidden() => return,
             Err(error) => return self.problems.push(error.into()),
         };

@@ -6,7 +6,7 @@ use crate::k8s::{apply, call::CallError};
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct CleanupProblem {
     pub(super) text: String,
-    /// A right is missing, so that waiting does not help.
+    /// A permission is missing, so that waiting does not help.
     pub(super) is_forbidden: bool,
 }
 

@@ -4,7 +4,7 @@
 //! API server -- FactReader --> NodeFacts | PodFacts -- one file for each question --> Explanation --> ExplainReport
 //! ```
 //!
-//! Only the reader sends requests, with the rights of the user. A question is a pure function: plain data go in, and answers come
+//! Only the reader sends requests, with the permissions of the user. A question is a pure function: plain data go in, and answers come
 //! out. To add a question, add a file to `node` or `pod`, and add it to the list in its `mod.rs`.
 
 mod events;

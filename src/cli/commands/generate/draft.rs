@@ -147,7 +147,7 @@ fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>)
             if warning == REPEATS_ADDRESSES {
                 continue;
             }
-            // Each policy has its own nodes, so equal warnings are different facts.
+            // Each policy has its own nodes, so keep equal warnings and name their objects.
             if has_several_policies {
                 warnings.push(format!("{}: {warning}", checked.name));
             } else if !warnings.contains(&warning) {

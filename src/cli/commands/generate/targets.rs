@@ -274,12 +274,14 @@ fn select_nodes(
         return policies.collect();
     }
     let with_nic: BTreeSet<&str> = nics.iter().map(|it| it.node.name()).collect();
-    let only = with_nic.first().filter(|_| with_nic.len() == 1);
     let selector = if let Some(selector) = &request.selector {
         selector.clone()
     } else if let Some(node) = named.first() {
         select_node(cluster, node)?
-    } else if let Some(selector) = only.and_then(|node| select_node(cluster, node).ok()) {
+    } else if with_nic.len() == 1
+        && let Some(node) = with_nic.first()
+        && let Ok(selector) = select_node(cluster, node)
+    {
         selector
     } else {
         // Without a cluster, the worker label may be missing.

@@ -218,7 +218,7 @@ fn physical_nics(
     let given = request.nics.iter().map(String::as_str);
     let (addresses, mut names): (BTreeSet<&str>, BTreeSet<&str>) =
         given.partition(|it| is_pci_address(it));
-    // Only a name can have a range.
+    // Only `pfNames` accepts a range of VFs, so add the names of the NICs.
     if range.is_some() && names.is_empty() {
         names.extend(targets.nics.iter().map(|it| &*it.nic.name));
     }

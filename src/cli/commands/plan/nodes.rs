@@ -46,18 +46,23 @@ pub(super) struct Baseline {
 impl Baseline {
     pub(super) fn new(state: &ClusterState) -> Self {
         let planner = NodeStatePlanner::new(state);
-        let names = state
-            .cluster
-            .nodes()
-            .names()
-            .filter(|_| state.plugins.is_empty());
-        let plugins = names.filter_map(|name| {
+        let plugin_of = |name: &str| {
             let config = plugin_config(&planner.plan(name)?.0)?;
             Some((name.to_owned(), fingerprint(config)))
-        });
+        };
+        let plugins = if state.plugins.is_empty() {
+            state
+                .cluster
+                .nodes()
+                .names()
+                .filter_map(plugin_of)
+                .collect()
+        } else {
+            HashMap::new()
+        };
         Self {
             settings: state.cluster.daemon_settings(),
-            plugins: plugins.collect(),
+            plugins,
             after_deletions: HashMap::new(),
         }
     }
@@ -184,18 +189,24 @@ impl<'a> NodeComparison<'a> {
 
         let node = self.state.nodes.get(name);
         let allocation = node.map(NodeSummary::allocation).unwrap_or_default();
-        // The request of a node that moves can be that of its move.
+        // A move requests its own drain, so count only the request of the config daemon then.
         let request = match node {
             Some(node) if allocation.step.is_some() => node.daemon_request(),
             _ => stored_state.and_then(|state| state.drain_request(node)),
         };
         changes.extend(request.and_then(|request| requested_change(request, &changes)));
         let is_applied = has_new_plugin || certain_effect(&changes) != NodeEffect::Nothing;
-        let plugin = PluginEffect::predict(was_enabled, plan.enabled).filter(|_| is_applied);
+        let mut plugin = if is_applied {
+            PluginEffect::predict(was_enabled, plan.enabled)
+        } else {
+            None
+        };
         changes.extend(
             plugin.map(|it| NodeChange::of_node(NodeEffect::Configure, it.text(allocation.mode))),
         );
-        let plugin = plugin.filter(|_| allocation.mode == AllocationMode::DevicePlugin);
+        if allocation.mode != AllocationMode::DevicePlugin {
+            plugin = None;
+        }
         let plugin = self.add_move(name, &plan, &mut changes).or(plugin);
         let settings = cluster.daemon_settings();
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));

@@ -40,7 +40,7 @@ pub(crate) struct PreflightCommand {
 impl PreflightCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
-            // A check reports an operator in another namespace.
+            // Do not search for the operator, because a check reports one in another namespace.
             let cluster = self
                 .cluster
                 .connect_to(self.cluster.namespace.as_deref())

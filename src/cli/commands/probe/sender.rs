@@ -38,9 +38,10 @@ impl Sender {
     /// Tests the path. `mtu` is that of the own interface.
     pub(super) async fn measure(&mut self, mtu: u32) -> ProbedPath {
         let sizes = self.measure_sizes(mtu).await;
+        let last_error = self.last_error.take();
         ProbedPath {
             peer: self.peer.ip(),
-            error: self.last_error.take().filter(|_| sizes.is_none()),
+            error: if sizes.is_none() { last_error } else { None },
             sizes,
         }
     }

@@ -79,8 +79,8 @@ pub(super) fn choose<'a>(
     on_nodes.sort_by_key(|pod| (!troubled.contains(&pod.node), pod.is_ready, &pod.node));
     let all: BTreeSet<&String> = on_nodes.iter().map(|pod| &pod.node).collect();
     let mut chosen: BTreeSet<&String> = named.iter().collect();
-    for pod in on_nodes.iter().filter(|_| named.is_empty()) {
-        if chosen.len() < DEFAULT_NODES {
+    for pod in &on_nodes {
+        if named.is_empty() && chosen.len() < DEFAULT_NODES {
             chosen.insert(&pod.node);
         }
     }

@@ -99,7 +99,7 @@ impl SupportBundleCommand {
             written = Box::pin(collector.collect(&self.secrets, &self.nodes)) => written,
             Some(signal) = signals.recv() => Err(anyhow!("received {signal}")),
         };
-        // A part of an archive would look like a whole one.
+        // Remove an incomplete archive, because it would look like a complete one.
         let written = written.inspect_err(|_| drop(fs::remove_file(&path)));
         let report = BundleReport {
             contents: written.with_context(|| format!("failed to write {}", path.display()))?,

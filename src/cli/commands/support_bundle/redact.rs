@@ -126,7 +126,9 @@ impl Redactor {
                 for variable in variables {
                     let name = variable["name"].as_str().unwrap_or_default();
                     let is_known = self.known_variables.contains(name);
-                    if let Some(value) = variable.get_mut("value").filter(|_| !is_known) {
+                    if let Some(value) = variable.get_mut("value")
+                        && !is_known
+                    {
                         self.redact(value);
                     }
                 }
@@ -156,10 +158,12 @@ impl Redactor {
     fn clean_annotations(&mut self, annotations: &mut Map<String, Value>) {
         for (key, value) in annotations {
             let (domain, name) = key.split_once('/').unwrap_or(("", key));
-            let applied = value.as_str().filter(|_| key == LAST_APPLIED);
-            if let Some(mut applied) = applied.and_then(|it| serde_json::from_str(it).ok()) {
+            if key == LAST_APPLIED
+                && let Some(text) = value.as_str()
+                && let Ok(mut applied) = serde_json::from_str::<Value>(text)
+            {
                 self.clean(&mut applied);
-                *value = Value::to_string(&applied).into();
+                *value = applied.to_string().into();
             // The injector can read the resource of a network from an annotation of any domain.
             } else if name == "resourceName" || KNOWN_DOMAINS.iter().any(|it| domain.ends_with(it))
             {

@@ -168,7 +168,9 @@ fn find_named_value(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
 /// Finds the strings, except for keys, in the JSON object or array that begins at `start`.
 fn find_nested_values(text: &str, start: usize) -> Vec<Range<usize>> {
     let (mut found, mut depth, mut at) = (Vec::new(), 0_usize, start);
-    while let Some(byte) = text.as_bytes().get(at).filter(|_| at - start < MAX_NESTED) {
+    while let Some(byte) = text.as_bytes().get(at)
+        && at - start < MAX_NESTED
+    {
         match byte {
             b'{' | b'[' => depth += 1,
             _ if depth == 0 => break,

@@ -98,7 +98,9 @@ impl VerifyReport {
             warnings: Vec::new(),
             not_checked: Vec::new(),
         };
-        if let ([responder, sender], true) = (pods, report.passed) {
+        if report.passed
+            && let [responder, sender] = pods
+        {
             report.describe_success(network, responder, sender, sent.is_unbound);
         }
         report

@@ -149,7 +149,9 @@ fn judge_traffic(
     let is_link_proven = has_answer && responder.node() != sender.node();
     let mut pods = [responder, sender].into_iter();
     let down = pods.find_map(|pod| Some((pod.nic_without_link(network)?, pod.node())));
-    if let Some((nic, node)) = down.filter(|_| !is_link_proven) {
+    if let Some((nic, node)) = down
+        && !is_link_proven
+    {
         let what = format!("{nic} of node {node} has no link, so pods cannot reach other nodes");
         let failure = FailureCause::NoLink.with(what, CHECK_CABLE);
         // The VFs have a carrier, so the node state can be outdated.

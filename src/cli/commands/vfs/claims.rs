@@ -75,10 +75,13 @@ fn count(vfs: &ClaimedVfs, resources: &VfResourceNames, prefix: &str, pods: &mut
                 let resource = format!("{prefix}{name}");
                 let is_requested = pod.claims.extended.as_ref() == Some(source)
                     && requested.contains_key(&resource);
-                let is_new = !vf.is_admin_access
-                    && !is_requested
-                    && counted.insert((&vf.node, &vf.pci_address));
-                *pod.devices.entry(resource).or_default() += i64::from(is_new);
+                let count = pod.devices.entry(resource).or_default();
+                if vf.is_admin_access || is_requested {
+                    continue;
+                }
+                if counted.insert((&vf.node, &vf.pci_address)) {
+                    *count += 1;
+                }
             }
         }
     }

@@ -212,7 +212,10 @@ impl VfTally {
             defined.map(|name| (name, empty(name))).collect();
         let mut nodes = Vec::new();
         for ((node, name), mut entry) in self.entries() {
-            let Some(summary) = self.nodes.get(node).filter(|_| names.contains(name)) else {
+            if !names.contains(name) {
+                continue;
+            }
+            let Some(summary) = self.nodes.get(node) else {
                 continue;
             };
             entry.pods.sort();

@@ -194,7 +194,9 @@ impl RolloutReport {
     pub(crate) fn add_blocked_drains(&mut self, config: &SriovOperatorConfig) {
         let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
         let blocked = conditions.find(|it| it.type_ == DRAINING && it.reason == DRAIN_BLOCKED);
-        if let Some(blocked) = blocked.filter(|_| self.state == RolloutPhase::Waiting) {
+        if let Some(blocked) = blocked
+            && self.state == RolloutPhase::Waiting
+        {
             let object = format!("config/{}", config.name_any());
             self.add(object, self.state, &blocked.reason, &blocked.message);
         }
@@ -325,7 +327,7 @@ impl RolloutReport {
                 "NotReconciled",
                 "the move of the node has not begun",
             ),
-            // The driver can be on its way.
+            // The DRA driver may still be starting, so its absence is not a failure.
             Some(NO_DRIVER) => (RolloutPhase::Waiting, "NodeNotMoved", NO_DRIVER),
             Some(problem) => (RolloutPhase::Failed, "NodeNotMoved", problem),
         };
@@ -385,9 +387,10 @@ fn find_unfinished(
     }
     let conditions = state.status.as_ref().map_or(&[][..], |it| &it.conditions);
     let reason = CurrentConditions(&state.metadata, conditions).reason(ConditionKind::Progressing);
-    let reason = reason
-        .filter(|_| read.is_current)
-        .unwrap_or("NotReconciled");
+    let reason = match reason {
+        Some(reason) if read.is_current => reason,
+        _ => "NotReconciled",
+    };
     Some((RolloutPhase::Waiting, reason.to_owned(), text()))
 }
 

@@ -4,7 +4,7 @@
 //! API server -- gather --> StatusObjects -- one file for each part --> StatusReport -- problems, verdict, screen --> text
 //! ```
 //!
-//! [`gather()`] sends the requests, with the rights of the user. Everything else is pure. If the user may not read a part, the
+//! [`gather()`] sends the requests, with the permissions of the user. Everything else is pure. If the user may not read a part, the
 //! screen says so, and shows the others. The report contains no private key.
 
 mod admission_policies;

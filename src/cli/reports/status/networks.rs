@@ -103,7 +103,7 @@ pub(crate) fn all(
             Readable::Read(all) => {
                 networks.extend(all.iter().map(|it| network(*kind, it, nads)));
             }
-            // A user has the same rights for all kinds.
+            // A user has the same permissions for all kinds.
             Readable::Unreadable { .. } => return part.as_ref().map(|_| Vec::new()),
         }
     }

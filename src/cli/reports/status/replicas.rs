@@ -35,7 +35,7 @@ impl MisplacedPod {
         let template = deployment.spec.as_ref()?.template.spec.as_ref()?;
         let wanted = template.node_selector.as_ref()?;
         bound_pods(pods, deployment).find_map(|(pod, node)| {
-            // If the Node cannot be read, the pod shows which labels it had.
+            // If the Node cannot be read, assume that it has the labels that the pod selects.
             let labels = nodes
                 .get(node)
                 .or(pod.spec.as_ref()?.node_selector.as_ref());

@@ -198,7 +198,7 @@ fn has_ingress_limit(policy: &NetworkPolicySpec) -> bool {
 }
 
 fn is_pod_selected(policy: &NetworkPolicySpec, pod: &Pod) -> bool {
-    // The selector of a pool has the same fields.
+    // Reuse the parser for the node selector of a pool, which has the same fields.
     let selector =
         serde_json::from_value(serde_json::json!(policy.pod_selector)).unwrap_or_default();
     let selector = ParsedLabelSelector::parse("spec.podSelector", Option::as_ref(&selector));

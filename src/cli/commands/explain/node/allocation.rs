@@ -56,7 +56,9 @@ fn explain_move(facts: &NodeFacts, judged: &ReadNode, step: MoveStep) -> Explana
         "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
         facts.name
     );
-    if let Some(pod) = facts.pod(DEVICE_PLUGIN).filter(|_| step != MoveStep::Drain) {
+    if let Some(pod) = facts.pod(DEVICE_PLUGIN)
+        && step != MoveStep::Drain
+    {
         let (name, reason) = (name_of(pod), why_not_running(pod));
         next = match reason {
             Some(_) => facts.kubectl(&format!("describe pod {name}")),

@@ -46,7 +46,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         "The node waits until it may drain"
     }
     .to_owned();
-    // An Event expires, so it only adds the reason for a wait that needs nobody.
+    // Events expire, so use them only to explain a wait that ends without the user's help.
     let event = last_event(&facts.events, |event| {
         let reason = event.reason.as_deref();
         reason.is_some_and(|reason| reason.starts_with("Drain"))
@@ -54,7 +54,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let waiting = event.filter(|event| event.reason.as_deref() == Some("DrainWaiting"));
     let cause = match &judged.blocked_drain {
         Some(cause) => Some(("status.conditions[DrainDegraded]", cause)),
-        // The wait of the Event has ended.
+        // The drain has begun, so an Event about a wait is outdated.
         None if phase == DrainPhase::Draining => None,
         None => {
             Some("the Event DrainWaiting").zip(waiting.and_then(|event| event.message.as_ref()))

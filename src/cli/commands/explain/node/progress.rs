@@ -8,7 +8,7 @@ use crate::{
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::{daemon_log::DaemonLog, judged_node::ReadNode},
+        snapshot::judged_node::ReadNode,
     },
     rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::status::NodePhase},
     settings::format_duration,
@@ -66,11 +66,12 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> 
     evidence.extend(facts.difference());
     let is_problem = verdict.phase.is_failure() || has_failed;
     // A config daemon can log errors from which it recovers.
-    let errors = log.and_then(|log| log.errors.read()).filter(|_| is_problem);
-    for error in errors.into_iter().flatten() {
-        known = known.or(error.known);
-        let pod = log.map_or("", |log: &DaemonLog| log.pod.as_str());
-        evidence.push(Evidence::new(&format!("Pod {pod}"), "the log", &error.text));
+    if is_problem && let Some(log) = log {
+        let pod = format!("Pod {}", log.pod);
+        for error in log.errors.read().into_iter().flatten() {
+            known = known.or(error.known);
+            evidence.push(Evidence::new(&pod, "the log", &error.text));
+        }
     }
     if let Some(known) = known {
         text = format!("{text} {}.", known.advice());
@@ -109,7 +110,10 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{change_state, facts, problem},
-            snapshot::{daemon_log::LoggedError, readable::Readable},
+            snapshot::{
+                daemon_log::{DaemonLog, LoggedError},
+                readable::Readable,
+            },
         },
         rules::drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED},
         testing::object,

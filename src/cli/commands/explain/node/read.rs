@@ -70,7 +70,7 @@ impl NodeFacts {
         }
         facts.held = match facts.judged() {
             Some(node) if node.shows_hold() => node.hold.clone(),
-            // The reader knows why the holds are unknown.
+            // Ignore an error, because the reader has recorded its reason for the report.
             _ => held_nodes::read(&kept)
                 .await
                 .ok()

@@ -149,7 +149,7 @@ fn a_node_that_works_has_no_problems() {
     assert!(answers[0].text.contains("from the policy fast"));
 }
 
-/// A user without rights gets no wrong answers.
+/// A user without permissions gets no wrong answers.
 #[test]
 fn what_cannot_be_read_is_not_explained() {
     fn denied<T>() -> Readable<T> {

@@ -19,7 +19,7 @@ use crate::{
 type InjectionCause = (String, Evidence, String);
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    // No request gives such a pod an interface.
+    // A pod in the host network gets no further interface, even if it requests a VF.
     if facts.uses_host_network() {
         return Vec::new();
     }

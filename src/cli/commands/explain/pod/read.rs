@@ -200,7 +200,10 @@ async fn read_node_state(
     claims: &PodClaims,
 ) -> Option<SriovNetworkNodeState> {
     let has_devices = !requested_devices(pod).is_empty() || claims.all().next().is_some();
-    let node = node_of(pod).filter(|_| has_devices)?;
+    if !has_devices {
+        return None;
+    }
+    let node = node_of(pod)?;
     reader.get_own(node).await.read().cloned()?
 }
 

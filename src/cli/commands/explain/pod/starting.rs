@@ -26,7 +26,10 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         .flat_map(|it| it.conditions.iter().flatten());
     let is_unready = conditions.any(|it| it.type_ == "Ready" && it.status == "False");
     let has_run = facts.phase() == "Running" && (is_unready || !containers.is_empty());
-    let Some(node) = node_of(&facts.pod).filter(|_| has_run || facts.phase() == "Pending") else {
+    if !has_run && facts.phase() != "Pending" {
+        return Vec::new();
+    }
+    let Some(node) = node_of(&facts.pod) else {
         return Vec::new();
     };
     let warnings = last_warnings(facts);
@@ -67,7 +70,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     });
     let evidence = events.chain(containers).chain([on_node]).collect();
     let mut answers = vec![Explanation::problem(&text, evidence, next)];
-    // Another pod can keep the VF only from a pod that has not got its interfaces.
+    // Another pod that holds the VF can be the cause only until this pod has its interfaces.
     if sandbox_ready_at(&facts.pod).is_none() {
         answers.extend_from_slice(&facts.neighbors);
     }
@@ -80,7 +83,7 @@ fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
     let mut events: Vec<&Event> = events
         .filter(|it| it.type_.as_deref() == Some("Warning"))
         .collect();
-    // The pod has overcome the errors from the time before it got its interfaces.
+    // Warnings from before the pod got its interfaces are outdated.
     if let Some(ready_at) = sandbox_ready_at(&facts.pod) {
         events.retain(|event| last_seen(event).is_none_or(|seen| seen >= ready_at));
     }

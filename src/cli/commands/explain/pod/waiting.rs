@@ -107,7 +107,7 @@ fn explain_resource(
             "kubectl get nodes --show-labels".to_owned(),
         ));
     }
-    // Without the right to list pods, nobody knows which devices are free.
+    // Without the permission to list pods, nobody knows which devices are free.
     let examined = usable.iter().filter_map(|node| {
         let used = node.used.as_ref()?.get(resource).copied();
         Some((*node, node.offered[resource], used.unwrap_or_default()))
