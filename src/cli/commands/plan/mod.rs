@@ -1,8 +1,8 @@
 //! `sriov-operator plan`: shows which nodes a change drains or reboots, and why.
 //!
 //! ```text
-//! files, cluster -> check: ClusterState -> rollout_plan -> RolloutReport -> text
-//! PodDisruptionBudgets, pods -> protected_pods ----------------'
+//! files, cluster -> check: ClusterState -> rollout_plan -> PlanReport -> text
+//! PodDisruptionBudgets, pods -> protected_pods -------------'
 //! ```
 
 mod daemon_set_pods;
@@ -18,7 +18,7 @@ use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result};
 
-use self::{nodes::Baseline, report::RolloutReport};
+use self::{nodes::Baseline, report::PlanReport};
 use crate::{
     cli::{
         output::{self, ReportArgs},
@@ -112,7 +112,7 @@ impl PlanCommand {
         self.report.print(&report).map(drop)
     }
 
-    async fn live_report(&self, documents: &[Document]) -> Result<RolloutReport> {
+    async fn live_report(&self, documents: &[Document]) -> Result<PlanReport> {
         let cluster = self.source.cluster.connect_to_installation().await?;
         warn_about_namespace(&cluster, documents);
         let mut kinds = kinds(documents);
@@ -145,7 +145,7 @@ impl PlanCommand {
     }
 
     /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of the objects.
-    fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<RolloutReport> {
+    fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
         let mut before = Baseline::new(&state);
         let needs_deletions = !self.deletions.is_empty() && !documents.is_empty() && {
             let mut checker = Checker::new(state.clone()).applying(&self.apply);
@@ -158,6 +158,6 @@ impl PlanCommand {
         let mut checker = Checker::new(state).applying(&self.apply);
         checker.accept_all(documents)?;
         checker.nic_list.print();
-        Ok(RolloutReport::new(&checker.state, &before))
+        Ok(PlanReport::new(&checker.state, &before))
     }
 }

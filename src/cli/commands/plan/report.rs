@@ -30,7 +30,7 @@ const TWO_STEPS: &str = "the files are valid only after the deletion, and the no
 /// The effects of a change on the nodes.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct RolloutReport {
+pub(crate) struct PlanReport {
     pub(super) summary: EffectCounts,
     /// The nodes that change, sorted by name.
     pub(super) nodes: Vec<PlannedNode>,
@@ -74,7 +74,7 @@ pub(super) struct PlannedDrains {
     pub(super) nodes: Vec<String>,
 }
 
-impl RolloutReport {
+impl PlanReport {
     /// Compares all nodes with their future states.
     pub(crate) fn new(state: &ClusterState, before: &Baseline) -> Self {
         let mut comparison = NodeComparison::new(state, before);

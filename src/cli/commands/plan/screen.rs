@@ -9,7 +9,7 @@ use super::{
     moved_vf_pods::MovedVfPod,
     nodes::PlannedNode,
     protected_pods::ProtectedPod,
-    report::{EffectCounts, PlannedDrains, RolloutReport},
+    report::{EffectCounts, PlanReport, PlannedDrains},
 };
 use crate::{
     base::text::node_count,
@@ -65,7 +65,7 @@ struct EqualNodes<'a> {
     changes: &'a [NodeChange],
 }
 
-impl Report for RolloutReport {
+impl Report for PlanReport {
     fn template(_: bool) -> &'static str {
         include_str!("report.txt")
     }

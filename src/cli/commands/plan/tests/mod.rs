@@ -218,7 +218,7 @@ fn the_plan_names_a_drain_that_has_begun() {
     let annotations = json!({"sriovnetwork.openshift.io/current-state": "Draining"});
     let metadata = json!({"name": "a", "namespace": "sriov", "annotations": annotations});
     state.insert(&json!({"kind": "SriovNetworkNodeState", "metadata": metadata}));
-    let report = RolloutReport::new(&state, &Baseline::new(&state));
+    let report = PlanReport::new(&state, &Baseline::new(&state));
     let text = report.text(false).unwrap();
     assert!(text.contains("note: the drain of a has begun"), "{text}");
 }
