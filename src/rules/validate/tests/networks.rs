@@ -14,11 +14,21 @@ use crate::{
         },
     },
     settings::ClusterType,
+    testing::policy_spec,
 };
 
+/// Validates a network whose resource has the devices that its kind needs.
 fn network(kind: ResourceKind, mut spec: Value) -> Validation {
-    spec["resourceName"] = "intel_a".into();
-    TestObject::create(kind, "n", spec).validation(&world(), &rules())
+    let devices = match kind {
+        IbNetwork => json!({"linkType": "IB"}),
+        OvsNetwork => json!({"linkType": "ETH", "eSwitchMode": "switchdev"}),
+        _ => json!({"linkType": "ETH"}),
+    };
+    let policy = TestObject::create(ResourceKind::NodePolicy, "p", policy_spec("pf", &devices));
+    let mut cluster = world();
+    assert_eq!(cluster.insert_object(&policy.object, NAMESPACE), []);
+    spec["resourceName"] = "fast".into();
+    TestObject::create(kind, "n", spec).validation(&cluster, &rules())
 }
 
 #[test]
