@@ -26,6 +26,9 @@ use crate::{
     rules::validate::ResourceKind,
 };
 
+const ASSUMED_INJECTOR: &str = "assuming that the injector is on and has its default settings, \
+     because you have no permission to read the whole installation";
+
 /// The kinds that the injector reads in the namespace of a pod.
 const WORKLOAD_KINDS: [&str; 4] = [
     "Pod",
@@ -55,9 +58,7 @@ pub(super) async fn read_cluster(
         }
         Err(error) if is_forbidden(&error) && !has_custom_resource(documents) => {
             let mut state = read_as_tenant(source, cluster.clone(), documents).await?;
-            state.ignored.push(format!(
-                "assuming that the injector is on and has its default settings, because {error}"
-            ));
+            state.ignored.push(ASSUMED_INJECTOR.to_owned());
             state
         }
         Err(error) => return Err(error),
