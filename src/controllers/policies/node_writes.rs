@@ -66,7 +66,15 @@ impl PolicyController {
             None => Ok(()),
         };
         if plan.enabled {
-            write_config().await?;
+            if let Err(error) = write_config().await {
+                // A denial can last, and a drain must not wait for a spec that does not come.
+                if matches!(&error, NodeWriteError::Call(it) if it.is_forbidden() || it.is_invalid())
+                    || matches!(error, NodeWriteError::NoRoom)
+                {
+                    self.record_spec(name, false);
+                }
+                return Err(error);
+            }
             self.write_label(name, plan.enabled, known).await?;
             self.write_spec(target, writes).await?;
         } else {
@@ -176,10 +184,14 @@ impl PolicyController {
         let is_enabled = state.is_some_and(|state| state.written.configures);
         // Without its key, a device plugin does not start. The policies describe the held change, so the key comes from the spec.
         if is_enabled
-            && self.plugin.get(name).is_none()
+            && state.is_some_and(|state| self.plugin.has_lost_key(name, &state.written.resources))
             && let Some(spec) = self.writer.read_spec(name).await?
-            && let Some(edit) =
-                PluginEdit::of_resources(name, &selected.resources_of(&spec), None, false)
+            && let Some(edit) = PluginEdit::of_resources(
+                name,
+                &selected.resources_of(&spec),
+                self.plugin.get(name).as_deref(),
+                false,
+            )
             && self.plugin.find_lack_of_room(&edit).is_none()
         {
             self.plugin.edit(edit, &selected.owner).await?;

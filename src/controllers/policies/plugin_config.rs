@@ -25,6 +25,7 @@ use crate::{
         call::{CallSlots, patch_as_text, with_uid},
     },
     rules::{
+        node_state::ResourceNames,
         render::plugin_volume::{PLUGIN_MAPS, PluginVolume, is_marked},
         rollout::plugin_map::{PluginEdit, PluginPatch, PluginWrites, find_lack_of_room},
     },
@@ -78,6 +79,14 @@ impl PluginConfig {
     pub(super) fn nodes(&self) -> Vec<Box<str>> {
         let live = self.caches.mounted();
         live.read().nodes().into_iter().map(Box::from).collect()
+    }
+
+    /// Returns true if the key of a node with these resources has to be restored.
+    pub(super) fn has_lost_key(&self, node: &str, resources: &ResourceNames) -> bool {
+        self.caches
+            .mounted()
+            .read()
+            .has_lost_key(node, resources.with_former(""))
     }
 
     pub(super) fn is_restart_due(&self, node: &str) -> bool {

@@ -21,9 +21,12 @@ pub(crate) fn all_objects(component: Component, cluster_type: ClusterType) -> Ve
 
 /// Returns the objects that `cleanup` deletes: [`all_objects`] of each type of cluster, and the
 /// further ConfigMaps of the device plugin, which the controller of policies usually deletes.
-pub(crate) fn objects_to_clean_up(component: Component) -> Vec<ObjectName> {
+pub(crate) fn objects_to_clean_up(
+    component: Component,
+    with_further_maps: bool,
+) -> Vec<ObjectName> {
     let mut objects = all_objects(component, ClusterType::OpenShift);
-    if component == Component::DevicePlugin {
+    if component == Component::DevicePlugin && with_further_maps {
         objects.extend(PLUGIN_MAPS.into_iter().skip(1).map(|name| ObjectName {
             name,
             ..DEVICE_PLUGIN_CONFIG

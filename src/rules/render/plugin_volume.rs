@@ -88,6 +88,7 @@ fn has_all_maps(volume: &Volume) -> bool {
         .iter()
         .flat_map(|projected| projected.sources.iter().flatten())
         .filter_map(|source| Some(source.config_map.as_ref()?.name.as_str()))
+        .filter(|name| PLUGIN_MAPS.contains(name))
         .eq(PLUGIN_MAPS)
 }
 
@@ -139,6 +140,12 @@ mod tests {
         assert_eq!(volume["name"], "own");
         assert_eq!(volume["projected"]["defaultMode"], 256);
         assert_eq!(volume.get("configMap"), None);
+
+        // A copied template can project a ConfigMap of its own too.
+        let volume = &mut objects[0]["spec"]["template"]["spec"]["volumes"][0];
+        let sources = volume["projected"]["sources"].as_array_mut().unwrap();
+        sources.push(json!({"configMap": {"name": "other"}}));
+        assert_eq!(volume_of(&objects[0]), PluginVolume::Extended);
     }
 
     #[test]

@@ -5,9 +5,12 @@ use serde_json::{Value, json};
 
 use super::harness::{Rollout, policy};
 use crate::support::{
+    NAMESPACE,
+    account::Account,
     cli,
     config_daemons::{COMPLETE, CURRENT, annotation},
-    kinds::{CONFIG, CONFIG_MAP, DAEMON_SET, NODE, NODE_STATE, POLICY, text},
+    kinds::{CONFIG, CONFIG_MAP, DAEMON_SET, NODE, NODE_STATE, POLICY, ROLE, text},
+    rights::wait_until_denied,
     scene::PATIENCE,
     wait::eventually,
     world::condition,
@@ -60,6 +63,25 @@ impl Rollout {
         let plan = self.output_of(&["plan", "-o", "json"]).await?;
         self.scene.operator.start()?;
         Ok(plan)
+    }
+
+    /// Requests a drain like a config daemon, and ends it.
+    async fn drain_second_node(&self) -> Result<()> {
+        let admin = &self.admin;
+        for (request, answer) in [("Drain_Required", COMPLETE), ("Idle", "Idle")] {
+            for (kind, key) in [(NODE, "state"), (NODE_STATE, "desired-state")] {
+                let annotations = json!({ format!("sriovnetwork.openshift.io/{key}"): request });
+                let patch = json!({ "metadata": { "annotations": annotations } });
+                admin.merge(kind, "w-1", &patch).await?;
+            }
+            eventually(PATIENCE * 2, answer, async || {
+                let state = admin.must_get(NODE_STATE, "w-1").await?;
+                ensure!(annotation(&state, CURRENT) == answer, "{state}");
+                Ok(())
+            })
+            .await?;
+        }
+        Ok(())
     }
 
     async fn until_degraded(&mut self, reason: &str) -> Result<()> {
@@ -160,22 +182,45 @@ async fn a_node_without_room_is_degraded_and_gets_its_drains() -> Result<()> {
         ensure!(output.contains(cause), "{output}");
     }
 
-    for (request, answer) in [("Drain_Required", COMPLETE), ("Idle", "Idle")] {
-        for (kind, key) in [(NODE, "state"), (NODE_STATE, "desired-state")] {
-            let annotations = json!({ format!("sriovnetwork.openshift.io/{key}"): request });
-            let patch = json!({ "metadata": { "annotations": annotations } });
-            admin.merge(kind, "w-1", &patch).await?;
-        }
-        eventually(PATIENCE, answer, async || {
-            let state = admin.must_get(NODE_STATE, "w-1").await?;
-            ensure!(annotation(&state, CURRENT) == answer, "{state}");
-            Ok(())
-        })
-        .await?;
-    }
+    rollout.drain_second_node().await?;
 
     rollout.pad_first_key(0).await?;
     rollout.until(&[4, 6]).await?;
     rollout.until_degraded("NotDegraded").await?;
     rollout.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_role_without_the_further_config_maps_stops_no_drain_and_no_cleanup() -> Result<()> {
+    const OPERATOR: &str = "sriov-network-operator";
+    let mut rollout = Rollout::with_full_map(&[]).await?;
+    let admin = &rollout.admin.clone();
+    let mut role = admin.must_get(ROLE, OPERATOR).await?;
+    let rules = role["rules"].as_array_mut().context("no rules")?;
+    rules.retain(|rule| rule["resourceNames"][0] != SECOND);
+    // The Job of the cleanup has this permission beside those of the operator.
+    rules.push(json!({ "apiGroups": ["sriovnetwork.openshift.io"], "resources": ["*"], "verbs": ["delete"] }));
+    admin.replace(&role).await?;
+    let request =
+        json!({ "namespace": NAMESPACE, "verb": "get", "resource": "configmaps", "name": SECOND });
+    wait_until_denied(admin, &request).await?;
+
+    admin.create(&longer_policy(6)).await?;
+    eventually(PATIENCE * 2, "the cause", async || {
+        let degraded = condition(&admin.must_get(CONFIG, "default").await?, "Degraded")?;
+        ensure!(text(&degraded, "/message").contains(SECOND), "{degraded}");
+        Ok(())
+    })
+    .await?;
+    rollout.drain_second_node().await?;
+
+    rollout.scene.operator.kill();
+    let account = Account::new(&rollout.scene.cluster, OPERATOR);
+    let outcome = cli::run(
+        &account.write_kubeconfig().await?,
+        &["cleanup", "--timeout=20s"],
+    )
+    .await?;
+    ensure!(!format!("{outcome:?}").contains(SECOND), "{outcome:?}");
+    rollout.scene.is_deleted(CONFIG, "default").await
 }

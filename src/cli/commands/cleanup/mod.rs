@@ -309,8 +309,10 @@ impl Cleaner {
     async fn tear_down(&mut self) -> Vec<CleanupProblem> {
         self.applier.forget();
         let mut problems = Vec::new();
+        let with_further_maps = self.may_read_further_maps().await;
         let removals = Component::ALL.map(|component| {
-            let objects = ObjectRef::all(inventory::objects_to_clean_up(component));
+            let objects =
+                ObjectRef::all(inventory::objects_to_clean_up(component, with_further_maps));
             teardown::remove(&self.applier, objects)
         });
         let removals = join_all(removals).await;

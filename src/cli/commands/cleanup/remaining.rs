@@ -10,11 +10,25 @@ use super::{
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     certs::secrets::removal,
-    k8s::apply::ObjectRef,
-    rules::render::{Component, inventory},
+    k8s::apply::{Kind, ObjectRef},
+    rules::render::{Component, inventory, plugin_volume::PLUGIN_MAPS},
 };
 
 impl Cleaner {
+    /// Returns false if the role does not name the further ConfigMaps of the device plugin. Only a
+    /// large cluster needs them, and the garbage collector deletes them with the config too.
+    pub(super) async fn may_read_further_maps(&self) -> bool {
+        let map = ObjectRef {
+            kind: &Kind::CONFIG_MAP,
+            name: PLUGIN_MAPS[1].into(),
+        };
+        !self
+            .applier
+            .get_managed(&map)
+            .await
+            .is_err_and(|error| error.is_forbidden())
+    }
+
     /// Returns the objects of the operator that still exist, and the errors of those that cannot be read.
     pub(super) async fn remaining_objects(&self) -> (Vec<RemainingObject>, Vec<CleanupProblem>) {
         let (mut remaining, mut problems) = (Vec::new(), Vec::new());
@@ -26,9 +40,12 @@ impl Cleaner {
             Ok(_) => {}
             Err(error) => problems.push(error.into()),
         }
+        let with_further_maps = self.may_read_further_maps().await;
         let objects = Component::ALL
             .into_iter()
-            .flat_map(|component| ObjectRef::all(inventory::objects_to_clean_up(component)))
+            .flat_map(|component| {
+                ObjectRef::all(inventory::objects_to_clean_up(component, with_further_maps))
+            })
             .map(|object| async move { (self.applier.get_managed(&object).await, object) });
         let mut objects = stream::iter(objects).buffered(AT_ONCE);
         while let Some((live, object)) = objects.next().await {

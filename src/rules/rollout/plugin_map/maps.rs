@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
 pub(super) use crate::api::annotations::PLUGIN_RESTARTS as RESTARTS;
-use crate::rules::render::plugin_volume::PLUGIN_MAPS;
+use crate::rules::render::plugin_volume::{PLUGIN_MAPS, is_marked};
 
 /// All ConfigMaps, in the order of [`PLUGIN_MAPS`].
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,6 +33,25 @@ impl<'a> PluginMaps<'a> {
         self.0
             .iter()
             .rposition(|map| map.is_some_and(|map| map.get(node).is_some()))
+    }
+
+    /// Returns the name of the ConfigMap with the key of a node. Without a key, it is the first one.
+    pub(crate) fn name_of(&self, node: &str) -> &'static str {
+        PLUGIN_MAPS[self.index_of(node).unwrap_or_default()]
+    }
+
+    /// Returns true if a node has no key, or an old one that lacks one of these resources. An old
+    /// key in the first ConfigMap counts again if somebody deletes a further one.
+    pub(crate) fn has_lost_key<'r>(
+        &self,
+        node: &str,
+        mut resources: impl Iterator<Item = &'r str>,
+    ) -> bool {
+        let Some(text) = self.get(node) else {
+            return true;
+        };
+        let can_be_old = self.at(0).is_some_and(|first| is_marked(first.0));
+        can_be_old && resources.any(|name| !text.contains(&format!("\"{name}\"")))
     }
 
     /// Returns the configuration of a node.

@@ -149,6 +149,7 @@ fn a_moved_node_keeps_its_restart_and_leaves_all_maps_with_its_removal() {
     apply(&mut objects, &[put("a", "full", true)]);
     let maps = PluginMaps::new(objects.values());
     assert_eq!(maps.get("a"), Some("t"));
+    assert_eq!(maps.name_of("a"), "device-plugin-config-1");
     assert!(maps.is_restart_due("a"));
     let removal = [PluginEdit::remove("a")];
     let patches = PluginWrites::new(&maps, &removal, PluginVolume::Extended).patches;
@@ -158,6 +159,26 @@ fn a_moved_node_keeps_its_restart_and_leaves_all_maps_with_its_removal() {
         .collect();
     assert_eq!(json!(removed), json!([[0, {"a": null}], [1, {"a": null}]]));
     assert!(patches[1].restarts.is_empty());
+}
+
+#[test]
+fn an_uncovered_key_counts_as_lost_if_it_lacks_a_resource() {
+    let single = map(&[("a", r#"{"resourceName":"one"}"#)], "");
+    let mut marked = json!(single);
+    json_patch::merge(
+        &mut marked,
+        &PluginPatch::mark(&PluginMaps::new([&single])).body("owner"),
+    );
+    let marked: ConfigMap = serde_json::from_value(marked).unwrap();
+    for (first, node, resource, is_lost) in [
+        (&marked, "a", "one", false),
+        (&marked, "a", "two", true),
+        (&single, "a", "two", false),
+        (&single, "b", "one", true),
+    ] {
+        let maps = PluginMaps::new([first]);
+        assert_eq!(maps.has_lost_key(node, [resource].into_iter()), is_lost);
+    }
 }
 
 #[test]

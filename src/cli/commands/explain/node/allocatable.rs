@@ -15,7 +15,7 @@ use crate::{
     rules::{
         model::allocation::{AllocationMode, DRA_DEVICES},
         node::dra::DRIVER_DAEMON_SET,
-        render::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG},
+        render::DEVICE_PLUGIN,
         rollout::{
             judge::{NodeFinding, short_resources},
             plugin_map::PluginMaps,
@@ -147,10 +147,11 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
         .iter()
         .find(|resource| is_configured(facts, resource) == Some(false))
     {
+        let maps = PluginMaps::new(facts.plugin_config.read().into_iter().flatten());
         return (
             "The operator has not configured the device plugin for the resource.",
             Evidence::new(
-                &format!("ConfigMap {}", DEVICE_PLUGIN_CONFIG.name),
+                &format!("ConfigMap {}", maps.name_of(&facts.name)),
                 &format!("data[{}]", facts.name),
                 format!("without {resource}"),
             ),
