@@ -17,7 +17,10 @@ use serde_json::{Value, json};
 
 use super::list::list_by_name;
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{
+        DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
+        annotations::SPEC_ORIGIN,
+    },
     base::{json_scan::member, time},
     k8s::{
         apply::{Kind, patch_params},
@@ -166,7 +169,10 @@ impl<'a> NodeRelease<'a> {
         let states = list_states(self.client, self.namespace).await?;
         let mut patches = Vec::new();
         for (name, state) in &states {
-            if state.has_settings && state.metadata.owner_references.is_some() {
+            // Until the drain that removes its last VFs, a node needs the origin with its pool.
+            let awaits_removal =
+                state.has_request() && annotation(&state.metadata, SPEC_ORIGIN).is_some();
+            if (state.has_settings || awaits_removal) && state.metadata.owner_references.is_some() {
                 let patch = json!({ "metadata": { "ownerReferences": null } });
                 patches.push(self.patch(Kind::NODE_STATE, name, patch, "remove owner"));
             }

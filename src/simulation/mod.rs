@@ -58,7 +58,7 @@ use crate::base::time;
 const FIXED_SEEDS: Range<u64> = 0..8;
 /// Seeds with a situation in which a fault of the operator harms pods or nodes. They lose it if the
 /// actors draw other random numbers.
-const HARM_SEEDS: [u64; 10] = [
+const HARM_SEEDS: [u64; 11] = [
     16,    // A policy and the config are created again.
     33,    // A canary needs longer to offer its resource than it must be ready.
     46,    // A node reboots while a window holds its drain.
@@ -69,6 +69,7 @@ const HARM_SEEDS: [u64; 10] = [
     619,   // A pause holds the new spec of a failed node.
     650,   // A window closes while a drained node fails. Another one reboots, and reports no NIC.
     40443, // A Node registers again while a pod has a VF of a renamed resource.
+    40551, // All objects are restored while a pool holds the removal of the last VFs of a node.
 ];
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
 const RARE_SEEDS: [u64; 11] = [
