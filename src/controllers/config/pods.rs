@@ -48,6 +48,9 @@ const BATCH_DELAY: Duration = Duration::from_secs(1);
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
 /// The time in which Kubernetes replaces a pod. Until then, a warning can be about an earlier pod.
 const CREATION_TIME: Duration = Duration::from_secs(5);
+/// The field selectors for the Events about a pod, and about pods that a DaemonSet cannot create.
+const POD_EVENTS: &str = "involvedObject.kind=Pod";
+const DENIED_PODS: &str = "involvedObject.kind=DaemonSet,reason=FailedCreate";
 /// The number of Events that are read about one object. A pod has few different warnings, but its node can create many.
 const MAX_EVENTS: usize = 20;
 /// The number of Events in memory at the same time. The text of one Event can have 8 MB.
@@ -88,6 +91,8 @@ pub(crate) struct ComponentPods {
     causes: Mutex<BTreeMap<Component, PodCause>>,
     /// The version of each DaemonSet that lacks pods, and the time when it was first seen.
     lacking: Mutex<BTreeMap<Component, (u64, Timestamp)>>,
+    /// The time at which each DaemonSet last got all its pods. Earlier Events explain nothing.
+    completed: Mutex<BTreeMap<Component, Timestamp>>,
     _subscriptions: [Subscription; 2],
 }
 
@@ -121,6 +126,7 @@ impl ComponentPods {
             client: client.clone(),
             causes: Mutex::default(),
             lacking: Mutex::default(),
+            completed: Mutex::default(),
         }
     }
 
@@ -167,7 +173,7 @@ impl ComponentPods {
         for mut pods in failing {
             pods.keep_message(before.get(&pods.component));
             if pods.cause.message.is_empty() {
-                if let Some(warning) = self.last_warning("Pod", &pods.name).await {
+                if let Some(warning) = self.last_warning(POD_EVENTS, &pods.name, None).await {
                     pods.cause.message = warning;
                 } else {
                     must_check_again = true;
@@ -208,12 +214,16 @@ impl ComponentPods {
                 continue;
             };
             let Some(missing) = describe_missing_pods(&live) else {
+                self.record_complete(component, now);
                 continue;
             };
             let since = self.unchanged_since(component, live.version, now);
             let is_overdue = !was_ready || now >= after(since, CREATION_TIME);
+            let completed = self.completed.lock().get(&component).copied();
             // Without a warning, Kubernetes is about to create the pods.
-            if is_overdue && let Some(warning) = self.last_warning("DaemonSet", name).await {
+            if is_overdue
+                && let Some(warning) = self.last_warning(DENIED_PODS, name, completed).await
+            {
                 let text = format!("DaemonSet {name} {missing}: {warning}");
                 findings.failing.push((component, text));
             } else {
@@ -221,6 +231,13 @@ impl ComponentPods {
             }
         }
         is_explained
+    }
+
+    /// Records the end of a time in which the DaemonSet of a component has lacked pods.
+    fn record_complete(&self, component: Component, now: Timestamp) {
+        if self.lacking.lock().remove(&component).is_some() {
+            self.completed.lock().insert(component, now);
+        }
     }
 
     /// Returns the time since which the DaemonSet of a component has this version.
@@ -235,10 +252,14 @@ impl ComponentPods {
         }
     }
 
-    /// Returns the message of the last Event that warns about an object.
-    async fn last_warning(&self, kind: &str, name: &str) -> Option<String> {
-        let selector =
-            format!("involvedObject.kind={kind},involvedObject.name={name},type=Warning");
+    /// Returns the message of the last Event that warns about an object, unless it is before `since`.
+    async fn last_warning(
+        &self,
+        fields: &str,
+        name: &str,
+        since: Option<Timestamp>,
+    ) -> Option<String> {
+        let selector = format!("{fields},involvedObject.name={name},type=Warning");
         let events = Collection::of::<Event>(Some(&self.namespace)).with_fields(selector);
         let events = events.only_first(MAX_EVENTS, EVENTS_PER_PAGE);
         let mut warnings = Vec::new();
@@ -258,6 +279,7 @@ impl ComponentPods {
         listed
             .inspect_err(|error| debug!(%error, "failed to list Events"))
             .ok()?;
+        warnings.retain(|(seen, _)| *seen >= since);
         let (_, last) = warnings.into_iter().max_by_key(|(seen, _)| *seen)?;
         Some(last)
     }

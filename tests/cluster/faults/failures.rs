@@ -761,5 +761,12 @@ async fn a_daemon_set_whose_pods_are_denied_is_named_with_the_reason() -> Result
         .await?;
     scene.is_ready().await?;
     scene.is_quiet("with pods").await?;
+
+    // The old Event does not explain a pod that an update replaces.
+    let status = json!({ "currentNumberScheduled": 2 });
+    admin
+        .merge_status(DAEMON_SET, CONFIG_DAEMON, &status)
+        .await?;
+    scene.ready_with(&json!({ "logLevel": 1 })).await?;
     scene.was_allowed_everything()
 }
