@@ -374,6 +374,24 @@ tests:
           - {value: 1, labels: '{alertname="SriovOperatorObjectDegraded",kind="SriovNetworkNodePolicy",name="fast"}'}
       - {eval_time: 63m, expr: *firing}
 
+  - name: one node stays down while two others reboot in turn
+    interval: 1m
+    input_series:
+      - *leader
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",name="w-0",problem="Down",namespace="sriov",pod="a"}
+        values: 1x49 stale
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",name="w-1",problem="Down",namespace="sriov",pod="a"}
+        values: 1x19 stale
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",name="w-2",problem="Down",namespace="sriov",pod="a"}
+        values: _x20 1x19 stale
+    promql_expr_test:
+      - {eval_time: 29m, expr: *firing}
+      - eval_time: 35m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="SriovOperatorNodeDown",name="w-0"}'}
+      - {eval_time: 53m, expr: *firing}
+
   - name: a PodDisruptionBudget blocks a drain
     interval: 1m
     input_series:

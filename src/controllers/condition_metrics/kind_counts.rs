@@ -22,7 +22,7 @@ pub(super) struct KindCounts<'a> {
     ready: Gauge,
     not_ready: Gauge,
     unknown: Gauge,
-    problems: [(ObjectProblem, Gauge); 3],
+    problems: [(ObjectProblem, Gauge); ObjectProblem::ALL.len()],
 }
 
 impl<'a> KindCounts<'a> {

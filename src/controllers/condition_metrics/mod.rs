@@ -23,7 +23,7 @@ use crate::{
         network::NetworkKind,
         rollout::{
             hold::WaitReason,
-            status::{NodePhase, ObjectHealth},
+            status::{NodePhase, ObjectHealth, ObjectProblem},
         },
     },
 };
@@ -83,9 +83,21 @@ impl ConditionMetrics {
             POLICY.kind,
             &self.caches.policies(),
             |counts, key, policy| {
-                if &*key.name != DEFAULT_POLICY_NAME {
-                    counts.add(&key.name, &policy.status.health());
+                if &*key.name == DEFAULT_POLICY_NAME {
+                    return;
                 }
+                let mut health = policy.status.health();
+                // A policy that asks for no VFs is never ready.
+                let is_empty = policy
+                    .parsed
+                    .as_ref()
+                    .is_ok_and(|parsed| parsed.spec().num_vfs == 0);
+                if is_empty && policy.status.matched_nodes > Some(0) {
+                    health
+                        .problems
+                        .retain(|problem| *problem != ObjectProblem::NotReady);
+                }
+                counts.add(&key.name, &health);
             },
         );
     }
@@ -139,7 +151,13 @@ impl ConditionMetrics {
                 .inc();
             // The state of a node without a config daemon only waits for its deletion.
             if phase != Some(NodePhase::Unselected) {
-                let health = ObjectHealth::with_rollout(&state.conditions, state.generation);
+                let mut health = ObjectHealth::with_rollout(&state.conditions, state.generation);
+                // The policies do not show such a node while another node is held or changes.
+                if state.written.configures
+                    && matches!(phase, Some(NodePhase::Down | NodePhase::Interrupted))
+                {
+                    health.problems.push(ObjectProblem::Down);
+                }
                 counts.add(&key.name, &health);
             }
         });

@@ -164,3 +164,36 @@ async fn waiting_nodes_count_until_the_leadership_ends() {
     replica.source.leadership = watch::channel(Leadership::Following).1;
     assert_eq!(replica.scrape("{").await, [""; 0]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_policy_that_asks_for_no_vfs_is_no_problem() {
+    let api = FakeApi::default();
+    let resting = [
+        ["Ready", "False", "PolicyNotReady"],
+        ["Progressing", "False", "NotProgressing"],
+    ];
+    for (name, vfs) in [("none", 0), ("some", 4)] {
+        let mut policy = object(name, &resting);
+        policy["spec"] = json!({
+            "resourceName": name, "numVfs": vfs, "nodeSelector": {}, "nicSelector": {"vendor": "8086"},
+        });
+        policy["status"]["matchedNodeCount"] = json!(1);
+        put(&api, "sriovnetworknodepolicies", policy);
+    }
+    let replica = Replica::start(&api);
+    assert_eq!(replica.scrape(r#"name="none""#).await.len(), 0);
+    assert_eq!(replica.scrape(r#"name="some""#).await.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_is_down_is_a_problem_if_it_has_settings() {
+    let api = FakeApi::default();
+    let down = [["Ready", "False", "NotReady"], ["Phase", "True", "Down"]];
+    let mut used = object("used", &down);
+    used["spec"] = json!({"interfaces": [{"pciAddress": "0000:18:00.0", "numVfs": 4}]});
+    put(&api, "sriovnetworknodestates", used);
+    put(&api, "sriovnetworknodestates", object("plain", &down));
+    let replica = Replica::start(&api);
+    assert_eq!(replica.scrape(r#""used",problem="Down""#).await.len(), 1);
+    assert_eq!(replica.scrape(r#""plain",problem="Down""#).await.len(), 0);
+}

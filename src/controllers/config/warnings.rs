@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkPoolConfig, SriovOperatorConfig,
+        node_policy::DEFAULT_POLICY_NAME,
     },
     base::text::ShortList,
     caches::{Cache, node_selector},
@@ -18,6 +19,7 @@ use crate::{
     k8s::collection::Collection,
     rules::{
         model::{
+            Cluster, ClusterView,
             daemon_nodes::{default_daemon_nodes, describe_empty_selection},
             supported_nics::CONFIG_MAP,
         },
@@ -173,6 +175,9 @@ impl ClusterWarnings {
             .as_ref()
             .and_then(|live| node_selector(live.as_daemon_set()?));
         self.context.cluster.read(|cluster| {
+            if is_scaled_to_zero(cluster) {
+                return None;
+            }
             let nodes = cluster.nodes();
             let selector = selector.unwrap_or_else(|| default_daemon_nodes(nodes, deployed));
             describe_empty_selection(nodes, &selector)
@@ -216,5 +221,46 @@ impl ClusterWarnings {
             return None;
         }
         Some(warnings.with_noun("annotation").join("; "))
+    }
+}
+
+/// Returns true if policies exist, and all of them wait for nodes that the cluster does not have.
+fn is_scaled_to_zero(cluster: &Cluster) -> bool {
+    let mut policies = ClusterView::from(cluster)
+        .policies_except(DEFAULT_POLICY_NAME)
+        .peekable();
+    policies.peek().is_some()
+        && policies.all(|policy| {
+            let selector = &policy.spec().node_selector;
+            policy.may_wait_for_nodes()
+                && !cluster.nodes().iter().any(|node| node.has_labels(selector))
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{api::annotations::WAIT_FOR_NODES, testing::object};
+
+    #[test]
+    fn a_cluster_is_scaled_to_zero_while_all_policies_wait_for_missing_nodes() {
+        for (waits, rack, expected) in [
+            ("true", "b", true),
+            ("false", "b", false),
+            ("true", "a", false),
+        ] {
+            let mut cluster = Cluster::default();
+            cluster.insert_node("node", [("rack", "a")], "");
+            assert!(!is_scaled_to_zero(&cluster));
+            let policy: SriovNetworkNodePolicy = object(json!({
+                "metadata": {"name": "fast", "annotations": {WAIT_FOR_NODES: waits}},
+                "spec": {
+                    "resourceName": "fast", "numVfs": 4,
+                    "nodeSelector": {"rack": rack}, "nicSelector": {"vendor": "8086"},
+                },
+            }));
+            cluster.insert_policy(&policy).unwrap();
+            assert_eq!(is_scaled_to_zero(&cluster), expected, "{waits} {rack}");
+        }
     }
 }

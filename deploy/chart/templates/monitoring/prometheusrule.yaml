@@ -189,6 +189,15 @@ spec:
           annotations:
             summary: The VFs of a resource are missing on {{ "{{ $value }}" }} nodes.
             description: New pods that need these VFs cannot start there. kubectl sriov status names the nodes and the resources.
+        - alert: SriovOperatorNodeDown
+          # The time counts for each node, because an upgrade reboots one node after the other.
+          expr: max by (name) (max_over_time(sriov_operator_object_problem{problem="Down",{{ $here }}}[2m])) > 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: The SR-IOV node {{ "{{ $labels.name }}" }} is NotReady.
+            description: Pods cannot use its VFs, and it gets no change. Repair or delete the node.
         - alert: SriovOperatorDrainBlocked
           # The time counts for each node, because a PodDisruptionBudget delays many healthy drains.
           expr: max by (name) (max_over_time(sriov_operator_object_problem{problem="DrainBlocked",{{ $here }}}[2m])) > 0

@@ -19,7 +19,7 @@ use super::{
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
-    api::condition_reason::{NOT_PROGRESSING, PARTIALLY_APPLIED, POLICY_NOT_READY},
+    api::condition_reason::NOT_PROGRESSING,
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
@@ -296,9 +296,9 @@ pub(crate) struct PolicyStatus {
     /// The policy is not ready, and neither the rollout nor the end of a hold changes this.
     #[serde(skip)]
     pub(crate) needs_help: bool,
-    /// The policy fits its nodes, and is not ready because they are not.
+    /// The reason of the condition `Ready`.
     #[serde(skip)]
-    pub(crate) depends_on_nodes: bool,
+    pub(crate) reason: String,
 }
 
 impl PolicyStatus {
@@ -344,14 +344,18 @@ impl PolicyStatus {
         let is_resting =
             condition(ConditionKind::Progressing).is_some_and(|it| it.reason == NOT_PROGRESSING);
         let is_degraded = condition(ConditionKind::Degraded).is_some_and(|it| it.status == "True");
+        let matched = policy
+            .status
+            .as_ref()
+            .and_then(|status| status.matched_node_count);
+        // A policy that asks for no VFs is never ready.
+        let is_empty = spec.num_vfs == 0 && matched > Some(0);
         Self {
             ready: ready.map(|ready| ready.status.clone()).unwrap_or_default(),
             message: ready.map(|ready| ready.message.clone()).unwrap_or_default(),
             needs_help: ready.is_some_and(|ready| ready.status == "False")
-                && (is_resting || is_degraded),
-            depends_on_nodes: ready.is_some_and(|ready| {
-                matches!(&*ready.reason, PARTIALLY_APPLIED | POLICY_NOT_READY)
-            }),
+                && (is_degraded || is_resting && !is_empty),
+            reason: ready.map(|ready| ready.reason.clone()).unwrap_or_default(),
             name: policy.metadata.name.clone().unwrap_or_default(),
             priority: spec.priority.unwrap_or_default(),
             resource_name: spec.resource_name,

@@ -12,7 +12,10 @@ use super::{
 use crate::{
     api::{
         condition::{DRAINING, NODES_STALLED},
-        condition_reason::{DRAIN_BLOCKED, WAITING_FOR_CA_BUNDLE},
+        condition_reason::{
+            DRAIN_BLOCKED, NO_MATCHING_NODES, PARTIALLY_APPLIED, POLICY_NOT_READY,
+            WAITING_FOR_CA_BUNDLE,
+        },
     },
     certs::webhook_test::TestResult,
     cli::snapshot::readable::{Readable, UnreadableCause},
@@ -123,12 +126,18 @@ impl Problems<'_> {
                 .all(|node| has_daemon_errors(&node.name, &nodes.errors, &self.report.daemon_logs))
     }
 
-    /// Returns true if a policy is not ready because of a node that has its own problem.
+    /// Returns true if a policy is not ready because of nodes that have their own problem.
     fn repeats_node(&self, policy: &PolicyStatus) -> bool {
+        if policy.reason == NO_MATCHING_NODES {
+            return self
+                .found
+                .iter()
+                .any(|problem| problem.what.contains("runs on no node"));
+        }
         let Some(nodes) = self.report.nodes.read() else {
             return false;
         };
-        policy.depends_on_nodes
+        matches!(&*policy.reason, PARTIALLY_APPLIED | POLICY_NOT_READY)
             && nodes.states.iter().any(|node| {
                 nodes.findings.is_unusable(&node.name)
                     && describes_node(&policy.message, &node.name)

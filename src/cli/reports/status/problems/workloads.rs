@@ -2,6 +2,7 @@
 
 use super::Problems;
 use crate::{
+    api::{condition_reason::WAITING_FOR_NODES, node_policy::DEFAULT_POLICY_NAME},
     cli::{
         reports::status::{
             components::{FailingPod, WorkloadStatus},
@@ -21,6 +22,7 @@ impl Problems<'_> {
             let (name, ready, desired) = (&workload.name, workload.ready, workload.desired);
             if component.name == "config-daemon"
                 && let Some(labels) = &workload.selects_no_node
+                && !self.awaits_nodes()
             {
                 self.add_unless_quoted(
                     &["the config daemon runs on no node"],
@@ -62,6 +64,19 @@ impl Problems<'_> {
                 self.add_unless_quoted(&[&failing, &missing], what, remedy);
             }
         }
+    }
+
+    /// Returns true if policies exist, and all of them wait for their nodes.
+    fn awaits_nodes(&self) -> bool {
+        let mut policies = self
+            .report
+            .policies
+            .read()
+            .into_iter()
+            .flatten()
+            .filter(|policy| policy.name != DEFAULT_POLICY_NAME)
+            .peekable();
+        policies.peek().is_some() && policies.all(|policy| policy.reason == WAITING_FOR_NODES)
     }
 
     /// Returns the number of pods of a component that a reboot or a change of a node keeps from being ready.

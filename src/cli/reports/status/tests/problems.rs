@@ -413,3 +413,42 @@ fn a_failed_dry_run_is_one_problem_although_all_pods_are_ready() {
         });
     }
 }
+
+/// Gives the world one policy that is not ready for this reason, and whose rollout rests.
+fn with_unready_policy(world: &mut StatusObjects, reason: &str, vfs: u8, nodes: u8) {
+    let mut ready = condition("Ready", "False", "no VF");
+    ready["reason"] = json!(reason);
+    let mut progressing = condition("Progressing", "False", "");
+    progressing["reason"] = match reason {
+        "WaitingForNodes" => json!(reason),
+        _ => json!("NotProgressing"),
+    };
+    let mut policy: Value = policy("a", &json!(1));
+    policy["metadata"]["generation"] = json!(3);
+    policy["spec"]["numVfs"] = json!(vfs);
+    policy["spec"]["nicSelector"] = json!({"vendor": "8086"});
+    policy["status"] = json!({"conditions": [ready, progressing], "matchedNodeCount": nodes});
+    world.policies = Readable::Read(vec![object(policy)]);
+}
+
+#[test]
+fn a_policy_that_asks_for_no_vfs_is_no_problem() {
+    for (vfs, expected) in [(0, 0), (4, 1)] {
+        let found = problems(|world| with_unready_policy(world, "PolicyNotReady", vfs, 1));
+        assert_eq!(found.len(), expected, "{found:?}");
+    }
+}
+
+#[test]
+fn a_config_daemon_without_nodes_is_one_problem_unless_the_policies_wait() {
+    for (reason, expected) in [("NoMatchingNodes", 1), ("WaitingForNodes", 0)] {
+        let found = problems(|world| {
+            with_unready_policy(world, reason, 4, 0);
+            let mut daemon: Value = daemon_set("sriov-network-config-daemon");
+            daemon["status"]["observedGeneration"] = json!(1);
+            daemon["status"]["desiredNumberScheduled"] = json!(0);
+            world.daemon_sets = Readable::Read(vec![object(daemon)]);
+        });
+        assert_eq!(found.len(), expected, "{found:?}");
+    }
+}
