@@ -29,5 +29,11 @@ pub(crate) async fn read(
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
     listed.required()?;
     state.ignored.extend(reader.unreadable());
+    // The user needs no permission for these parts, so the report does not name them.
+    for part in Part::for_warnings(kinds) {
+        if !parts.contains(&part) {
+            reader.for_each_of(&[part], |it| state.insert(&it)).await;
+        }
+    }
     Ok(state)
 }

@@ -64,21 +64,27 @@ pub(super) fn remove_former_entries(merged: &mut Value, stored: &Value, file: &V
         return;
     }
     if let Some(Value::Object(entries)) = merged.get_mut("data") {
-        entries.retain(|key, _| file["data"].get(key).is_some() || is_manual_entry(stored, key));
+        entries.retain(|key, _| file["data"].get(key).is_some() || is_added_entry(stored, key));
     }
 }
 
-fn is_manual_entry(stored: &Value, key: &str) -> bool {
-    stored["metadata"]["managedFields"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|entry| MANUAL_MANAGERS.iter().any(|name| entry["manager"] == *name))
-        .any(|entry| {
-            entry["fieldsV1"]["f:data"]
-                .get(format!("f:{key}"))
-                .is_some()
-        })
+/// Returns true if an entry does not come from the former release. Without Helm, the field manager
+/// of that release is unknown, so only the manual changes are certain.
+fn is_added_entry(stored: &Value, key: &str) -> bool {
+    let Some(managers) = stored["metadata"]["managedFields"].as_array() else {
+        return false;
+    };
+    let field = format!("f:{key}");
+    let owners: Vec<&str> = managers
+        .iter()
+        .filter(|entry| entry["fieldsV1"]["f:data"].get(&field).is_some())
+        .filter_map(|entry| entry["manager"].as_str())
+        .collect();
+    if managers.iter().any(|entry| entry["manager"] == "helm") {
+        !owners.is_empty() && !owners.contains(&"helm")
+    } else {
+        owners.iter().any(|owner| MANUAL_MANAGERS.contains(owner))
+    }
 }
 
 fn describe_lost_nics(cluster: &Cluster) -> Vec<String> {
@@ -223,9 +229,19 @@ mod tests {
         let renamed = list(&json!({"c": INTEL_82599}));
         assert!(effects(&used, &stored, renamed).losses.is_empty());
 
-        let edit = json!({"manager": "kubectl-edit", "fieldsV1": {"f:data": {"f:b": {}}}});
-        stored[0]["metadata"]["managedFields"] = json!([edit]);
-        assert!(effects(&used, &stored, shorter()).losses.is_empty());
+        for (installer, owner, is_kept) in [
+            ("helm", "helm", false),
+            ("helm", "ansible", true),
+            ("argocd-controller", "argocd-controller", false),
+            ("argocd-controller", "kubectl-edit", true),
+        ] {
+            stored[0]["metadata"]["managedFields"] = json!([
+                {"manager": installer, "fieldsV1": {"f:data": {"f:a": {}}}},
+                {"manager": owner, "fieldsV1": {"f:data": {"f:b": {}}}},
+            ]);
+            let losses = effects(&used, &stored, shorter()).losses;
+            assert_eq!(losses.is_empty(), is_kept, "{installer}, {owner}");
+        }
     }
 
     #[test]

@@ -10,11 +10,22 @@ use crate::{
     k8s::{apply::Kind, collection::Collection},
     rules::{
         model::supported_nics,
+        network::NetworkKind,
         render::{CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN_CONFIG},
         rollout::hold::TRIALS,
         validate::ResourceKind,
     },
 };
+
+/// The kinds with a template for pods.
+const WORKLOAD_KINDS: [&str; 6] = [
+    "CronJob",
+    "DaemonSet",
+    "Deployment",
+    "Job",
+    "ReplicaSet",
+    "StatefulSet",
+];
 
 /// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the comment says otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +87,19 @@ impl Part {
             }
         }
         parts.extend([Self::ConfigDaemon, Self::PluginConfig, Self::Trials]);
+        parts
+    }
+
+    /// Returns the parts that only add warnings about objects of these kinds.
+    pub(super) fn for_warnings(kinds: &BTreeSet<&str>) -> Vec<Self> {
+        let mut parts = Vec::new();
+        // The RDMA mode of a pool decides which plugins a network needs.
+        if kinds.iter().any(|kind| NetworkKind::parse(kind).is_some()) {
+            parts.push(Self::POOLS);
+        }
+        if WORKLOAD_KINDS.iter().any(|kind| kinds.contains(*kind)) {
+            parts.extend([Self::Nads, Self::ControlSwitches]);
+        }
         parts
     }
 

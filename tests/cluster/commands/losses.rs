@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::reader::reader;
-use crate::support::kinds::{CRD, NETWORK, NODE, POLICY};
+use crate::support::kinds::{CRD, NETWORK, NODE, POLICY, POOL};
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, cli, world};
@@ -15,6 +15,19 @@ fn policy(pf_name: &str) -> Value {
         "nodeSelector": { "kubernetes.io/hostname": "worker-0" },
     });
     world::custom(POLICY, "fast", &spec)
+}
+
+/// Returns a configuration for all namespaces. It has no rule, because no server answers.
+fn upstream_injector() -> Value {
+    let service = json!({ "name": "network-resources-injector-service", "namespace": NAMESPACE });
+    json!({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
+        "metadata": { "name": "network-resources-injector-config" },
+        "webhooks": [{
+            "name": "network-resources-injector-config.k8s.io", "sideEffects": "None",
+            "admissionReviewVersions": ["v1"], "clientConfig": { "service": service },
+        }],
+    })
 }
 
 /// Writes an object to a file, and returns its path.
@@ -63,6 +76,10 @@ async fn the_losses_of_a_migration_come_first() -> Result<()> {
         "metadata": { "name": "supported-nic-ids", "namespace": NAMESPACE, "labels": labels },
     });
     let file = write(&scene, &list)?;
+
+    let without_injector = cli::run(&reader, &["diff"]).await?.out;
+    ensure!(without_injector.starts_with("loss: ") && !without_injector.contains("with-vf"));
+    admin.create(&upstream_injector()).await?;
 
     let outcome = cli::run(&reader, &["diff", "-f", &file]).await?;
     ensure!(outcome.code == Some(1), "{outcome:?}");
@@ -117,5 +134,28 @@ async fn the_limits_of_a_node_and_of_a_plugin_are_named_beforehand() -> Result<(
         diff.code != Some(2) && !diff.out.contains("loss: "),
         "{diff:?}"
     );
+    Ok(())
+}
+
+#[tokio::test]
+async fn check_reads_the_pools_for_a_network_and_the_networks_for_a_workload() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let admin = scene.admin();
+    let mut rdma = policy("ens2f0");
+    rdma["spec"]["isRdma"] = true.into();
+    admin.create(&rdma).await?;
+    let pool = json!({ "rdmaMode": "exclusive", "nodeSelector": {} });
+    admin.create(&world::custom(POOL, "all", &pool)).await?;
+    let network = world::custom(NETWORK, "net", &json!({ "resourceName": "fast" }));
+    let deployment = json!({
+        "apiVersion": "apps/v1", "kind": "Deployment",
+        "metadata": { "name": "app", "namespace": NAMESPACE },
+        "spec": { "template": world::pod("app", "default/fast") },
+    });
+    let list = json!({ "apiVersion": "v1", "kind": "List", "items": [network, deployment] });
+    let file = write(&scene, &list)?;
+    let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &["check", &file]).await?;
+    ensure!(outcome.out.contains("no RDMA device"), "{outcome:?}");
+    ensure!(outcome.err.contains("the injector skips"), "{outcome:?}");
     Ok(())
 }

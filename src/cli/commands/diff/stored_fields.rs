@@ -100,7 +100,7 @@ mod tests {
         vec![
             custom_resource_in(NAMESPACE, "SriovNetworkNodePolicy", "fast", policy),
             node_state(NAMESPACE, "a", &spec, &json!({})),
-            node_state(NAMESPACE, "b", &spec, &json!({})),
+            node_state(NAMESPACE, "b", &spec, &json!({"unknown": 1})),
         ]
     }
 

@@ -44,7 +44,8 @@ async fn add_skipped_pods(cluster: &DiffCluster, report: &mut DiffReport) {
         let Some(object) = cluster.live("Namespace", "", namespace) else {
             continue;
         };
-        if injector.is_some_and(|injector| !receives(injector, object)) {
+        // A pod that no injector receives today already requests its VFs itself.
+        if injector.is_none_or(|injector| !receives(injector, object)) {
             continue;
         }
         let mut names = ShortList::default();
