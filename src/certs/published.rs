@@ -12,7 +12,7 @@ use crate::{
     api::webhook_test::has_test_entry,
     caches::{Cache, Caches},
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
-    rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
+    rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG, REQUIRED_ENTRY},
 };
 
 /// A webhook configuration of the operator.
@@ -119,6 +119,18 @@ impl PublishedWebhooks {
             .get(&configuration)
             .and_then(|cache| cache.get("", configuration.name()))
             .is_some_and(|live| has_test_entry(live.webhooks()))
+    }
+
+    /// Returns true if the injector has the entry of `--require-injector`.
+    pub(crate) fn has_required_entry(&self) -> bool {
+        self.0
+            .get(&WebhookConfiguration::Injector)
+            .and_then(|cache| cache.get("", INJECTOR_WEBHOOK_CONFIG))
+            .is_some_and(|live| {
+                live.webhooks()
+                    .as_array()
+                    .is_some_and(|entries| entries.iter().any(|it| it["name"] == REQUIRED_ENTRY))
+            })
     }
 
     /// Records the answer of the API server to a write of this process.

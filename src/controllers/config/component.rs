@@ -141,6 +141,11 @@ impl ComponentDeployer {
         {
             extend_plugin_volume(&mut rendered.objects);
         }
+        if let DesiredComponent::On(rendered) = &mut desired
+            && !self.context.published.has_required_entry()
+        {
+            rendered.introduce_required_entry();
+        }
         Ok(desired)
     }
 
@@ -174,6 +179,9 @@ impl ComponentDeployer {
         }
         if let Some(pause) = webhook.requeue_after {
             report.requeue_within(pause);
+        }
+        if let Some(error) = &webhook.removal_error {
+            report.add_warning(format!("{component}: {error}"));
         }
         if let Some(note) = &webhook.unreachable {
             self.events.record(config, Reason::WebhookUnreachable, note);

@@ -58,6 +58,21 @@ pub struct RenderedComponent {
 }
 
 impl RenderedComponent {
+    /// Prepares the first apply of the entry of `--require-injector`. If another issuer writes its
+    /// `caBundle`, each call fails until then, so the entry begins with `Ignore`.
+    pub(crate) fn introduce_required_entry(&mut self) {
+        for object in &mut self.objects {
+            let Some(Value::Array(entries)) = object.get_mut("webhooks") else {
+                continue;
+            };
+            for entry in entries {
+                if entry["name"] == REQUIRED_ENTRY && entry["clientConfig"]["caBundle"].is_null() {
+                    entry["failurePolicy"] = json!("Ignore");
+                }
+            }
+        }
+    }
+
     /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves, if the operator's namespace allows it. Elsewhere,
     /// the annotation would replace the pods without an effect.
     pub(crate) fn use_reserved_cpus(&mut self, namespace: &NamespaceSummary) {

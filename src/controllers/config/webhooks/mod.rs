@@ -219,6 +219,9 @@ impl WebhookPlanner {
                 } else if let Err(error) = self.remove_cas(webhook, &inherited).await {
                     warn!(%error, "failed to remove an old CA from caBundle");
                     plan.requeue_within(REMOVAL_INTERVAL);
+                    if !error.is_outdated() {
+                        plan.removal_error = Some(error.to_string());
+                    }
                 } else {
                     inherited = Bundle::default();
                     state.published = Bundle::default();

@@ -25,6 +25,8 @@ pub(crate) struct WebhookPlan {
     pub(crate) requeue_after: Option<Duration>,
     /// A warning if the operator could not call the webhook and registers it anyway.
     pub(crate) unreachable: Option<String>,
+    /// The error of the removal of an old CA, for the condition `Degraded`.
+    pub(crate) removal_error: Option<String>,
 }
 
 /// The step of a change to another backend.

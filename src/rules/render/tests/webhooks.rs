@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    super::{Component, WebhookRegistration},
+    super::{Component, REQUIRED_ENTRY, RenderedComponent, WebhookRegistration},
     World,
 };
 use crate::{
@@ -161,4 +161,24 @@ fn the_config_map_nri_control_switches_is_created_once() {
         control_switches,
         json!({"features": {"enableHugePageDownApi": true}})
     );
+}
+
+#[test]
+fn a_new_required_entry_denies_no_pod_without_its_bundle() {
+    for (name, client, expected) in [
+        (REQUIRED_ENTRY, json!({}), "Ignore"),
+        (REQUIRED_ENTRY, json!({"caBundle": "YQ=="}), "Fail"),
+        ("other", json!({}), "Fail"),
+    ] {
+        let entry = json!({"name": name, "clientConfig": client, "failurePolicy": "Fail"});
+        let mut rendered = RenderedComponent {
+            objects: vec![json!({"webhooks": [entry]})],
+            ..RenderedComponent::default()
+        };
+        rendered.introduce_required_entry();
+        assert_eq!(
+            rendered.objects[0]["webhooks"][0]["failurePolicy"],
+            expected
+        );
+    }
 }

@@ -35,6 +35,8 @@ const SETTLE_TIME: Duration = Duration::from_millis(250);
 const PAUSE_WHILE_FAILING: Duration = Duration::from_secs(5);
 /// The longest pause between attempts that prove nothing.
 const PAUSE_WHILE_UNTESTED: Duration = Duration::from_secs(60);
+/// The time after which such attempts end until the webhook changes. It covers a slow upgrade.
+const UNTESTED_LIMIT: Duration = Duration::from_secs(30 * 60);
 /// The time after which a bad result counts. A Service can lack its new endpoints for a moment.
 const LASTING_AFTER: Duration = Duration::from_secs(10);
 
@@ -122,9 +124,11 @@ impl WebhookTester {
                     }
                 }
             } else {
-                attempts = Attempts::default();
                 self.results.lock().remove(&configuration);
                 on_change();
+            }
+            if pause.is_none() {
+                attempts = Attempts::default();
             }
             tokio::select! {
                 biased;
@@ -208,6 +212,7 @@ fn pause_after(result: TestResult, age: Duration) -> Option<Duration> {
     match result {
         TestResult::Passed => None,
         TestResult::Failed => Some(age.min(PAUSE_WHILE_FAILING)),
+        TestResult::NotTested if age >= UNTESTED_LIMIT => None,
         TestResult::NotTested => Some(age.min(PAUSE_WHILE_UNTESTED)),
     }
 }

@@ -115,8 +115,7 @@ async fn a_failure_outlasts_its_leader_but_not_its_webhook() {
 #[tokio::test(start_paused = true)]
 async fn an_old_replica_is_no_failure_and_its_successor_is_tested() {
     let leader = Leader::start(WebhookTest::not_tested(INJECTOR, "old"), Vec::new());
-    assert_eq!(leader.reason_after(HOUR).await, NOT_TESTED);
-    assert!(*leader.dry_runs.lock() < 70);
+    assert_eq!(leader.reason_after(UNTESTED_LIMIT / 2).await, NOT_TESTED);
     *leader.answer.lock() = WebhookTest::passed();
     assert_eq!(
         leader.reason_after(PAUSE_WHILE_UNTESTED * 2).await,
@@ -131,4 +130,17 @@ async fn a_copied_template_gets_no_dry_run() {
     leader.tester.set_subject(INJECTOR, subject);
     assert_eq!(leader.reason_after(HOUR).await, NOT_TESTED);
     assert_eq!(*leader.dry_runs.lock(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn attempts_that_prove_nothing_end_until_the_webhook_changes() {
+    let leader = Leader::start(WebhookTest::not_tested(INJECTOR, "denied"), Vec::new());
+    sleep(HOUR).await;
+    let sent = *leader.dry_runs.lock();
+    assert!(sent < 45, "{sent}");
+    assert_eq!(leader.reason_after(HOUR).await, NOT_TESTED);
+    assert_eq!(*leader.dry_runs.lock(), sent);
+    leader.register(2);
+    sleep(HOUR).await;
+    assert_eq!(*leader.dry_runs.lock(), sent * 2);
 }
