@@ -55,7 +55,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     let cause = match &judged.blocked_drain {
         Some(cause) => Some(("status.conditions[DrainDegraded]", cause)),
         // The drain has begun, so an Event about a wait is outdated.
-        None if phase == DrainPhase::Draining => None,
+        None if judged.state.drain_started().is_some() => None,
         None => {
             Some("the Event DrainWaiting").zip(waiting.and_then(|event| event.message.as_ref()))
         }
@@ -112,7 +112,7 @@ mod tests {
             commands::explain::node::tests::{change_node, change_state, facts, problem},
             snapshot::readable::Readable,
         },
-        rules::drain::DRAIN_COMPLETE,
+        rules::drain::{DRAIN_COMPLETE, DRAIN_STARTED},
         testing::object,
     };
 
@@ -139,6 +139,10 @@ mod tests {
 
         change_state(&mut facts, |state| {
             state["metadata"]["annotations"][CURRENT_STATE] = json!("Draining");
+        });
+        assert!(explain(&facts)[0].text.contains("worker-2"));
+        change_state(&mut facts, |state| {
+            state["metadata"]["annotations"][DRAIN_STARTED] = json!("2027-01-15T07:30:00Z");
         });
         assert_eq!(explain(&facts)[0].text, "The operator drains the node");
 
